@@ -20,7 +20,7 @@ fn with_programs() -> Cli {
 }
 
 #[test]
-fn the_real_replicaset_controller_creates_pods_again_and_its_gate_cures_it() {
+fn the_real_replicaset_controller_creates_extra_pods_unless_its_gate_is_on() {
     for (gate, code, peak) in [("false", 1, 300.0), ("true", 0, 100.0)] {
         let gate = format!("StaleControllerConsistencyReplicaSet={gate}");
         let ask = ["simulate", "k8s-129795", "--component", MANAGER, "--seeds", "20", "--format", "json"];
@@ -51,7 +51,7 @@ fn load_alone_makes_the_real_controllers_create_pods_twice_unless_their_gates_ar
 }
 
 #[test]
-fn after_a_restore_the_real_endpointslice_controller_stands_still_with_some_seeds() {
+fn after_a_restore_the_real_endpointslice_controller_stalls_with_some_seeds() {
     let ask = ["simulate", "etcd-restored-endpoints", "--seeds", "12"];
     for (more, violated) in [(&[][..], 12), (&["--component", MANAGER], 4)] {
         let ran = with_programs().run(ask.iter().chain(more).copied());
@@ -69,7 +69,7 @@ const DIFFER: &[&str] = &[
 ];
 
 #[test]
-fn models_and_real_controllers_end_alike_in_every_scenario() {
+fn simulated_and_real_controllers_agree_in_every_scenario() {
     let mut differ = Vec::new();
     // Corpus scenarios are specific to one release or to one injected bug. Under overload, the final objects
     // depend on which requests were rejected.
@@ -96,6 +96,6 @@ fn releases_can_be_mixed() {
 }
 
 #[test]
-fn the_whole_corpus_fails_broken_and_holds_fixed() {
+fn the_whole_corpus_passes_only_with_its_fixes() {
     with_programs().run(["corpus", "--seeds", "2"]).exits(0);
 }

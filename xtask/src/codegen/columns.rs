@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_column_says_who_describes_it() {
+    fn a_column_has_the_source_of_its_description() {
         let source = "\tapiv1 \"k8s.io/api/core/v1\"\n";
         let check = |code: &str, expected: Option<(&str, Option<&str>)>| {
             let read = column(code, source);

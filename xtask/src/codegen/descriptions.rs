@@ -250,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn descriptions_of_types_and_fields_are_told_apart() {
+    fn descriptions_of_types_and_fields_are_distinguished() {
         let source = "func schema_k8sio_api_core_v1_Pod(ref common.ReferenceCallback) common.OpenAPIDefinition {\n\
             \t\t\t\tDescription: \"Pod is \\\"it\\\".\",\n\t\t\t\t\t\"spec\": {\n\t\t\t\t\t\t\tDescription: \"What\\nis wanted.\",\n";
         let read = read(source).expect("it is Go as it is generated");

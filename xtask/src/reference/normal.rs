@@ -190,7 +190,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_differs_from_server_to_server_gets_a_name() {
+    fn server_specific_values_become_placeholders() {
         let mut normal = Normalizer::default();
         let uid = "0f2a1b3c-0000-4000-8000-00000000000a";
         let value = json!({

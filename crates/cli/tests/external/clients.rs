@@ -130,7 +130,7 @@ fn the_javascript_informer_sees_a_real_cluster() {
 }
 
 #[test]
-fn upstreams_own_controllers_and_scheduler_roll_out_a_deployment() {
+fn upstream_controllers_and_scheduler_roll_out_a_deployment() {
     let programs = cache_directory().join(UPSTREAM);
     if !programs.join("kube-scheduler").is_file() {
         return testkit::skip("needs the upstream control plane: `cargo xtask reference` builds it");

@@ -66,13 +66,13 @@ fn workloads_are_generated_from_the_crd() {
     cli.write("main.go", include_str!("../fixtures/boat-operator.go"));
     cli.write("scenario.yaml", SCENARIO);
     cli.run(["guest", "build", "-o", "operator.wasm"]).exits(0);
-    changes_of_absent_fields_find_bugs_and_the_summary_says_what_was_skipped(&cli);
-    a_search_is_the_same_on_any_number_of_cores_and_after_a_break(&cli);
+    changes_of_absent_fields_find_bugs_and_the_summary_lists_skipped_changes(&cli);
+    a_search_is_the_same_on_any_number_of_cores_and_when_resumed(&cli);
     an_unhealthy_run_is_not_used_as_the_reference(&cli);
     the_budget_includes_the_preparation(&cli);
 }
 
-fn changes_of_absent_fields_find_bugs_and_the_summary_says_what_was_skipped(cli: &Cli) {
+fn changes_of_absent_fields_find_bugs_and_the_summary_lists_skipped_changes(cli: &Cli) {
     let output = run(cli, "explore scenario.yaml --runs 48 --jobs 2 -o whole", 1);
     for words in [
         "Found 2 bugs in 48 runs",
@@ -98,7 +98,7 @@ fn changes_of_absent_fields_find_bugs_and_the_summary_says_what_was_skipped(cli:
     }
 }
 
-fn a_search_is_the_same_on_any_number_of_cores_and_after_a_break(cli: &Cli) {
+fn a_search_is_the_same_on_any_number_of_cores_and_when_resumed(cli: &Cli) {
     let first = &progress(cli, "whole")["workloads"]["kept"][0]["planned"];
     let first = first.as_u64().unwrap();
     run(cli, &format!("explore scenario.yaml --runs {first} --jobs 1 -o parts"), 1);

@@ -139,7 +139,7 @@ fn from_secret(key: &str) -> Value {
 }
 
 #[test]
-fn tokens_and_keys_open_a_repository_and_wrong_ones_are_named() {
+fn tokens_and_keys_authenticate_and_wrong_ones_are_reported() {
     with_tools(|| {
         let servers = GitServers::start()?;
         let cli = cli();
@@ -230,7 +230,7 @@ fn revisions_and_paths_select_files_and_are_never_options() {
 }
 
 #[test]
-fn a_timeout_and_sigterm_end_a_clone_from_a_silent_server() {
+fn a_timeout_and_sigterm_stop_a_clone_from_an_unresponsive_server() {
     let cli = cli();
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let content = format!("content: {{git: {{uri: 'http://{}/a.git'}}}}", silent.local_addr().unwrap());

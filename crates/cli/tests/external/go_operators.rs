@@ -45,7 +45,7 @@ fn a_kustomization_is_built() {
 }
 
 #[test]
-fn tests_that_do_not_end_have_not_passed() {
+fn unfinished_tests_do_not_pass() {
     let Some(cli) = cli_with_go() else { return };
     cli.write("go.mod", "module sleeper\ngo 1.24\n");
     cli.write(
@@ -59,7 +59,7 @@ fn tests_that_do_not_end_have_not_passed() {
 }
 
 #[test]
-fn the_example_has_its_bug_found_and_its_cure_proven() {
+fn the_example_operator_fails_with_its_bug_and_passes_with_its_fix() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
     }
@@ -86,7 +86,7 @@ fn the_example_has_its_bug_found_and_its_cure_proven() {
 }
 
 #[test]
-fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told_once() {
+fn a_vendored_module_is_repaired_and_a_repeated_crash_is_reported_once() {
     let Some(cli) = cli_with_go() else { return };
     // A stub with the one call that does not compile for WASI.
     let module = "github.com/sirupsen/logrus";
@@ -107,7 +107,7 @@ fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told
 }
 
 #[test]
-fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own() {
+fn four_operators_fail_with_bugs_and_pass_without_them_using_no_custom_properties() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
     }

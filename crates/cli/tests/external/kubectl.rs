@@ -160,82 +160,82 @@ fn play(shell: &Cli, session: &str, minor: u32) -> String {
 }
 
 #[test]
-fn it_learns_what_there_is() {
+fn discovery_lists_api_resources() {
     replay("discovery", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_explains_types() {
+fn explain_describes_types() {
     replay("explain", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_shows_objects_in_every_form() {
+fn get_supports_every_output_format() {
     replay("get", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_describes_objects_with_what_belongs_to_them() {
+fn describe_includes_related_objects() {
     replay("describe", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_applies_and_shows_differences() {
+fn apply_and_diff_work() {
     replay("apply", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_lets_the_server_apply() {
+fn server_side_apply_works() {
     replay("server-side-apply", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_changes_objects_in_every_way() {
+fn every_editing_command_changes_objects() {
     replay("change", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_rolls_out_and_back() {
+fn rollout_and_rollback_work() {
     replay("rollout", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_deletes_with_every_cascade() {
+fn delete_supports_every_cascade_mode() {
     replay("delete", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_creates_with_every_generator() {
+fn create_supports_every_generator() {
     replay("create", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_asks_what_one_may_do() {
+fn auth_reports_permissions() {
     replay("access", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_writes_on_nodes() {
+fn node_commands_update_nodes() {
     replay("nodes", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_knows_resources_of_ones_own() {
+fn custom_resources_work() {
     replay("custom", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_follows_a_fleet_of_pods_and_drains_a_node() {
+fn many_pods_are_tracked_and_a_node_is_drained() {
     replay("fleet", &["--nodes", "2"]);
 }
 
 #[test]
-fn it_waits() {
+fn wait_works() {
     replay("wait", &["--nodes", "0"]);
 }
 
 #[test]
-fn it_looks_into_containers() {
+fn container_commands_get_a_response() {
     let kubectl = match kubectls() {
         Ok(mut found) => found.pop().expect("at least one kubectl"),
         Err(missing) => return missing.skip(),
@@ -248,7 +248,7 @@ fn it_looks_into_containers() {
 }
 
 #[test]
-fn every_version_is_served_alike() {
+fn every_version_gives_the_same_output() {
     let kubectls = match kubectls() {
         Ok(found) => found,
         Err(missing) => return missing.skip(),

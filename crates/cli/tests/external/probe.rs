@@ -19,7 +19,7 @@ fn path(path: &Path) -> String {
 }
 
 #[test]
-fn postgresql_says_how_it_is() {
+fn postgresql_probe_reports_server_health() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,
         Err(missing) => return missing.skip(),
@@ -93,7 +93,7 @@ fn postgresql_says_how_it_is() {
 }
 
 #[test]
-fn mariadb_says_how_it_is() {
+fn mariadb_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let server = match servers::mariadb(directory.path(), &["--max-connections=10"]) {
@@ -139,7 +139,7 @@ fn hold(server: &Server, count: usize) -> Vec<TcpStream> {
 }
 
 #[test]
-fn redis_says_how_it_is() {
+fn redis_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let secret = ["--requirepass", PASSWORD, "--masterauth", PASSWORD];
@@ -190,7 +190,7 @@ fn redis_says_how_it_is() {
 }
 
 #[test]
-fn rabbitmq_says_how_it_is() {
+fn rabbitmq_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let (server, management) = match servers::rabbitmq(directory.path(), "") {
@@ -261,7 +261,7 @@ fn rabbitmq_user(server: &Server, management: u16, name: &str, write: &str, tags
 }
 
 #[test]
-fn nats_says_how_it_is() {
+fn nats_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let monitoring = free_port();
@@ -285,7 +285,7 @@ fn nats_says_how_it_is() {
 }
 
 #[test]
-fn nginx_says_how_it_is() {
+fn http_probe_reports_nginx_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let locations = "\
@@ -341,7 +341,7 @@ fn unresponsive_address() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>
 }
 
 #[test]
-fn kafka_says_how_it_is() {
+fn kafka_probe_reports_server_health() {
     let kafka = match Kafka::find() {
         Ok(kafka) => kafka,
         Err(missing) => return missing.skip(),
@@ -390,7 +390,7 @@ fn kafka_says_how_it_is() {
 }
 
 #[test]
-fn a_grpc_server_says_how_it_is() {
+fn grpc_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let server = match servers::grpc(directory.path()) {
@@ -412,7 +412,7 @@ fn a_grpc_server_says_how_it_is() {
 }
 
 #[test]
-fn a_name_server_says_how_it_is() {
+fn dns_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
     let server = match servers::dns(directory.path()) {
@@ -442,7 +442,7 @@ fn a_name_server_says_how_it_is() {
 
 /// A primary is killed and its replica takes over while `seaworthy steps` writes.
 #[test]
-fn writes_survive_a_failover_or_are_missed() {
+fn writes_survive_a_failover_or_are_reported_as_lost() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,
         Err(missing) => return missing.skip(),

@@ -5,7 +5,7 @@ use crate::tools::{debian_program, system_program};
 use testkit::{Cli, Unavailable, free_port};
 
 #[test]
-fn services_answer_and_copies_run_at_once() {
+fn services_respond_and_parallel_workers_run_concurrently() {
     if let Err(missing) = system_program("python3").and_then(|_| debian_program(&["curl"])) {
         return missing.skip();
     }
@@ -81,7 +81,7 @@ fn podman(cli: Cli) -> Result<Cli, Unavailable> {
 }
 
 #[test]
-fn containers_end_as_processes_do() {
+fn container_steps_end_like_process_steps() {
     let cli = match podman(cli()) {
         Ok(cli) => cli,
         Err(missing) => return missing.skip(),

@@ -14,7 +14,7 @@ fn assert_namespace_deleted(cluster: &Cli, output: &str, before: &str) {
 }
 
 #[test]
-fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
+fn active_checks_pass_on_a_simulated_cluster_and_clean_up() {
     let cluster = cli();
     let running = up(&cluster, &["--nodes", "3"]);
     let ran = cluster.run(["check", "--active", "--kubeconfig", "ship.yaml"]);
@@ -38,7 +38,7 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
 }
 
 #[test]
-fn what_a_killed_run_left_behind_is_gone_after_the_next() {
+fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
     let cluster = cli();
     // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left
     // only such a pod.

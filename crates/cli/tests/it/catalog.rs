@@ -35,7 +35,7 @@ fn catalog() -> String {
 }
 
 #[test]
-fn entries_see_what_is_wrong_and_only_that() {
+fn entries_fail_only_on_their_broken_fixtures() {
     let ran = seaworthy().run(["catalog", "verify", &catalog(), "-v"]);
     assert!(ran.exits(0).lines().last().is_some_and(|line| line.starts_with("Verified 31 workflows on ")));
 }
@@ -132,7 +132,7 @@ fn the_rbac_objects_of_an_entry_do_not_replace_those_of_the_component() {
 }
 
 #[test]
-fn an_entry_is_shown_for_ones_own_registry_with_its_roles() {
+fn an_entry_is_shown_with_a_custom_registry_and_its_roles() {
     let cli = seaworthy();
     let image = format!("registry.example/seaworthy@sha256:{}", "a".repeat(64));
     let shown = cli.run(["catalog", "show", "pod-health", "--image", &image]).stdout;

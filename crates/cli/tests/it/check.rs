@@ -67,7 +67,7 @@ fn help_names_every_option_and_exit_code() {
 }
 
 #[test]
-fn what_is_not_understood_is_said_and_is_usage() {
+fn invalid_arguments_are_usage_errors() {
     let cli = cli();
     cli.write("pod.yaml", CRASHING);
     check_refused(&cli, &[], 2, &["Usage: seaworthy"]);
@@ -104,7 +104,7 @@ fn what_is_not_understood_is_said_and_is_usage() {
 }
 
 #[test]
-fn a_cluster_that_cannot_be_reached_is_named_with_what_to_do() {
+fn an_unreachable_cluster_is_reported_with_a_hint() {
     let cli = cli();
     cli.write("config", kubeconfig("http://127.0.0.1:9"));
     let expected =
@@ -133,7 +133,7 @@ fn kubeconfigs_are_found_where_kubectl_finds_them() {
 }
 
 #[test]
-fn the_recorded_cluster_s_defects_are_found() {
+fn defects_of_the_recorded_cluster_are_found() {
     let ran = cli().run(["check", "--manifests", HARBOR, "--format", "json"]);
     let report = json(ran.exits(1));
     assert_eq!(report["source"]["objects"], 711);
@@ -162,7 +162,7 @@ fn the_recorded_cluster_s_defects_are_found() {
 }
 
 #[test]
-fn one_namespace_has_its_own_findings_and_those_of_what_its_objects_use() {
+fn a_namespace_check_includes_findings_of_its_dependencies() {
     let run = |namespace: &str| {
         let ran = cli().run(["check", "-f", HARBOR, "--namespace", namespace, "--format", "json"]);
         json(&ran.stdout)
@@ -196,7 +196,7 @@ fn one_namespace_has_its_own_findings_and_those_of_what_its_objects_use() {
 }
 
 #[test]
-fn a_broken_file_is_named_and_the_good_ones_are_judged() {
+fn an_invalid_file_is_reported_and_valid_files_are_checked() {
     let cli = cli();
     cli.write("dump/a.yaml", CRASHING);
     cli.write("dump/broken.yaml", "apiVersion: v1\nkind: Service\nmetadata:\n  name: [b\n");
@@ -219,7 +219,7 @@ fn a_broken_file_is_named_and_the_good_ones_are_judged() {
 }
 
 #[test]
-fn a_folder_without_manifests_is_not_a_healthy_cluster() {
+fn a_directory_without_manifests_is_not_a_healthy_cluster() {
     let cli = cli();
     cli.write("empty/README.md", "nothing");
     check_refused(
@@ -244,7 +244,7 @@ fn manifests_may_come_from_the_standard_input() {
 }
 
 #[test]
-fn the_moment_and_the_namespace_can_be_chosen() {
+fn the_time_and_the_namespace_can_be_chosen() {
     let cli = cli();
     cli.write("pod.yaml", CRASHING);
     let run = |extra: &[&str]| {
@@ -258,7 +258,7 @@ fn the_moment_and_the_namespace_can_be_chosen() {
 }
 
 #[test]
-fn what_is_known_of_the_moment_of_files_is_said() {
+fn notes_give_the_export_time_of_files() {
     let cli = cli();
     cli.write("pods.json", pods(2, 0));
     cli.write(
@@ -278,7 +278,7 @@ spec: {leaseDurationSeconds: 40, renewTime: '2026-03-10T12:00:00.000000Z'}
 }
 
 #[test]
-fn parameters_change_what_counts() {
+fn parameters_change_the_findings() {
     let cli = cli();
     cli.write("pod.yaml", CRASHING);
     let codes = |extra: &[&str]| {
@@ -290,7 +290,7 @@ fn parameters_change_what_counts() {
 }
 
 #[test]
-fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
+fn partial_input_is_checked_and_missing_resources_are_reported() {
     let cli = cli();
     cli.write("dump/pods.json", pods(2, 0));
     let text = cli.run(["check", "-f", "dump"]);
@@ -311,7 +311,7 @@ fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
 }
 
 #[test]
-fn lists_of_all_that_a_check_reads_prove_what_it_proves() {
+fn complete_lists_of_the_resources_of_a_check_are_enough_to_pass_it() {
     let cli = cli();
     // An empty List means that no such objects exist.
     for check in ["pod-health", "route-health"] {
@@ -336,7 +336,7 @@ fn lists_of_all_that_a_check_reads_prove_what_it_proves() {
 }
 
 #[test]
-fn one_object_of_a_kind_is_not_all_of_its_kind() {
+fn a_single_object_is_not_treated_as_a_complete_list() {
     let node = "{apiVersion: v1, kind: Node, metadata: {name: worker-9}}";
     let cli = cli();
     cli.write("dump/pods.json", pods(1, 0));
@@ -392,7 +392,7 @@ fn reports_are_written_in_every_format() {
 }
 
 #[test]
-fn colours_and_progress_stay_out_of_what_is_not_a_terminal() {
+fn colors_and_progress_appear_only_on_a_terminal() {
     let cli = cli();
     cli.write("pod.yaml", CRASHING);
     let plain = cli.run(["check", "-f", "pod.yaml"]);
@@ -438,7 +438,7 @@ fn codes_are_chosen_changed_and_waived() {
 }
 
 #[test]
-fn the_least_role_names_what_the_checks_read() {
+fn the_minimal_role_lists_the_resources_that_checks_read() {
     let role = cli().run(["check", "--rbac", "--only", "pod-health,gateway-health"]).exits(0).to_owned();
     let role = object::yaml::parse(&role).expect("a manifest");
     let rules = role["rules"].items();
@@ -455,7 +455,7 @@ fn the_least_role_names_what_the_checks_read() {
 }
 
 #[test]
-fn an_earlier_moment_can_be_compared_with() {
+fn an_earlier_snapshot_can_be_compared() {
     let cli = cli();
     cli.write("now.yaml", CRASHING);
     cli.write(
@@ -467,7 +467,7 @@ fn an_earlier_moment_can_be_compared_with() {
 }
 
 #[test]
-fn the_list_of_checks_says_what_can_be_set() {
+fn the_list_of_checks_includes_parameters() {
     let cli = cli();
     let text = cli.run(["check", "--list"]);
     assert!(text.exits(0).contains("pod-health.not-ready-grace=15m"), "{}", text.stdout);
@@ -477,7 +477,7 @@ fn the_list_of_checks_says_what_can_be_set() {
 }
 
 #[test]
-fn a_live_cluster_is_read_page_by_page_and_what_is_refused_is_an_error() {
+fn a_live_cluster_is_read_in_pages_and_a_denied_request_is_an_error() {
     let cluster = FakeCluster::start();
     let cli = cli();
     cli.write("config", kubeconfig(&cluster.url()));
@@ -497,7 +497,7 @@ fn a_live_cluster_is_read_page_by_page_and_what_is_refused_is_an_error() {
 
 #[cfg(unix)]
 #[test]
-fn a_reader_that_goes_away_is_no_error() {
+fn a_closed_stdout_is_not_an_error() {
     let shell = Cli::new("/bin/sh");
     let script = format!(
         "'{}' check --manifests '{HARBOR}' --verbose | while read line; do exit 0; done; echo done",

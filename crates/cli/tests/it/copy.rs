@@ -49,7 +49,7 @@ fn up<'a>(cli: &'a Cli, kubeconfig: &str, more: &[&str]) -> RunningProcess<'a> {
 }
 
 #[test]
-fn a_copy_goes_into_another_cluster_under_other_names() {
+fn a_renamed_copy_loads_into_another_cluster() {
     let cli = cli();
     cli.write("shop.yaml", CLUSTER);
     let names = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames:\n- {from: shop, to: stage}\n- {from: nobody, to: x}\n";
@@ -93,7 +93,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
 }
 
 #[test]
-fn what_is_wrong_with_a_copy_is_said() {
+fn invalid_copy_input_is_reported() {
     let cli = cli();
     cli.write("not.tar.gz", "no archive");
     cli.write("names.yaml", "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: a}]\n");
@@ -130,7 +130,7 @@ fn codes(ran: &testkit::RunOutput) -> Vec<String> {
 }
 
 #[test]
-fn a_copy_without_names_says_the_same() {
+fn an_anonymized_copy_has_the_same_findings() {
     let cli = cli();
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
     let made = cli.run(["copy", "anonymize", "-f", harbor, "-o", "nobody.tar.gz"]);

@@ -38,7 +38,7 @@ fn found(report: &Value) -> BTreeSet<String> {
 }
 
 #[test]
-fn a_live_cluster_and_files_give_the_same_answer() {
+fn a_live_cluster_and_files_give_the_same_result() {
     let cli = cli();
     cli.write("declared.yaml", DECLARED);
     let (running, _) = DECLARED.rsplit_once("---").expect("three documents");
@@ -104,7 +104,7 @@ fn a_warning_exits_with_1_and_points_at_its_manifest() {
 }
 
 #[test]
-fn what_is_missing_is_said() {
+fn missing_input_is_reported() {
     let cli = cli();
     cli.write("a.yaml", "kind: ConfigMap\napiVersion: v1\nmetadata: {name: a, namespace: b}\n");
     cli.write("chart/deployment.yaml", "kind: Deployment\nspec: {{ .Values.spec }}\n");
@@ -125,7 +125,7 @@ fn what_is_missing_is_said() {
 }
 
 #[test]
-fn what_changes_while_somebody_watches_is_told() {
+fn watch_reports_changes() {
     let cli = cli();
     let pod = |state: &str| {
         format!(

@@ -32,7 +32,7 @@ fn held(cli: &Cli, directory: &str) -> BTreeMap<(String, String), Value> {
 }
 
 #[test]
-fn a_folder_of_the_first_release_opens_whole() {
+fn a_state_directory_of_the_first_release_loads_completely() {
     let cli = cli();
     // Written by commit fbf691c for a Deployment of two pods on two nodes.
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/state-1");
@@ -61,7 +61,7 @@ fn a_folder_of_the_first_release_opens_whole() {
 }
 
 #[test]
-fn what_was_exported_is_there_as_it_was_and_stays_so() {
+fn exported_objects_are_loaded_and_stay_unchanged() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);
     let running = up(&cli, &["--manifests", "dump.yaml", "--state", "state", "--speed", "100x"]);
@@ -145,7 +145,7 @@ fn assert_same_findings(cli: &Cli, dump: &Path) {
 }
 
 #[test]
-fn the_clock_may_begin_when_the_dump_was_made() {
+fn the_clock_can_start_at_the_time_of_the_dump() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);
     let running = up(&cli, &["--manifests", "dump.yaml", "--clock", "dump"]);

@@ -26,7 +26,7 @@ fn progress(cli: &Cli, directory: &str) -> serde_json::Value {
 }
 
 #[test]
-fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
+fn a_blind_search_finds_shrinks_and_reports_a_bug() {
     let cli = cli();
     let search =
         "explore k8s-129795 --blind --param replicas=8 --faults pauseWatch --runs 200 --stop-at-violation -o";
@@ -51,7 +51,7 @@ fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
 }
 
 #[test]
-fn the_story_of_a_wrong_status_names_the_update_that_never_happens() {
+fn the_report_of_a_wrong_status_names_the_missing_update() {
     let cli = cli();
     let template = "{metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}";
     let set = format!(
@@ -90,7 +90,7 @@ fn bugs_share_their_crds_also_after_a_merge() {
 }
 
 #[test]
-fn a_search_is_the_same_on_any_number_of_cores_and_after_a_break() {
+fn a_search_is_the_same_on_any_number_of_cores_and_when_resumed() {
     let cli = cli();
     run(&cli, "explore k8s-134937 --runs 48 --jobs 3 -o whole", 1);
     run(&cli, "explore k8s-134937 --runs 16 --jobs 1 -o parts", 1);
@@ -99,7 +99,7 @@ fn a_search_is_the_same_on_any_number_of_cores_and_after_a_break() {
 }
 
 #[test]
-fn a_search_whose_faults_never_strike_is_unknown() {
+fn a_search_whose_faults_never_fire_is_unknown() {
     let cli = cli();
     cli.write("idle.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: idle}, topology: {controllers: []}}");
     assert!(run(&cli, "explore idle.yaml --runs 4", 3).contains("inconclusive"));
@@ -141,7 +141,7 @@ fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
 }
 
 #[test]
-fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
+fn invalid_commands_are_rejected_and_overwrite_nothing() {
     let cli = cli();
     cli.write("mine/scenario.yaml", "mine");
     run(&cli, "explore k8s-134937 --fixed --runs 1 -o taken", 0);
@@ -165,7 +165,7 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
 }
 
 #[test]
-fn clients_look_at_the_past_and_at_what_a_process_believed() {
+fn a_recorded_run_serves_past_states_and_the_view_of_a_process() {
     for (input, then, pods) in [
         ("", "at 1m0s of", 3),
         ("stop one-daemon-pod-per-node\ncontinue\n", "is violated", 4),
@@ -201,7 +201,7 @@ fn any_scenario_has_curves_over_load() {
 }
 
 #[test]
-fn the_corpus_fails_broken_holds_fixed_and_is_listed() {
+fn the_corpus_is_listed_and_passes_only_with_its_fixes() {
     let cli = cli();
     assert!(run(&cli, "corpus --models --seeds 2", 0).matches("| 2 of 2 | 2 of 2 |").count() >= 39);
     assert!(run(&cli, "corpus k8s-142142 --seeds 1", 3).contains("guest build kubernetes@1.37.1"));

@@ -7,7 +7,7 @@ use object::{ObjectExt, Value, value, yaml};
 const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
 
 #[test]
-fn a_scenario_comes_of_manifests_and_wants_its_program() {
+fn a_scenario_is_generated_from_manifests_and_requires_its_program() {
     let cli = cli();
     let written = cli.run(["guest", "new", CONFIG, "--program", "databases.wasm"]);
     assert!(written.exits(0).contains("Wrote scenario.yaml"));
@@ -38,7 +38,7 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
 }
 
 #[test]
-fn what_is_no_operator_is_refused() {
+fn manifests_without_an_operator_are_rejected() {
     let cli = cli();
     cli.write("map.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}");
     let output = cli.run(["guest", "new", "map.yaml"]);
@@ -51,7 +51,7 @@ const DEFINITION: &str =
     include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
 
 #[test]
-fn a_program_gets_what_its_deployment_gives_it() {
+fn a_program_is_configured_from_its_deployment() {
     let cli = cli().with_input(format!("{MANAGER}{DEFINITION}"));
     assert!(cli.run(["guest", "new", "-"]).exits(0).contains("no value for environment variable KEY"));
     let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
@@ -65,7 +65,7 @@ fn a_program_gets_what_its_deployment_gives_it() {
 }
 
 #[test]
-fn of_several_deployments_one_has_to_be_named() {
+fn one_of_several_deployments_must_be_selected() {
     let cli = cli();
     cli.write("config/a.yaml", format!("{MANAGER}{DEFINITION}"));
     cli.write("config/b.yaml", MANAGER.replace("controller-manager", "other"));
@@ -260,7 +260,7 @@ fn guest_new_and_explore_take_the_same_options_and_reject_the_same_mistakes() {
 }
 
 #[test]
-fn a_run_that_takes_too_long_is_a_finding_and_the_last_one() {
+fn a_run_over_the_time_limit_is_a_finding_and_skips_the_remaining_seeds() {
     let cli = cli();
     let ran = cli.run(["simulate", "rolling-update", "--seeds", "50", "--jobs", "1", "--time-limit", "1ms"]);
     let stdout = ran.exits(1);

@@ -6,7 +6,7 @@ use std::path::Path;
 use testkit::{Cli, HttpReply, HttpServer, TestDir};
 
 #[test]
-fn an_interface_keeps_to_its_document_or_not() {
+fn openapi_probe_compares_an_api_with_its_document_and_contract() {
     const DOCUMENT: &str = r#"{"openapi": "3.0.0", "info": {"title": "shop", "version": "1"}, "paths": {"/orders": {"get": {
         "responses": {"200": {"content": {"application/json": {"schema": {"type": "array", "items": {
             "type": "object", "required": ["id"], "properties": {"id": {"type": "integer"}}}}}}}}}},
@@ -35,7 +35,7 @@ fn an_interface_keeps_to_its_document_or_not() {
 }
 
 #[test]
-fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
+fn every_protocol_is_probed_on_a_port_that_accepts_but_never_responds() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let port = listener.local_addr().expect("it is bound").port();
     let mut log = ProbeLog::new();
@@ -62,7 +62,7 @@ fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
 }
 
 #[test]
-fn mistakes_are_refused_before_anything_is_asked() {
+fn invalid_arguments_are_rejected_before_probing() {
     let usage_error = |cli: &Cli, words: &[&str]| {
         let ran = cli.run([&["probe"], words].concat());
         assert_eq!(ran.code, Some(2), "{}", ran.transcript());
@@ -94,7 +94,7 @@ fn mistakes_are_refused_before_anything_is_asked() {
 }
 
 #[test]
-fn services_name_what_is_asked_of_them() {
+fn service_annotations_define_probes() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{\"ready\": true}"));
     let port = server.url().rsplit(':').next().expect("a port").to_owned();
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
@@ -142,7 +142,7 @@ fn a_load_is_compared_with_an_earlier_one() {
 }
 
 #[test]
-fn every_accelerator_computes_what_it_must_or_is_told_of() {
+fn gpu_probe_reports_missing_and_faulty_devices() {
     let mut log = ProbeLog::new();
     let directory = TestDir::new();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");

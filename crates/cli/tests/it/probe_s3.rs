@@ -88,7 +88,7 @@ fn instance_metadata_is_not_requested_without_the_option() {
 }
 
 #[test]
-fn a_web_server_is_no_object_store_and_gets_no_write() {
+fn a_web_server_is_not_an_object_store_and_gets_no_write() {
     let server = HttpServer::start(|_| HttpReply::json(200, "hello"));
     let url = format!("s3://shop?write=true&endpoint={}", server.url());
     for query in ["", "index.html"] {

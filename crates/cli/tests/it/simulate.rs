@@ -7,7 +7,7 @@ use crate::support::{json, well_formed};
 const GATE: &str = "StaleControllerConsistencyReplicaSet";
 
 #[test]
-fn k8s_129795_is_reproduced_and_its_mitigation_holds() {
+fn k8s_129795_is_reproduced_and_its_mitigation_works() {
     let off = cli().run(["simulate", "k8s-129795", "--seeds", "3", "--format", "json"]);
     let off = json(off.exits(1));
     for run in off["runs"].as_array().expect("runs") {
@@ -92,7 +92,7 @@ fn the_number_of_pods_follows_the_lag() {
 }
 
 #[test]
-fn the_same_seeds_give_the_same_answer_in_fresh_processes() {
+fn the_same_seeds_give_the_same_result_in_new_processes() {
     let once =
         || cli().run(["simulate", "k8s-129795", "--seeds", "4", "--format", "json"]).exits(1).to_owned();
     assert_eq!(once(), once());
@@ -137,7 +137,7 @@ fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
 }
 
 #[test]
-fn a_page_shows_the_violation_the_figures_and_the_course_of_a_run() {
+fn the_html_report_shows_the_violation_measurements_and_timeline() {
     let cli = cli();
     let arguments = ["simulate", "k8s-129795", "--seeds", "3", "--param", "replicas=10", "-o", "run.html"];
     let output = cli.run(arguments);
@@ -161,7 +161,7 @@ fn a_page_shows_the_violation_the_figures_and_the_course_of_a_run() {
 }
 
 #[test]
-fn what_never_happened_is_a_failed_case() {
+fn unreached_properties_and_unfired_faults_are_junit_failures() {
     let junit = cli();
     let text = "apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {name: mine}\n\
                 topology: {controllers: [replicaset-controller], schedulers: 0, kubelets: false, provisioner: false}\n\
@@ -177,7 +177,7 @@ fn what_never_happened_is_a_failed_case() {
 }
 
 #[test]
-fn the_command_that_replays_names_the_file_of_a_scenario_of_ones_own() {
+fn the_replay_command_names_the_file_of_a_custom_scenario() {
     let cli = cli();
     let scenario = include_str!("../../../../scenarios/k8s-129795.yaml");
     cli.write("mine.yaml", scenario.replace("name: k8s-129795", "name: mine"));
@@ -190,7 +190,7 @@ fn the_command_that_replays_names_the_file_of_a_scenario_of_ones_own() {
 }
 
 #[test]
-fn what_does_not_exist_is_named() {
+fn unknown_names_are_reported() {
     let gate = cli().run(["simulate", "k8s-129795", "--gate", "Nope=true"]);
     gate.exits(2);
     assert!(gate.transcript().contains(GATE), "the gates that exist are told: {}", gate.transcript());
@@ -202,7 +202,7 @@ fn what_does_not_exist_is_named() {
 }
 
 #[test]
-fn a_mistake_in_a_scenario_file_is_told_with_its_line() {
+fn scenario_file_errors_include_the_line() {
     let cli = cli();
     let text = "apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {name: mine}\nstepz: []\n";
     cli.write("mine.yaml", text);

@@ -16,7 +16,7 @@ fn a_file_of_objects_may_be_the_list_that_kubectl_writes() {
 }
 
 #[test]
-fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
+fn the_first_failed_step_stops_the_run_and_rbac_lists_the_permissions() {
     let cluster = cli();
     let running = up(&cluster, &[]);
     let steps = "- {name: makes it, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: berth}, data: {ship: none}}}

@@ -10,7 +10,7 @@ fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value
 }
 
 #[test]
-fn the_demo_fits_on_one_screen_and_leaves_a_report_in_every_form() {
+fn the_demo_fits_on_one_screen_and_writes_every_report_format() {
     let cli = cli();
     let text = cli.run(["demo"]).exits(0).to_owned();
     for wanted in ["Decision: No-go\n", "FAIL  Health", "FAIL  Upgrade", "POD_NOT_READY", "seaworthy check"] {
@@ -49,7 +49,7 @@ fn the_seed_decides_the_report() {
 }
 
 #[test]
-fn a_fault_that_is_left_out_is_not_found() {
+fn an_omitted_fault_is_not_found() {
     let cli = cli();
     let text = cli.run(["demo", "-v", "--without", "memory-leak"]).exits(0).to_owned();
     assert!(!text.contains("POD_OOM_KILLED"), "{text}");
@@ -64,7 +64,7 @@ fn a_fault_that_is_left_out_is_not_found() {
 }
 
 #[test]
-fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
+fn an_existing_cluster_is_checked_and_tested_on_a_copy() {
     let cli = cli();
     cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
     // Most kinds are missing from the dump, so some checks are incomplete. Findings take precedence in the
@@ -93,7 +93,7 @@ fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
 }
 
 #[test]
-fn workloads_without_what_a_cluster_adds_to_them_are_tried_to_the_end() {
+fn manifests_without_server_set_fields_complete_a_trial() {
     let cli = cli();
     // A Deployment that was exported without its ReplicaSet, and neither has the defaults of its template.
     cli.write(
@@ -123,7 +123,7 @@ spec:
 }
 
 #[test]
-fn what_was_not_exported_is_not_taken_for_gone() {
+fn objects_missing_from_an_export_are_not_treated_as_deleted() {
     // The dump has neither the Deployment nor the node of the pods.
     let whole = include_str!("../fixtures/small-cluster.yaml");
     let is_kept =
@@ -151,7 +151,7 @@ fn what_was_not_exported_is_not_taken_for_gone() {
 }
 
 #[test]
-fn a_live_cluster_is_only_read_and_what_cannot_be_tried_on_it_is_said() {
+fn a_live_cluster_is_only_read_and_skipped_tests_are_reported() {
     let server = FakeCluster::start();
     let cli = cli();
     cli.write("config", kubeconfig(&server.url()));
@@ -167,7 +167,7 @@ fn a_live_cluster_is_only_read_and_what_cannot_be_tried_on_it_is_said() {
 }
 
 #[test]
-fn bad_input_is_told_and_leaves_nothing_that_looks_like_a_result() {
+fn bad_input_is_reported_and_leaves_no_report() {
     let cli = cli();
     cli.write("empty/.keep", "");
     cli.write("broken/a.yaml", "kind: [\n");
@@ -242,7 +242,7 @@ fn causes(cli: &testkit::Cli) -> BTreeSet<String> {
 }
 
 #[test]
-fn causes_of_failed_upgrades_are_found_and_what_is_like_them_is_left_alone() {
+fn causes_of_failed_upgrades_are_found_without_false_positives() {
     let cli = cli();
     cli.write("dump/all.json", include_str!("../fixtures/upgrade-causes.json"));
     let found = causes(&cli);

@@ -33,7 +33,7 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
 
 /// On a staging cluster, the plan's own commands perform the upgrade, and the first failure stops it.
 #[test]
-fn a_plan_is_carried_out_on_a_cluster_that_runs() {
+fn a_plan_is_executed_on_a_running_cluster() {
     let cli = cli();
     let plan = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.36.3\nsoak: 1s\ndrainTimeout: 2s\nsteps:\n\
                 - {upgrade: controllers, to: 1.36.9, run: 'echo $PART $RELEASE >> done.txt'}\n\
@@ -87,7 +87,7 @@ fn a_cluster_has_a_default_storage_class_and_its_server_has_endpoints() {
 }
 
 #[test]
-fn a_port_that_is_taken_is_named_with_what_to_do() {
+fn a_port_in_use_is_reported_with_a_hint() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = taken.local_addr().expect("an address").to_string();
     let ran = cli().run(["up", "--listen", &address]);
@@ -111,7 +111,7 @@ fn an_address_is_an_ip_address_or_localhost_with_a_port() {
 }
 
 #[test]
-fn what_is_wrong_with_a_file_is_said_with_its_place() {
+fn file_errors_include_the_position() {
     let cases: [(&[&str], &str); 14] = [
         (
             &["--token-auth-file", "bad-tokens"],
@@ -147,7 +147,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
 }
 
 #[test]
-fn what_a_cluster_held_is_there_after_a_restart() {
+fn objects_survive_a_restart() {
     let cli = cli();
     cli.write(
         "map.yaml",
@@ -162,7 +162,7 @@ fn what_a_cluster_held_is_there_after_a_restart() {
 }
 
 #[test]
-fn a_scenario_happens_to_a_cluster_that_is_up() {
+fn a_scenario_runs_on_a_served_cluster() {
     let cli = cli();
     let ended = up(&cli, &["--scenario", "k8s-129795", "--speed", "max"]).terminate();
     assert!(ended.exits(0).contains("scenario k8s-129795"), "{}", ended.transcript());

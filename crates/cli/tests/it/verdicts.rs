@@ -63,7 +63,7 @@ fn trial_fails_only_clusters_that_an_upgrade_would_break() {
 }
 
 #[test]
-fn new_manifests_are_judged_as_the_api_server_would() {
+fn new_manifests_are_validated_like_the_api_server_does() {
     let cluster = Path::new(CRATE).join("tests/fixtures/verdicts/clusters/trial-healthy-cluster.yaml");
     let verdicts = for_each(&files("with"), |manifests| {
         let text = trial(name(manifests), &cluster, &["--with", manifests.to_str().unwrap()]);

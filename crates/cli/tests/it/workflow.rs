@@ -42,7 +42,7 @@ fn steps_share_their_files_and_leave_artifacts() {
 }
 
 #[test]
-fn conditions_retries_and_reversed_steps_are_kept_to() {
+fn conditions_retries_and_negative_steps_are_honored() {
     let cli = cli();
     let spec = r#"
   steps:
@@ -70,7 +70,7 @@ fn conditions_retries_and_reversed_steps_are_kept_to() {
 
 /// A step that could not run is an error, whatever the exit code of its script.
 #[test]
-fn what_could_not_run_is_an_error() {
+fn a_step_that_cannot_run_is_an_error() {
     let cli = cli();
     let missing = [
         ("shell: 'no-such-tool --check || true'", "no-such-tool"),
@@ -93,7 +93,7 @@ fn what_could_not_run_is_an_error() {
 }
 
 #[test]
-fn a_step_whose_time_is_up_ends_with_all_that_it_started() {
+fn a_step_timeout_kills_its_child_processes() {
     let cli = cli();
     let spec = "  steps:\n  - {name: it, timeout: 1s, shell: 'sleep 4321 & sleep 4321'}\n";
     let (ran, report) = run(&cli, spec, &[]);
@@ -104,7 +104,7 @@ fn a_step_whose_time_is_up_ends_with_all_that_it_started() {
 }
 
 #[test]
-fn mistakes_are_told_on_all_levels_with_their_places() {
+fn errors_at_every_level_include_their_position() {
     let cli = cli();
     let file = "apiVersion: testworkflows.testkube.io/v1
 kind: TestWorkflow
@@ -164,7 +164,7 @@ fn the_last_line_says_what_happened() {
 
 /// Runs the workflows from Testkube's own test suite that need only a shell.
 #[test]
-fn public_workflows_end_as_their_authors_say() {
+fn public_workflows_have_their_expected_results() {
     let Some(shared) = testkit::shared_data("testkube") else { return };
     let directory = shared.join("test/special-cases");
     let cli = cli();
@@ -200,7 +200,7 @@ fn public_workflows_end_as_their_authors_say() {
 }
 
 #[test]
-fn runs_of_one_group_wait_for_each_other_or_end_each_other() {
+fn runs_of_one_concurrency_group_wait_or_cancel_each_other() {
     let cli = cli();
     let group = format!("test-{}", std::process::id());
     let file = |name: &str, more: &str, step: &str| {
@@ -314,7 +314,7 @@ fn a_step_is_retried_after_its_own_timeout() {
 }
 
 #[test]
-fn a_quoted_not_found_message_is_no_missing_command() {
+fn a_quoted_not_found_message_is_not_a_missing_command() {
     let spec = r#"
   steps:
   - {name: quotes, shell: 'echo "/bin/sh: 1: migrate: not found"'}

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_of_the_caller_reaches_the_program() {
+    fn the_program_does_not_inherit_the_environment() {
         let ran = shell()
             .with_env("GIVEN", "yes")
             .run(["-c", "echo $CARGO_MANIFEST_DIR-$GIVEN-$NO_COLOR; pwd; echo $HOME"]);
@@ -310,13 +310,13 @@ mod tests {
     }
 
     #[test]
-    fn output_errors_and_exit_code_are_told_apart() {
+    fn stdout_stderr_and_exit_code_are_captured_separately() {
         let ran = shell().run(["-c", "echo out; echo err >&2; exit 3"]);
         assert_eq!(ran.transcript(), "out\n[stderr]\nerr\n[exit 3]\n");
     }
 
     #[test]
-    fn input_and_files_are_those_of_the_test() {
+    fn the_program_gets_the_input_and_files_of_the_test() {
         let cli = shell().with_input("given\n");
         cli.write("in/a.txt", "file\n");
         let ran = cli.run(["-c", "read line; read file < in/a.txt; echo $line $file > out.txt"]);
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn much_output_and_unread_input_do_not_block() {
+    fn large_output_and_unread_input_do_not_block() {
         let ran = shell()
             .with_input(vec![b'x'; 1 << 20])
             .run(["-c", "i=0; while [ $i -lt 20000 ]; do echo 0123456789; i=$((i+1)); done"]);
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_goes_on_can_be_ended() {
+    fn a_running_program_can_be_terminated() {
         let cli = shell();
         let script = "trap 'echo bye; exit 7' TERM; echo ready > file; while :; do /bin/sleep 0.01; done";
         let mut running = cli.spawn(["-c", script]);
@@ -343,7 +343,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "ran longer than 0 s")]
-    fn a_program_that_hangs_is_ended() {
+    fn a_hanging_program_is_killed() {
         shell().with_timeout(Duration::from_millis(50)).run(["-c", "while :; do :; done"]);
     }
 }

@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn cases_have_commands_arguments_inputs_and_places() {
+    fn cases_have_commands_arguments_inputs_and_positions() {
         let file = file(TWO);
         let [add, say] = file.cases() else { panic!("{file:?}") };
         assert_eq!((add.command.as_str(), add.input.as_str(), add.at.as_str()), ("add", "4\n5\n", "t.txt:2"));
@@ -353,18 +353,18 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "-13\n+12")]
-    fn a_wrong_answer_is_shown_as_a_difference() {
+    fn wrong_output_is_shown_as_a_diff() {
         file(&TWO.replace("12", "13")).check(sum);
     }
 
     #[test]
     #[should_panic(expected = "t.txt:1: there is no command \"jump\"")]
-    fn an_unknown_command_is_no_answer() {
+    fn an_unknown_command_fails() {
         file("jump\n----\n").check(sum);
     }
 
     #[test]
-    fn a_rewritten_file_differs_only_in_its_answers() {
+    fn rewriting_changes_only_the_expected_output() {
         let wrong = TWO.replace("12", "13").replace("a\n\nb", "nothing");
         let wrong = file(&wrong);
         let answers: Vec<String> = wrong.cases.iter().map(|case| ended(sum(case))).collect();
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_are_empty_or_have_empty_lines_survive_rewriting() {
+    fn empty_output_and_blank_lines_survive_rewriting() {
         for answer in ["", "\n", "a\n\nb\n", " \n"] {
             let rewritten =
                 file("x\n----\nold\n\ny\n----\n").with_answers(&[answer.to_owned(), "z\n".to_owned()]);
@@ -385,12 +385,12 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "the answer has a line ----")]
-    fn an_answer_that_would_end_its_case_is_refused() {
+    fn output_that_would_end_its_case_is_rejected() {
         file("x\n----\n").check(|_| "a\n----\nb".to_owned());
     }
 
     #[test]
-    fn what_is_no_case_is_refused_with_its_place() {
+    fn parse_errors_include_the_position() {
         for (text, reason) in [
             ("", "holds no case"),
             ("# only this\n", "holds no case"),
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn the_files_of_a_folder_are_run_in_order() {
+    fn the_files_of_a_directory_run_in_order() {
         let test_dir = TestDir::new();
         test_dir.write("data/b.txt", "say text=b\n----\nb\n");
         test_dir.write("data/a.txt", "say text=a\n----\na\n");
@@ -428,7 +428,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "holds no *.txt")]
-    fn a_folder_without_files_is_no_test() {
+    fn an_empty_directory_fails() {
         let test_dir = TestDir::new();
         test_dir.write("data/notes.md", "");
         each_file(test_dir.path().to_str().unwrap(), "data", |file| file.check(sum));

@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_what_the_test_says_and_remembers_what_was_asked() {
+    fn sends_the_handlers_replies_and_records_requests() {
         let server = HttpServer::start(|request| match request.path() {
             "/pods" => HttpReply::json(200, request.parameter("limit").unwrap_or("none")),
             _ => HttpReply::json(404, "{}").with_header("Retry-After", "1"),

@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_are_apart_and_vanish() {
+    fn directories_are_distinct_and_removed_on_drop() {
         let one = TestDir::new();
         let two = TestDir::new();
         let file = one.write("deep/down/a.txt", "x");

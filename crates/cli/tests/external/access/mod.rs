@@ -458,7 +458,7 @@ fn newest_kubectl() -> Option<PathBuf> {
 }
 
 #[test]
-fn what_kubectl_reaches_is_reached_in_the_same_way() {
+fn connections_and_authentication_match_kubectl() {
     // Without kubectl our side is still compared with the table, but the test counts as skipped.
     let kubectl = newest_kubectl();
     let name = "tests/access/table.txt";
@@ -490,7 +490,7 @@ fn what_kubectl_reaches_is_reached_in_the_same_way() {
 
 /// The ServiceAccount token is at a fixed system path, so this test needs its own mount namespace.
 #[test]
-fn a_pod_asks_as_its_service_account() {
+fn a_pod_authenticates_as_its_service_account() {
     let fixture = Fixture::new();
     let shell =
         Cli::new("/bin/sh").with_env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");

@@ -83,7 +83,7 @@ impl Browser {
 }
 
 #[test]
-fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
+fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
     with_tools(|| {
         let cli = cli();
         let browser = Browser::start(&cli)?;

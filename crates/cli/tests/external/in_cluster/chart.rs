@@ -43,7 +43,7 @@ pub fn arguments(workload: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn the_roles_are_those_that_the_commands_ask_for() {
+fn the_roles_match_the_rbac_output_of_the_commands() {
     with_tools(|| {
         let cli = cli();
         let required_rules = |words: &[&str]| {

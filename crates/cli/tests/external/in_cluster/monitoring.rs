@@ -100,7 +100,7 @@ fn lint(cli: &Cli, url: &str) {
 }
 
 #[test]
-fn what_the_cronjob_pushes_answers_every_query() {
+fn metrics_pushed_by_the_cronjob_satisfy_every_query() {
     with_tools(|| {
         let cli = cli();
         let port = free_port();
@@ -170,7 +170,7 @@ fn each_cluster_of_a_fleet_has_its_own_panel() {
 }
 
 #[test]
-fn what_the_server_shows_answers_every_query() {
+fn metrics_of_the_server_satisfy_every_query() {
     with_tools(|| {
         let cli = cli();
         let objects = render(&cli, &format!("{VALUES},mode=serve,serviceMonitor.enabled=true"))?;

@@ -108,7 +108,7 @@ fn pod(name: &str, label: &str) -> Value {
 }
 
 #[test]
-fn webhooks_on_this_machine_change_and_refuse_objects() {
+fn local_webhooks_mutate_and_deny_objects() {
     let (bundle, (certificate, key)) = signed();
     let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
@@ -138,7 +138,7 @@ fn webhooks_on_this_machine_change_and_refuse_objects() {
 }
 
 #[test]
-fn a_service_that_leads_out_of_the_cluster_is_followed() {
+fn a_webhook_service_can_point_outside_the_cluster() {
     let (certificate, key) = self_signed();
     let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
@@ -156,7 +156,7 @@ fn a_service_that_leads_out_of_the_cluster_is_followed() {
 }
 
 #[test]
-fn what_is_wrong_with_a_webhook_is_told_in_the_words_of_the_real_server() {
+fn webhook_errors_match_those_of_the_real_api_server() {
     let (certificate, key) = self_signed();
     let server = WebhookServer::start((&certificate, &key), answer);
     let cli = cli();
@@ -186,7 +186,7 @@ fn what_is_wrong_with_a_webhook_is_told_in_the_words_of_the_real_server() {
 }
 
 #[test]
-fn time_that_jumps_stands_still_while_a_webhook_is_asked() {
+fn simulated_time_pauses_during_a_webhook_call() {
     for speed in ["max", "step"] {
         let cli = cli();
         let (running, api) = up(&cli, speed);
