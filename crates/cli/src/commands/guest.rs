@@ -104,6 +104,7 @@ impl GoArgs {
 
 pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let mut library = Library::open(&cache_directory()?);
+
     match &args.what {
         GuestSubcommand::List => {
             let releases = library.releases();
@@ -129,6 +130,7 @@ pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
                         "--check, --tags and --ldflags apply only to your own programs, not to kubernetes@VERSION",
                     ));
                 }
+
                 let bar = console.progress(&args.package);
                 let built = kubernetes::build(&library, release, &|what| bar.set_message(what.to_owned()));
                 bar.finish_and_clear();
