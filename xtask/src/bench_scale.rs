@@ -1,12 +1,10 @@
-//! `cargo xtask bench-scale`: measures the simulator beside an earlier commit and upstream's control plane.
+//! `cargo xtask bench-scale`: measures the simulator beside upstream's control plane.
 //!
 //! The cases are in crates/cli/benches/scale.
 
-use crate::{Failure, reference, root, steps};
+use crate::{Failure, reference, steps};
 use std::path::PathBuf;
 
-/// The commit that the targets are relative to.
-const BASELINE: &str = "a49b962907c341feffec44a7b6edcc808f91d6cc";
 const PEER: &str = "peer";
 
 const USAGE: &str = "\
@@ -16,7 +14,6 @@ Runs the cases whose names begin with a CASE, or all cases. The names begin with
 rolling-update, load, demo, overload and peer.
 
   --binary FILE         the program to measure, instead of a release build of this directory
-  --baseline FILE       a release build of a49b962, instead of building it into target/baseline
   --time-limit SECONDS  the limit of each run of seaworthy (1800)
   --kubernetes DIR      the peer's kube-* programs and etcd, instead of those that cargo xtask reference builds
   --kwok FILE           the peer's kwok, instead of the one in PATH";
@@ -24,7 +21,6 @@ rolling-update, load, demo, overload and peer.
 #[derive(Default)]
 struct Options {
     binary: Option<PathBuf>,
-    baseline: Option<PathBuf>,
     time_limit: Option<String>,
     kubernetes: Option<PathBuf>,
     kwok: Option<PathBuf>,
@@ -36,6 +32,7 @@ impl Options {
         let usage = || Failure::new(USAGE, "");
         let mut options = Self::default();
         let mut rest = arguments.iter();
+
         while let Some(argument) = rest.next() {
             // The programs run in other directories.
             let mut path = || {
@@ -44,7 +41,6 @@ impl Options {
             };
             match argument.as_str() {
                 "--binary" => options.binary = Some(path()?),
-                "--baseline" => options.baseline = Some(path()?),
                 "--kubernetes" => options.kubernetes = Some(path()?),
                 "--kwok" => options.kwok = Some(path()?),
                 "--time-limit" => options.time_limit = Some(rest.next().ok_or_else(usage)?.clone()),
@@ -58,43 +54,21 @@ impl Options {
 
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let options = Options::parse(arguments)?;
+
     let mut command =
         steps::cargo(&["bench", "--locked", "--package", "seaworthy", "--bench", "scale", "--"]);
     command.args(&options.cases);
-    let needs_baseline = |case: &String| case != PEER && !case.starts_with("overload");
-    if options.cases.is_empty() || options.cases.iter().any(needs_baseline) {
-        command.arg("--baseline").arg(options.baseline.map_or_else(build_baseline, Ok)?);
-    }
     if let Some(binary) = &options.binary {
         command.arg("--binary").arg(binary);
     }
     if let Some(seconds) = &options.time_limit {
         command.args(["--time-limit", seconds]);
     }
-    // A missed target is no reason to omit the peer.
+
+    // A failed case is no reason to omit the peer.
     let ours = steps::run(&mut command, "");
     if options.cases.is_empty() || options.cases.iter().any(|case| PEER.starts_with(case)) {
         reference::peer::run(options.kubernetes, options.kwok)?;
     }
     ours
-}
-
-/// Builds the baseline from git with its own release profile, once.
-fn build_baseline() -> Result<PathBuf, Failure> {
-    let directory = root().join("target/baseline");
-    let binary = directory.join("target/release/seaworthy");
-    if binary.is_file() {
-        return Ok(binary);
-    }
-    let help = "fetch the whole history with git fetch --unshallow, or pass --baseline FILE";
-    let archive = steps::in_workspace("git").args(["archive", BASELINE]).output().ok();
-    let archive = archive.filter(|output| output.status.success());
-    let archive =
-        archive.ok_or_else(|| Failure::new(format!("git cannot read the commit {BASELINE}"), help))?;
-    let unpacked = tar::Archive::new(&archive.stdout[..]).unpack(&directory);
-    unpacked.map_err(|error| Failure::new(format!("{}: {error}", directory.display()), ""))?;
-    let mut build =
-        steps::cargo(&["build", "--release", "--locked", "--package", "seaworthy", "--target-dir", "target"]);
-    steps::run(build.current_dir(&directory), "")?;
-    Ok(binary)
 }

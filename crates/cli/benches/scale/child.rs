@@ -58,12 +58,15 @@ impl Runner {
         let mut cpu_seconds = 0.0;
         let mut wall_seconds = f64::INFINITY;
         let mut peak_mb = 0.0_f64;
+
         while cpu_seconds < SAMPLE_CPU_SECONDS_MIN {
             let (wall, peak) = self.run(program, arguments).map_err(|error| error.to_string())?;
-            (wall_seconds, peak_mb) = (wall_seconds.min(wall.as_secs_f64()), peak_mb.max(peak));
+            wall_seconds = wall_seconds.min(wall.as_secs_f64());
+            peak_mb = peak_mb.max(peak);
             cpu_seconds = children_cpu_seconds()? - before;
             runs += 1.0;
         }
+
         let output = fs::read(self.directory.join("stdout")).map_err(|error| error.to_string())?;
         let report = json::parse(&output).map_err(|error| format!("the output is not JSON: {error}"))?;
         Ok(Run { cpu_seconds: cpu_seconds / runs, wall_seconds, peak_mb, report })
@@ -76,6 +79,7 @@ impl Runner {
         command.env_clear().env("HOME", &self.directory).stdin(Stdio::null());
         command.stdout(File::create(self.directory.join("stdout"))?);
         command.stderr(File::create(self.directory.join("stderr"))?);
+
         let start = Instant::now();
         let mut child = command.spawn()?;
         let mut peak = 0.0_f64;
@@ -87,6 +91,7 @@ impl Runner {
                 None => std::thread::sleep(POLL),
             }
         }
+
         child.kill()?;
         child.wait()?;
         Err(std::io::Error::other(format!("did not finish in {} s", self.time_limit.as_secs())))

@@ -1,4 +1,4 @@
-//! Measures the simulator against its targets, beside an earlier build: `cargo xtask bench-scale`.
+//! Measures the time and memory that the simulator needs for large clusters: `cargo xtask bench-scale`.
 //!
 //! docs/concepts/performance.md describes the method.
 
@@ -30,6 +30,7 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
+
     std::fs::create_dir_all(&bench.runner.directory).expect("the build directory is writable");
     for (name, case) in CASES {
         if selected.is_empty() || selected.iter().any(|prefix| name.starts_with(prefix)) {
@@ -38,8 +39,9 @@ fn main() -> ExitCode {
         }
     }
     drop(std::fs::remove_dir_all(&bench.runner.directory));
-    println!("Failed runs, missed requirements and different results: {}", bench.table.problems);
-    ExitCode::from(u8::from(bench.table.problems > 0))
+
+    println!("Failed runs: {}", bench.table.failures);
+    ExitCode::from(u8::from(bench.table.failures > 0))
 }
 
 /// Returns the bench, and the prefixes that select its cases.
@@ -48,9 +50,9 @@ fn parse() -> Result<(Bench, Vec<String>), String> {
     let mut bench = Bench {
         runner: Runner { directory, time_limit: TIME_LIMIT, exit_code: 0 },
         binary: env!("CARGO_BIN_EXE_seaworthy").into(),
-        baseline: None,
         table: Table::default(),
     };
+
     let mut selected = Vec::new();
     let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
     while let Some(argument) = arguments.next() {
@@ -58,7 +60,6 @@ fn parse() -> Result<(Bench, Vec<String>), String> {
         let program = |path: String| std::fs::canonicalize(&path).map_err(|error| format!("{path}: {error}"));
         match argument.as_str() {
             "--binary" => bench.binary = program(value()?)?,
-            "--baseline" => bench.baseline = Some(program(value()?)?),
             "--time-limit" => {
                 let seconds = value()?.parse().map_err(|_| "--time-limit needs a number of seconds")?;
                 bench.runner.time_limit = Duration::from_secs(seconds);

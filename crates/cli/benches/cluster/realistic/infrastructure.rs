@@ -76,6 +76,7 @@ impl Cluster<'_> {
     pub(super) fn volume(&mut self, app: &App<'_>, claim: &str, node: usize) {
         let handle = digits(self.objects);
         let name = format!("pvc-{handle}");
+
         let claim = self.add(
             app.object("v1", "PersistentVolumeClaim", claim)
                 .with(&["metadata", "finalizers"], value!(["kubernetes.io/pvc-protection"]))
@@ -93,6 +94,7 @@ impl Cluster<'_> {
                     value!({"phase": "Bound", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "20Gi"}}),
                 ),
         );
+
         let zone = value!({"key": ZONE_LABEL, "operator": "In", "values": [zone_of(node)]});
         self.add(value!({
             "apiVersion": "v1", "kind": "PersistentVolume",
@@ -112,6 +114,7 @@ impl Cluster<'_> {
             },
             "status": {"phase": "Bound", "lastPhaseTransitionTime": CREATED},
         }));
+
         self.volumes_on[node].push(format!("kubernetes.io/csi/{DRIVER}^{handle}"));
         let hash = sha256_hex(format!("{handle}{DRIVER}{}", node_name(node)).as_bytes());
         self.add(value!({
@@ -181,7 +184,11 @@ fn node(number: usize) -> Value {
         "kubernetes.io/arch": "amd64", "kubernetes.io/os": "linux", "node.kubernetes.io/instance-type": "standard-32",
         "topology.kubernetes.io/region": "north", "example.com/node-pool": "general",
     });
-    let condition = |kind: &str, status: &str, reason: &str| value!({"type": kind, "status": status, "reason": reason, "lastHeartbeatTime": TIME, "lastTransitionTime": CREATED});
+    let condition = |kind: &str, status: &str, reason: &str| {
+        value!({
+            "type": kind, "status": status, "reason": reason, "lastHeartbeatTime": TIME, "lastTransitionTime": CREATED,
+        })
+    };
     let images = (0..IMAGES_PER_NODE).map(|image| {
         let repository = format!("registry.example/base/image-{image}");
         value!({
@@ -190,6 +197,7 @@ fn node(number: usize) -> Value {
         })
     });
     let range = format!("{}.0/24", pod_network(number));
+
     value!({
         "apiVersion": "v1", "kind": "Node",
         "metadata": {

@@ -71,6 +71,7 @@ impl Cluster<'_> {
         let replicas = integer(app.replicas);
         let hash = &digits(self.objects)[..10];
         let revision = format!("{}-{hash}", app.name);
+
         let claim = value!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": claim_spec()});
         let set = self.add(
             replicated(app, "StatefulSet", app.name, &template, replicas)
@@ -87,6 +88,7 @@ impl Cluster<'_> {
                 .with(&["status", "updateRevision"], revision.as_str()),
         );
         self.revision(app, &set, "controller.kubernetes.io/hash", hash);
+
         let mut pods = Vec::new();
         for replica in 0..app.replicas {
             let node = self.place(app, replica);
@@ -104,6 +106,7 @@ impl Cluster<'_> {
                 .with(&["metadata", "labels", "apps.kubernetes.io/pod-index"], replica.to_string());
             pods.push((self.pod(&set, &template, &name, node), node));
         }
+
         self.surroundings(app, &pods);
     }
 
