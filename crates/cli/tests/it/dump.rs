@@ -126,8 +126,8 @@ fn a_check_of_the_copy_finds_what_a_check_of_the_dump_finds() {
 
 #[test]
 fn a_check_of_a_large_copy_finds_what_a_check_of_its_dump_finds() {
-    let Some(harbor) = testkit::shared_data("harbor") else { return };
-    assert_same_findings(&cli(), &harbor);
+    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+    assert_same_findings(&cli(), Path::new(harbor));
 }
 
 fn assert_same_findings(cli: &Cli, dump: &Path) {

@@ -165,13 +165,13 @@ fn the_last_line_says_what_happened() {
 /// Runs the workflows from Testkube's own test suite that need only a shell.
 #[test]
 fn public_workflows_have_their_expected_results() {
-    let Some(shared) = testkit::shared_data("testkube") else { return };
-    let directory = shared.join("test/special-cases");
+    let Some(testkube) = testkit::third_party_data("testkube") else { return };
+    let directory = testkube.join("test/special-cases");
     let cli = cli();
     let path = |path: PathBuf| path.display().to_string();
     let good = path(directory.join("special-cases.yaml"));
     let bad = path(directory.join("edge-cases-expected-fails.yaml"));
-    let templates = path(shared.join("k8s/templates"));
+    let templates = path(testkube.join("k8s/templates"));
     let passes = "global-env step-env-override env-expression-env-not-set workingdir-override optional-step-failed \
         conditional-step-skipped conditional-step-passed step-retry negative-step custom-shared-volume-steps step-timeout-ok \
         missing-env-secret missing-configmap-key artifact-double-asterisk execute-workflows-selector-matchlabels \

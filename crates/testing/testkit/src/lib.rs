@@ -31,5 +31,5 @@ pub use cli::{Cli, RunOutput, RunningProcess};
 pub use datadriven::{Case, DataFile, ParseError, each_file, each_text, expect_file, shows};
 pub use http::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServer};
 pub use poll::poll;
-pub use skip::{Unavailable, find_tool, shared_data, skip, with_tools};
+pub use skip::{Unavailable, find_tool, skip, third_party_data, with_tools};
 pub use test_dir::TestDir;

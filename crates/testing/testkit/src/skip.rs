@@ -68,15 +68,30 @@ pub fn find_tool(name: &str) -> Option<PathBuf> {
     directories.map(|directory| directory.join(name)).find(|path| path.is_file())
 }
 
-/// Returns an optional data set from `../shared/data` next to the checkout, or records a skip if it is not there.
-pub fn shared_data(name: &str) -> Option<PathBuf> {
-    let relative = format!("../shared/data/{name}");
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(&relative);
-    if !path.is_dir() {
-        skip(format!("needs {relative}, which is not part of the repository"));
+/// Returns a data set that other people wrote, and that is therefore not part of the repository.
+///
+/// The variable `SEAWORTHY_TEST_DATA` names the directory that has the data sets. Without it, this records a skip.
+///
+/// # Panics
+///
+/// Panics if the variable is set and its directory lacks the data set.
+#[track_caller]
+pub fn third_party_data(name: &str) -> Option<PathBuf> {
+    let Some(directory) = std::env::var_os("SEAWORTHY_TEST_DATA").filter(|value| !value.is_empty()) else {
+        skip(format!("needs the third-party data set `{name}` in the directory SEAWORTHY_TEST_DATA"));
         return None;
-    }
-    Some(path)
+    };
+    Some(data_set(Path::new(&directory), name))
+}
+
+#[track_caller]
+fn data_set(directory: &Path, name: &str) -> PathBuf {
+    // Each test runs in the directory of its own crate.
+    assert!(directory.is_absolute(), "SEAWORTHY_TEST_DATA must be an absolute path");
+
+    let path = directory.join(name);
+    assert!(path.is_dir(), "SEAWORTHY_TEST_DATA is set, but {} is not a directory", path.display());
+    path
 }
 
 #[cfg(test)]
@@ -87,6 +102,12 @@ mod tests {
     #[should_panic(expected = "must not be skipped in CI: no nginx")]
     fn a_missing_required_tool_fails_in_ci() {
         Unavailable::Required("no nginx".to_owned()).skip_or_fail(true);
+    }
+
+    #[test]
+    #[should_panic(expected = "SEAWORTHY_TEST_DATA is set, but")]
+    fn a_data_directory_without_the_data_set_fails() {
+        data_set(Path::new(env!("CARGO_MANIFEST_DIR")), "no-such-data");
     }
 
     #[test]

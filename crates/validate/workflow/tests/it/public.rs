@@ -59,7 +59,7 @@ fn files(directory: &Path, found: &mut Vec<PathBuf>) {
 
 #[test]
 fn plans_run_what_the_files_say_in_that_order() {
-    let Some(directory) = testkit::shared_data("testkube") else { return };
+    let Some(directory) = testkit::third_party_data("testkube") else { return };
     let mut paths = Vec::new();
     files(&directory, &mut paths);
     let mut compared = 0;
