@@ -4,8 +4,8 @@
 //! This is not part of `cargo xtask test`, because the build needs Go and takes longer than everything else
 //! together.
 
-use crate::test::{Nextest, Summary};
-use crate::{Failure, steps};
+use crate::test::Nextest;
+use crate::{Failure, steps, tier};
 
 /// The versions to build. 1.35 is the last one before the feature gates of KEP-5647, and the recordings are
 /// from 1.36.3.
@@ -14,6 +14,9 @@ const RELEASES: [&str; 4] = ["1.35.4", "1.36.3", "1.37.1", "1.37.2"];
 /// The features that enable the tests of real controllers.
 pub(crate) const FEATURES: &str = "seaworthy/real-controllers,seaworthy-guest/real-controllers";
 
+const TESTS: &str =
+    "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^(go_operators|operator_health)::/))";
+
 /// Builds the missing versions and runs the tests. With arguments, only rebuilds those versions.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let seaworthy = |arguments: &[&str]| {
@@ -21,27 +24,21 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         command.args(arguments);
         command
     };
+
     let built = steps::capture(&mut seaworthy(&["list"]))?;
     let is_built = |release: &&str| built.lines().any(|line| line.ends_with(&format!("@{release}")));
     let wanted: Vec<&str> = match arguments {
         [] => RELEASES.into_iter().filter(|release| !is_built(release)).collect(),
         given => given.iter().map(String::as_str).collect(),
     };
+
     for release in &wanted {
-        steps::run(&mut seaworthy(&["build", &format!("kubernetes@{release}")]), "do what it says above")?;
+        steps::run(&mut seaworthy(&["build", &format!("kubernetes@{release}")]), "follow the advice above")?;
     }
     if !arguments.is_empty() {
         return Ok(());
     }
-    let filter =
-        "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^(go_operators|operator_health)::/))";
-    let mut summary = Summary::default();
-    let outcome =
-        Nextest::find_or_install()?.run("guests", &["--features", FEATURES, "-E", filter], &mut summary);
-    println!(
-        "{summary}
-{}",
-        summary.counts()
-    );
-    outcome
+
+    let selection = ["--features", FEATURES, "--test", "external", "--test", "real_*", "-E", TESTS];
+    tier::run(&Nextest::find_or_install()?, "guests", &selection)
 }

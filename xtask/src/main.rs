@@ -12,6 +12,7 @@
 mod bench;
 #[cfg(feature = "reference")]
 mod bench_scale;
+mod cluster;
 mod codegen;
 mod dist;
 mod guests;
@@ -21,6 +22,7 @@ mod screenshot;
 mod steps;
 mod test;
 mod tidy;
+mod tier;
 mod upgrades;
 mod workflows;
 
@@ -95,6 +97,11 @@ const COMMANDS: &[Command] = &[
         run: guests::run,
     },
     Command {
+        name: "cluster",
+        about: "start, upgrade or delete a cluster with real nodes and containers (needs root; see --help)",
+        run: cluster::run,
+    },
+    Command {
         name: "upgrades",
         about: "upgrade real clusters and compare the outcome with the rehearsal (needs root)",
         run: upgrades::run,
@@ -122,7 +129,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "bench-scale",
-        about: "measure the simulator against its targets, beside an earlier commit and KWOK",
+        about: "measure the simulator on large clusters, beside the real control plane with KWOK",
         run: with_reference!(bench_scale::run),
     },
     Command {
@@ -147,11 +154,13 @@ fn main() -> ExitCode {
         print_help();
         return ExitCode::SUCCESS;
     }
+
     let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
         eprintln!("xtask: unknown command {name:?}");
         print_help();
         return ExitCode::from(2);
     };
+
     match (command.run)(rest) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -168,8 +177,8 @@ fn main() -> ExitCode {
 }
 
 fn codegen(arguments: &[String]) -> Result<(), Failure> {
-    let said = codegen::run(&root(), arguments).map_err(|error| Failure::new(error, ""))?;
-    print!("{said}");
+    let output = codegen::run(&root(), arguments).map_err(|error| Failure::new(error, ""))?;
+    print!("{output}");
     Ok(())
 }
 
@@ -182,8 +191,8 @@ fn print_help() {
 
 /// Returns the workspace root.
 pub(crate) fn root() -> PathBuf {
-    let own = PathBuf::from(
+    let manifest_directory = PathBuf::from(
         std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into()),
     );
-    own.parent().map_or(own.clone(), PathBuf::from)
+    manifest_directory.parent().map_or(manifest_directory.clone(), PathBuf::from)
 }

@@ -2,7 +2,6 @@
 //!
 //! It runs request scripts and controller histories against both, and prints the differences.
 
-mod build;
 mod history;
 mod https;
 mod normal;
@@ -11,6 +10,7 @@ mod plane;
 mod script;
 
 use crate::Failure;
+use crate::cluster::build;
 use normal::Comparison;
 use plane::ControlPlane;
 use serde_json::Value;

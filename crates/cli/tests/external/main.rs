@@ -24,6 +24,7 @@ mod kubectl;
 mod manual;
 mod operator_health;
 mod probe;
+mod real_cluster;
 mod real_control_plane;
 mod real_upgrade;
 mod servers;

@@ -1,14 +1,14 @@
 //! The chart on a real cluster: a scheduled workflow clones from a Git server in that cluster.
 
-use super::{Cluster, IMAGE, succeed};
+use super::{IMAGE, start_cluster};
+use crate::real_cluster::{RealCluster, succeed};
 use crate::tools::conda_program;
 use serde_json::json;
-use std::process::Command;
 use testkit::{Cli, poll, with_tools};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
-/// The commit of version 0.1.0.
-const RELEASED: &str = "a49b962";
+/// The files of the chart of version 0.1.0 that `mode=serve` uses.
+const RELEASED_CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/chart-0.1.0");
 const TOKEN: &str = "the-token-of-a-reader";
 const CAUSE: &str = "the cart has 0 of 3 items";
 
@@ -48,7 +48,7 @@ files:
       steps: [{name: checkout, shell: sh /data/repo/smoke/run.sh}]
 "#;
 
-fn start_git_server(cluster: &Cluster) {
+fn start_git_server(cluster: &RealCluster) {
     let backend = "/usr/lib/git-core/git-http-backend";
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "git", "labels": {"app": "git"}},
@@ -66,14 +66,23 @@ fn start_git_server(cluster: &Cluster) {
     cluster.kubectl("wait pod/git --for=condition=Ready --timeout=180s");
 }
 
+/// Returns a page of the chart's server, or nothing if the server does not respond.
+fn get_page(cluster: &RealCluster, address: &str, path: &str) -> String {
+    let mut curl = cluster.on_node("node1", &["curl", "--silent", "--noproxy", "*", "--max-time", "20"]);
+    curl.args(["--oauth2-bearer", TOKEN, &format!("http://{address}:8080{path}")]);
+    String::from_utf8_lossy(&curl.output().expect("curl starts").stdout).into_owned()
+}
+
 #[test]
+#[ignore = "needs a real cluster: cargo xtask workflows"]
 fn a_scheduled_workflow_clones_fails_with_its_cause_and_passes_after_the_fix() {
     with_tools(|| {
-        let cluster = Cluster::start()?;
+        let cluster = start_cluster()?;
         let helm = conda_program("helm", "kubernetes-helm")?;
         let helm = |arguments: &str| {
             succeed(&mut cluster.client(&helm, &format!("{arguments} --namespace=seaworthy")))
         };
+
         start_git_server(&cluster);
         cluster.kubectl("create namespace seaworthy");
         cluster.kubectl("label namespace seaworthy pod-security.kubernetes.io/enforce=restricted");
@@ -83,21 +92,7 @@ fn a_scheduled_workflow_clones_fails_with_its_cause_and_passes_after_the_fix() {
         helm(&format!("install seaworthy {CHART} --values=values.yaml --wait"));
 
         let address = cluster.kubectl("-n seaworthy get service seaworthy -o jsonpath={.spec.clusterIP}");
-        let page = |path: &str| {
-            let url = format!("http://{address}:8080{path}");
-            let mut curl = cluster.on_node(&[
-                "curl",
-                "-s",
-                "--noproxy",
-                "*",
-                "-m",
-                "20",
-                "--oauth2-bearer",
-                TOKEN,
-                &url,
-            ]);
-            String::from_utf8_lossy(&curl.output().expect("curl starts").stdout).into_owned()
-        };
+        let page = |path: &str| get_page(&cluster, &address, path);
         let slack = || cluster.kubectl("exec git -- cat /tmp/slack");
         poll(|| page("/metrics"), |metrics| metrics.contains("seaworthy_runs_total{task=\"smoke\""));
         poll(|| page("/"), |page| page.contains(CAUSE));
@@ -111,34 +106,21 @@ fn a_scheduled_workflow_clones_fails_with_its_cause_and_passes_after_the_fix() {
         );
         poll(slack, |messages| messages[failure.len()..].to_lowercase().contains("resolved"));
 
-        let kubectl = cluster.files.path().join("nodes/bin/kubectl");
-        let mut backup =
-            cluster.client(&kubectl, "-n seaworthy exec deploy/seaworthy -- seaworthy serve --backup -");
+        let backup = cluster.try_kubectl("-n seaworthy exec deploy/seaworthy -- seaworthy serve --backup -");
         let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
-        cli.write("backup", backup.output().expect("kubectl starts").stdout);
+        cli.write("backup", backup.stdout);
         cli.run(["serve", "--restore=backup", "--state=restored"]).exits(0);
         let restored = std::fs::read(cli.directory().join("restored/state.db")).expect("a database");
         assert!(String::from_utf8_lossy(&restored).contains(CAUSE), "the backup has the finding");
 
         // This machine cannot reach the Git server, but the workflow's pod can.
         cli.write("smoke.yaml", object::yaml::parse(VALUES).expect("YAML")["files"]["smoke.yaml"].str());
-        let kubeconfig = cluster.kubeconfig();
-        cli.run([
-            "workflow",
-            "run",
-            "smoke.yaml",
-            "--runner=cluster",
-            "-n=seaworthy",
-            "--kubeconfig",
-            &kubeconfig,
-        ])
-        .exits(0);
+        let kubeconfig = format!("--kubeconfig={}", cluster.kubeconfig());
+        cli.run(["workflow", "run", "smoke.yaml", "--runner=cluster", "-n=seaworthy", &kubeconfig]).exits(0);
 
         // A release of the published chart keeps its PVC through both kinds of upgrade.
         helm("uninstall seaworthy --wait");
-        let export = format!("git -C {CHART}/.. archive {RELEASED} chart | tar -x");
-        succeed(Command::new("sh").args(["-c", &export]).current_dir(cluster.files.path()));
-        helm("install old ./chart --set=mode=serve");
+        helm(&format!("install old {RELEASED_CHART} --set=mode=serve"));
         let claim = || cluster.kubectl("-n seaworthy get pvc old-seaworthy -o jsonpath={.metadata.uid}");
         let before = claim();
         helm(&format!("upgrade old {CHART} --reuse-values"));

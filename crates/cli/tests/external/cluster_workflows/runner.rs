@@ -1,8 +1,9 @@
 //! `seaworthy workflow run --runner cluster`.
 
-use super::{Cluster, IMAGE};
+use super::{IMAGE, start_cluster};
 use crate::common::workflow::{cli, run, steps};
-use serde_json::Value;
+use crate::real_cluster::RealCluster;
+use std::path::Path;
 use std::time::Duration;
 use testkit::{Cli, RunOutput, poll};
 
@@ -22,19 +23,18 @@ rules:
 /// A user who has only a Role in the namespace `tests`.
 struct User {
     cli: Cli,
-    cluster: Cluster,
+    cluster: RealCluster,
 }
 
 impl User {
     fn start() -> Option<Self> {
-        let cluster = Cluster::start().map_err(|missing| missing.skip()).ok()?;
+        let cluster = start_cluster().map_err(|missing| missing.skip()).ok()?;
         cluster.kubectl("create namespace tests");
         cluster.kubectl("create rolebinding alice -n tests --role seaworthy-workflow --user alice");
+
         let cli = cli().with_timeout(Duration::from_secs(600)).with_env("SEAWORTHY_RUNNER", "cluster");
-        let admin = std::fs::read_to_string(cluster.kubeconfig()).expect("a kubeconfig");
-        let kubeconfig =
-            cli.write("kubeconfig", admin.replace("admintoken", "usertoken")).display().to_string();
-        let cli = cli.with_env("KUBECONFIG", &kubeconfig).with_env("SEAWORTHY_NAMESPACE", "tests");
+        let cli =
+            cli.with_env("KUBECONFIG", &cluster.user_kubeconfig()).with_env("SEAWORTHY_NAMESPACE", "tests");
         cluster.apply(&cli.run(["workflow", "run", "any.yaml", "--rbac"]).stdout);
         Some(Self { cli, cluster })
     }
@@ -42,13 +42,13 @@ impl User {
     /// Runs a workflow, and checks the outcomes of its steps and that its output has some texts.
     #[track_caller]
     fn check(&self, spec: &str, more: &[&str], outcomes: &str, texts: &[&str]) -> RunOutput {
-        let (ran, report) = run(&self.cli, spec, more);
+        let (output, report) = run(&self.cli, spec, more);
         let found: Vec<String> = steps(&report).into_iter().map(|(_, outcome)| outcome).collect();
-        assert_eq!(found.join(" "), outcomes, "{}", ran.transcript());
+        assert_eq!(found.join(" "), outcomes, "{}", output.transcript());
         for text in texts {
-            assert!(ran.transcript().contains(text), "{text} is not in {}", ran.transcript());
+            assert!(output.transcript().contains(text), "{text} is not in {}", output.transcript());
         }
-        ran
+        output
     }
 
     fn await_cleanup(&self) {
@@ -57,28 +57,40 @@ impl User {
 }
 
 #[test]
-fn the_shared_cases_pass() {
-    let cluster = match Cluster::start() {
+#[ignore = "needs a real cluster: cargo xtask workflows"]
+fn the_fixture_workflows_end_as_expected() {
+    let cluster = match start_cluster() {
         Ok(cluster) => cluster,
         Err(missing) => return missing.skip(),
     };
-    let Some(directory) = testkit::shared_data("cases/workflows-cluster") else { return };
-    let cases = std::fs::read_to_string(directory.join("expected.json")).expect("the expected results");
-    let cases: serde_json::Map<String, Value> = serde_json::from_str(&cases).expect("JSON");
-    assert!(!cases.is_empty());
-    for (name, case) in cases {
-        let file = directory.join(&name).display().to_string();
-        let kubeconfig = cluster.kubeconfig();
-        let ran = cli().run(["workflow", "run", &file, "--runner", "cluster", "--kubeconfig", &kubeconfig]);
-        let text = ran.transcript();
-        let list = |field: &str| case[field].as_array().into_iter().flatten();
-        assert!(list("exit").any(|code| code.as_i64() == ran.code.map(i64::from)), "{name}: {text}");
-        assert!(list("says").all(|word| text.contains(word.as_str().expect("text"))), "{name}: {text}");
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cluster-workflows");
+    let kubeconfig = cluster.kubeconfig();
+
+    for (name, exit_code, expected) in [
+        ("account-missing.yaml", 3, Some("nobody-made-it")),
+        ("as-root.yaml", 0, None),
+        ("file-at-root.yaml", 0, None),
+        ("image-without-shell.yaml", 0, None),
+        ("last-line-lost.yaml", 0, Some("state=ready")),
+        ("own-claim.yaml", 0, None),
+        ("pod-fields.yaml", 0, None),
+        ("relative-file.yaml", 0, None),
+        ("sub-path.yaml", 0, None),
+    ] {
+        let cli = cli();
+        let workflow = std::fs::read_to_string(fixtures.join(name)).expect("a fixture");
+        cli.write(name, workflow.replace("IMAGE", IMAGE));
+
+        let output = cli.run(["workflow", "run", name, "--runner", "cluster", "--kubeconfig", &kubeconfig]);
+        let text = output.transcript();
+        assert_eq!(output.code, Some(exit_code), "{name}: {text}");
+        assert!(expected.is_none_or(|expected| text.contains(expected)), "{name}: {text}");
         assert!(!text.contains("{{"), "{name}: {text}");
     }
 }
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask workflows"]
 fn steps_get_ordinary_containers() {
     let Some(user) = User::start() else { return };
     let spec = r#"
@@ -122,20 +134,22 @@ fn steps_get_ordinary_containers() {
         content: '{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "till", "namespace": "shop"}, "spec": {"containers": [{"name": "app", "image": "app:1"}]},
           "status": {"phase": "Pending"} }'
 "#;
-    let ran = user.check(&spec.replace("IMAGE", IMAGE), &[], "pass fail", &["  no newline\n"]);
+    let output = user.check(&spec.replace("IMAGE", IMAGE), &[], "pass fail", &["  no newline\n"]);
     assert!(
-        ran.stdout.contains(r#""code": "POD_NOT_SCHEDULED""#) && ran.stdout.contains("till"),
+        output.stdout.contains(r#""code": "POD_NOT_SCHEDULED""#) && output.stdout.contains("till"),
         "{}",
-        ran.stdout
+        output.stdout
     );
     user.await_cleanup();
 }
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask workflows"]
 fn released_workflows_run_with_the_released_role_in_a_restricted_namespace() {
     let Some(user) = User::start() else { return };
     user.cluster.apply(RELEASED_ROLE);
     user.cluster.kubectl("label namespace tests pod-security.kubernetes.io/enforce=restricted");
+
     let spec = r#"
   content: {files: [{path: /www/index.html, content: ahoy}]}
   container: {env: [{name: SHIP, value: "a b"}]}
@@ -164,12 +178,14 @@ fn released_workflows_run_with_the_released_role_in_a_restricted_namespace() {
         &["  ship=a b\n", "command not found: no-such-tool"],
     );
     assert_eq!(user.cli.read("kept/own-1/out.txt"), "1\n");
+
     let spec = "  pvcs: {work: {}}\n  steps: [{shell: 'true'}]";
     user.check(spec, &[], "error", &["cannot create resource", "persistentvolumeclaims", "--rbac"]);
     user.await_cleanup();
 }
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask workflows"]
 fn a_pod_that_cannot_start_is_explained_and_removed() {
     let Some(user) = User::start() else { return };
     let plain = "  steps: [{shell: 'true'}]";
@@ -189,22 +205,25 @@ fn a_pod_that_cannot_start_is_explained_and_removed() {
         let head =
             "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\nspec:\n";
         user.cli.write("own.yaml", head.to_owned() + spec);
+
         let mut running = user.cli.spawn(["workflow", "run", "own.yaml"]);
         poll(|| user.cluster.kubectl("get pods -n tests -o name"), |pods| !pods.is_empty());
         if spec.contains("sleeping") {
             running.wait_for_stderr("  sleeping");
         }
-        let ran = running.terminate();
+
+        let output = running.terminate();
         assert!(
-            matches!(ran.code, Some(1 | 3)) && ran.transcript().contains("canceled"),
+            matches!(output.code, Some(1 | 3)) && output.transcript().contains("canceled"),
             "{}",
-            ran.transcript()
+            output.transcript()
         );
     }
 
     user.cluster.kubectl("label namespace tests pod-security.kubernetes.io/enforce=restricted");
     let as_root = format!("  container: {{securityContext: {{runAsUser: 0}}}}\n{plain}");
     user.check(&as_root, &[], "error", &["violates PodSecurity"]);
+
     user.cluster.kubectl("create quota none -n tests --hard pods=0");
     poll(
         || user.cluster.kubectl("get quota none -n tests -o jsonpath={.status.used}"),

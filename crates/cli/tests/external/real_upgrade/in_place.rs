@@ -1,11 +1,13 @@
 //! Upgrades both nodes in place, as kubeadm does, and rolls the cluster back.
 
-use super::cluster::{Prerequisites, RealCluster, full_name, items, text};
 use super::comparison::{Comparison, listed};
+use super::json::{full_name, items, text};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind, timed_step};
 use super::prediction::{self, Chapter, Report};
-use super::{traffic, workloads};
+use super::{start_cluster, traffic, workloads};
+use crate::real_cluster::RealCluster;
 use serde_json::{Value, json};
+use std::path::Path;
 use std::time::Duration;
 use testkit::{Unavailable, with_tools};
 
@@ -24,12 +26,14 @@ const COMPARED_CODES: [&str; 5] = [
 ];
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask upgrades"]
 fn from_1_33_4_to_1_34_0_and_back() {
     // 1.34.0 restarts StatefulSets: kubernetes#134773.
     with_tools(|| upgrade_and_roll_back(["1.33.4", "1.34.0"], &["data/db", "data/ledger"], &device_class()));
 }
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask upgrades"]
 fn from_1_32_3_to_1_33_4_and_back() {
     let service_cidr = json!({
         "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR",
@@ -50,8 +54,8 @@ fn upgrade_and_roll_back(
     new_object: &Value,
 ) -> Result<(), Unavailable> {
     let [old, new] = versions;
-    let cluster = &RealCluster::start(Prerequisites::find(versions)?, old);
-    workloads::install(cluster, &[]);
+    let (cluster, helm) = &start_cluster(old)?;
+    workloads::install(cluster, helm, &[]);
     workloads::install_webhook(cluster);
     cluster.kubectl("exec --namespace shop deployment/cache -- touch /cache/written");
     let manifest = cluster.files.write("new-object.json", new_object.to_string()).display().to_string();
@@ -69,7 +73,7 @@ fn upgrade_and_roll_back(
     let seeds_with_dead_webhook = seeds_with_dead_webhook.count();
 
     let mut comparison = Comparison::default();
-    compare_upgrade(&mut comparison, cluster, report.upgrade(), new, restarts);
+    compare_upgrade(&mut comparison, cluster, helm, report.upgrade(), new, restarts);
     let gate = cluster.get("deployment gate --namespace gate");
     let is_dead = text(&condition(&gate, "ReplicaFailure")["message"]).contains("failed calling webhook")
         && gate["status"]["replicas"].is_null();
@@ -95,6 +99,7 @@ fn upgrade_and_roll_back(
 fn compare_upgrade(
     comparison: &mut Comparison,
     cluster: &RealCluster,
+    helm: &Path,
     predicted: Chapter<'_>,
     version: &str,
     restarts: &[&str],
@@ -110,7 +115,7 @@ fn compare_upgrade(
 
     let ((restarted, blocked, window), downtimes) = traffic::measure(cluster, || {
         let mut window: Duration =
-            timed_step(cluster, "API server", || cluster.install(version, &[("ONLY", "apiserver")]));
+            timed_step(cluster, "API server", || cluster.up(version, "--only kube-apiserver"));
         window += timed_step(cluster, "controllers", || outcome::replace_controllers(cluster, version));
         let restarted = pods.restarted(cluster);
         let mut blocked = Names::new();
@@ -118,7 +123,7 @@ fn compare_upgrade(
             window += timed_step(cluster, node, || {
                 let left = outcome::drain(cluster, node);
                 if left.is_empty() {
-                    cluster.install(version, &[("ONLY", "kubelet proxy"), ("NODE", node)]);
+                    cluster.up(version, &format!("--only kubelet,kube-proxy --node {node}"));
                 }
                 blocked.extend(left);
                 cluster.kubectl(&format!("uncordon {node}"));
@@ -127,7 +132,7 @@ fn compare_upgrade(
         (restarted, blocked, window)
     });
     // The blocked node is upgraded with the pods that are left, so that the rollback starts from a complete upgrade.
-    cluster.install(version, &[("ONLY", "kubelet proxy")]);
+    cluster.up(version, "--only kubelet,kube-proxy");
     outcome::wait_until_settled(cluster);
     assert_version(cluster, version);
 
@@ -148,7 +153,8 @@ fn compare_upgrade(
     let mut harmed = names(cluster, "deployments", is_short);
     harmed.extend(pods.restarted(cluster).take("tools/agent"));
     harmed.extend((last_report() == last_report_before).then(|| "tools/report".to_owned()));
-    let upgraded = cluster.try_helm("upgrade portal fixtures/chart --namespace shop");
+    let upgraded =
+        cluster.client(helm, "upgrade portal fixtures/chart --namespace shop").output().expect("helm starts");
     harmed.extend((!upgraded.status.success()).then(|| "shop/portal".to_owned()));
     let named = predicted.findings().flat_map(|of| items(&of["affected"]).iter().chain([&of["object"]]));
     let [named, harmed] = [named.map(full_name).collect(), harmed]
@@ -181,6 +187,7 @@ fn compare_upgrade(
         happened,
         leases.is_empty() && are_renewed,
     );
+
     let failures = predicted.findings().filter(|finding| finding["outcome"] == "fail");
     let others = failures.map(|finding| text(&finding["code"])).filter(|code| !COMPARED_CODES.contains(code));
     let mut unavailable = names(cluster, "deployments,statefulsets", is_short);
@@ -194,6 +201,7 @@ fn compare_upgrade(
         &lost,
         &["tools/licence-server"],
     );
+
     let is_empty = cluster.kubectl("exec --namespace shop deployment/cache -- ls /cache").is_empty();
     let lost_data = is_empty.then(|| "shop/cache".to_owned()).into_iter().collect();
     comparison.objects(
@@ -202,6 +210,7 @@ fn compare_upgrade(
         &lost_data,
         &["shop/cache"],
     );
+
     let failed = &failed_jobs() - &failed_before;
     comparison.objects(
         "A running Job without retries fails",
@@ -219,11 +228,12 @@ fn compare_rollback(
     restarts: &[&str],
 ) {
     // The kubelets are replaced without drains, which would only repeat those of the upgrade.
-    cluster.install(old, &[("ONLY", "kubelet proxy")]);
+    cluster.up(old, "--only kubelet,kube-proxy");
     let pods = RunningPods::of(cluster);
     timed_step(cluster, "rollback of the controllers", || outcome::replace_controllers(cluster, old));
-    timed_step(cluster, "rollback of the API server", || cluster.install(old, &[("ONLY", "apiserver")]));
+    timed_step(cluster, "rollback of the API server", || cluster.up(old, "--only kube-apiserver"));
     assert_version(cluster, old);
+
     let restarted = pods.restarted(cluster);
     comparison.objects(
         "Rollback: the old controllers restart",
@@ -231,6 +241,7 @@ fn compare_rollback(
         &restarted,
         restarts,
     );
+
     let counted = predicted
         .cell("Cost of a rollback", &format!("controllers to {new}"), "restarts")
         .unwrap_or("no row");

@@ -1,11 +1,12 @@
 //! Lets `seaworthy rehearse --live` upgrade a cluster and roll it back, and compares its reports with what happened.
 
-use super::cluster::{Prerequisites, RealCluster, full_name, items};
 use super::comparison::Comparison;
 use super::in_place::{assert_version, device_class};
+use super::json::{full_name, items};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind};
 use super::prediction::{self, Report};
-use super::{traffic, workloads};
+use super::{start_cluster, traffic, workloads};
+use crate::real_cluster::CONTEXT;
 use serde_json::Value;
 use testkit::with_tools;
 
@@ -13,27 +14,34 @@ const VERSIONS: [&str; 2] = ["1.33.4", "1.34.0"];
 const STATEFUL_SETS: [&str; 2] = ["data/db", "data/ledger"];
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask upgrades"]
 fn a_live_upgrade_and_rollback_report_what_happened() {
     with_tools(|| {
         let [old, new] = VERSIONS;
-        let cluster = &RealCluster::start(Prerequisites::find(VERSIONS)?, old);
-        workloads::install(cluster, &[]);
+        let (cluster, helm) = &start_cluster(old)?;
+        workloads::install(cluster, helm, &[]);
         // These two would only make the drains longer.
         cluster.kubectl("delete deployment slowstart --namespace shop");
         cluster.kubectl("delete service slowstart --namespace shop");
         cluster.kubectl("delete deployment slowstop --namespace tools");
         outcome::wait_until_settled(cluster);
+
         let mut plan = prediction::plan(VERSIONS, &["node1"]);
         // The new controllers do nothing until the Lease of the old ones has expired.
         plan["soak"] = "40s".into();
-        for (step, components) in ["apiserver", "kcm scheduler", "kubelet proxy"].iter().enumerate() {
-            plan["steps"][step]["run"] = format!("ONLY='{components}' {}", cluster.install_script()).into();
+        let steps = ["kube-apiserver", "kube-controller-manager,kube-scheduler", "kubelet,kube-proxy"];
+        for (step, components) in steps.iter().enumerate() {
+            // Seaworthy sets RELEASE for each step, and NODE for a step that upgrades a node.
+            let options = format!("--only {components} ${{NODE:+--node $NODE}}");
+            plan["steps"][step]["run"] = cluster.up_command("$RELEASE", &options).into();
         }
+
         let kubeconfig = cluster.kubeconfig();
         let live = |name: &str, arguments: &[&str]| {
-            let common = ["--live", "--yes", "--kubeconfig", &kubeconfig, "--context", "c"];
+            let common = ["--live", "--yes", "--kubeconfig", &kubeconfig, "--context", CONTEXT];
             Report::rehearse(cluster, name, &plan, &[&common, arguments].concat())
         };
+
         let unmanaged = || names(cluster, "pods", |pod| owner_kind(pod).is_empty());
         let failed_jobs = || names(cluster, "jobs", |job| condition(job, "Failed")["status"] == "True");
         let pods = RunningPods::of(cluster);
@@ -50,6 +58,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         assert_eq!(cluster.get("node node1")["spec"]["unschedulable"], true, "it was cordoned before");
         cluster.kubectl("uncordon node1");
         outcome::wait_until_settled(cluster);
+
         let stopped = stopped.upgrade();
         let resumed = resumed.upgrade();
         comparison.objects(
@@ -58,6 +67,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &restarted,
             &STATEFUL_SETS,
         );
+
         let lost = &unmanaged_before - &unmanaged();
         comparison.objects(
             "A pod without a controller is lost",
@@ -65,6 +75,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &lost,
             &["tools/licence-server"],
         );
+
         let failed = &failed_jobs() - &failed_before;
         comparison.objects(
             "A running Job without retries fails",
@@ -72,6 +83,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &failed,
             &["tools/backfill"],
         );
+
         let outages =
             [stopped, resumed].into_iter().flat_map(|chapter| chapter.with_code("UPGRADE_SERVICE_SILENT"));
         let reported: Names =
@@ -84,14 +96,15 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &down,
             &["data/ledger", "shop/admin", "shop/cache"],
         );
+
         let kubelet: Value = cluster.get("node node1")["status"]["nodeInfo"]["kubeletVersion"].clone();
         let is_upgraded = kubelet.to_string().contains(new);
-        let says_completed = resumed.headline().starts_with("all steps completed");
+        let reports_completion = resumed.headline().starts_with("all steps completed");
         comparison.row(
             "The resumed upgrade completes",
             resumed.headline(),
             &format!("node1 runs {kubelet}"),
-            is_upgraded && says_completed,
+            is_upgraded && reports_completion,
         );
 
         cluster.files.write("new-object.json", device_class().to_string());
@@ -106,6 +119,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &format!("all run {old}"),
             rollback.headline().starts_with("all steps completed"),
         );
+
         let restarted = pods.restarted(cluster);
         comparison.objects(
             "Rollback: the old controllers restart",
@@ -113,11 +127,13 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &restarted,
             &STATEFUL_SETS,
         );
+
         let is_served = cluster.try_kubectl("get deviceclass gpu").status.success();
         let inaccessible = (!is_served).then(|| "gpu".to_owned()).into_iter().collect();
         let findings = rollback.with_code("UPGRADE_NO_WAY_BACK");
         let reported = findings.flat_map(|finding| items(&finding["affected"])).map(full_name).collect();
         comparison.objects("Rollback: objects that are inaccessible", &reported, &inaccessible, &["gpu"]);
+
         comparison.assert_all_rows_hold(&format!(
             "--live from {old} to {new} and back; the predictions are its reports"
         ));

@@ -4,12 +4,23 @@
 
 #![expect(clippy::print_stdout, reason = "the tests print their tables and the durations of their steps")]
 
-mod cluster;
 mod comparison;
 mod in_place;
+mod json;
 mod live;
 mod outcome;
 mod prediction;
 mod replacement;
 mod traffic;
 mod workloads;
+
+use crate::real_cluster::RealCluster;
+use crate::tools::conda_program;
+use std::path::PathBuf;
+use testkit::Unavailable;
+
+/// Starts a cluster with two nodes, and returns it with the path of Helm.
+fn start_cluster(version: &str) -> Result<(RealCluster, PathBuf), Unavailable> {
+    let cluster = RealCluster::start("upgrades", version, 2)?;
+    Ok((cluster, conda_program("helm", "kubernetes-helm")?))
+}

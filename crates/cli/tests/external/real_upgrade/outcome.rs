@@ -1,6 +1,7 @@
 //! Runs the steps of an upgrade with kubectl and the cluster's scripts, and records what happens. Seaworthy takes no part.
 
-use super::cluster::{RealCluster, full_name, items, text};
+use super::json::{full_name, items, text};
+use crate::real_cluster::RealCluster;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -51,7 +52,7 @@ pub fn timed_step(cluster: &RealCluster, name: &str, step: impl FnOnce()) -> Dur
 /// Replaces the controller manager and the scheduler, and waits until the new ones are the leaders.
 pub fn replace_controllers(cluster: &RealCluster, version: &str) {
     let old = leases(cluster, "holderIdentity");
-    cluster.install(version, &[("ONLY", "kcm scheduler")]);
+    cluster.up(version, "--only kube-controller-manager,kube-scheduler");
     poll(|| leases(cluster, "holderIdentity"), |new| new.is_disjoint(&old) && !new.contains(""));
 }
 

@@ -1,7 +1,8 @@
 //! Runs `seaworthy rehearse`, and reads its JSON report.
 
-use super::cluster::{RealCluster, full_name, items, text};
+use super::json::{full_name, items, text};
 use super::outcome::{DRAIN_TIMEOUT, Names, SOAK};
+use crate::real_cluster::RealCluster;
 use serde_json::{Value, json};
 use std::time::Duration;
 

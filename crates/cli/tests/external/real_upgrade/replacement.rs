@@ -1,28 +1,26 @@
 //! Replaces a node with a new machine, as an EKS node group does.
 
-use super::cluster::{Prerequisites, RealCluster, full_name, items, text};
 use super::comparison::Comparison;
+use super::json::{full_name, items, text};
 use super::outcome::{self, Names, is_unschedulable, names, timed_step, workload_of};
 use super::prediction::{self, Report};
-use super::{traffic, workloads};
+use super::{start_cluster, traffic, workloads};
 use serde_json::Value;
 use testkit::{poll, with_tools};
 
 const VERSIONS: [&str; 2] = ["1.32.3", "1.33.4"];
 /// The prediction allows this many seconds for an image pull on a new node, but the test's nodes have their images.
 const IMAGE_PULL: f64 = 60.0;
-/// A Linux bridge takes the lowest MAC address of its ports. A new node could change it, and so cut all traffic until ARP recovers.
-const PIN_BRIDGE_ADDRESS: &str = r#"set -- $(ip -brief link show lan); ip link set lan address "$3""#;
 
 #[test]
+#[ignore = "needs a real cluster: cargo xtask upgrades"]
 fn a_new_node_replaces_an_old_one() {
     with_tools(|| {
         let [old, new] = VERSIONS;
-        let cluster = &RealCluster::start(Prerequisites::find(VERSIONS)?, old);
-        cluster.run_on("control", &["sh", "-c", PIN_BRIDGE_ADDRESS]);
+        let (cluster, helm) = &start_cluster(old)?;
         cluster.kubectl("label nodes --all eks.amazonaws.com/nodegroup=workers");
         cluster.kubectl("label node node1 disk=fast");
-        workloads::install(cluster, &["node-bound.yaml"]);
+        workloads::install(cluster, helm, &["node-bound.yaml"]);
         outcome::wait_until_settled(cluster);
         cluster.kubectl("exec --namespace shop deployment/uploads -- touch /uploads/written");
         let on_old_node = names(cluster, "pods", |pod| pod["spec"]["nodeName"] == "node1");
@@ -32,12 +30,11 @@ fn a_new_node_replaces_an_old_one() {
         let report = Report::simulate(cluster, "cluster", &plan, &["--kubeconfig", &cluster.kubeconfig()]);
 
         let (blocked, downtimes) = traffic::measure(cluster, || {
-            cluster.install(new, &[("ONLY", "apiserver")]);
+            cluster.up(new, "--only kube-apiserver");
             outcome::replace_controllers(cluster, new);
             let mut blocked = Names::new();
             timed_step(cluster, "node3 replaces node1", || {
-                cluster
-                    .install(new, &[("ONLY", "containerd kubelet proxy"), ("NODES", "3"), ("NODE", "node3")]);
+                cluster.up(new, "--nodes 3 --node node3 --only kubelet,kube-proxy");
                 cluster.kubectl("label node node3 eks.amazonaws.com/nodegroup=workers");
                 blocked = outcome::drain(cluster, "node1");
                 cluster.terminate("node1");
@@ -56,6 +53,7 @@ fn a_new_node_replaces_an_old_one() {
                 .map(workload_of)
                 .collect()
         };
+
         // The findings cover all nodes, but the test replaces one.
         let data_lost = |kind: &str| -> Names {
             let is_on_old_node = |pod: &Value| on_old_node.contains(&full_name(pod));
@@ -65,6 +63,7 @@ fn a_new_node_replaces_an_old_one() {
             });
             findings.map(|finding| full_name(&finding["object"])).collect()
         };
+
         let without_volume =
             pending(|spec| items(&spec["volumes"]).iter().any(|of| of["persistentVolumeClaim"].is_object()));
         comparison.objects(
@@ -73,9 +72,11 @@ fn a_new_node_replaces_an_old_one() {
             &without_volume,
             &["data/db"],
         );
+
         let is_empty = cluster.kubectl("exec --namespace shop deployment/uploads -- ls /uploads").is_empty();
         let lost_data = is_empty.then(|| "shop/uploads".to_owned()).into_iter().collect();
         comparison.objects("hostPath data is lost", &data_lost("hostPath"), &lost_data, &["shop/uploads"]);
+
         let without_label = pending(|spec| spec["nodeSelector"]["disk"].is_string());
         comparison.objects(
             "Pending: a label that was set by hand",
@@ -83,6 +84,7 @@ fn a_new_node_replaces_an_old_one() {
             &without_label,
             &["shop/search"],
         );
+
         let without_host = pending(|spec| spec["nodeSelector"]["kubernetes.io/hostname"].is_string());
         comparison.objects(
             "Pending: pinned to a host name",
@@ -90,6 +92,7 @@ fn a_new_node_replaces_an_old_one() {
             &without_host,
             &["shop/pinned"],
         );
+
         let codes = ["UPGRADE_NODE_LABEL_LOST", "UPGRADE_POD_PINNED"];
         let stuck =
             codes.iter().flat_map(|code| predicted.objects(code)).chain(data_lost("PersistentVolume"));
@@ -99,6 +102,7 @@ fn a_new_node_replaces_an_old_one() {
             &pending(|_| true),
             &["data/db", "shop/pinned", "shop/search"],
         );
+
         comparison.objects("A PDB blocks the drain", &predicted.blocked_drains(), &blocked, &[]);
         for (service, downtime) in &downtimes {
             comparison.downtime(&format!("Downtime of {service}"), predicted.downtime(service), downtime);

@@ -1,6 +1,7 @@
 //! Measures the downtime of Services from a node, through their cluster IPs and kube-proxy.
 
-use super::cluster::{RealCluster, full_name, text};
+use super::json::{full_name, text};
+use crate::real_cluster::RealCluster;
 use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,6 +34,7 @@ pub fn measure<T>(cluster: &RealCluster, work: impl FnOnce() -> T) -> (T, BTreeM
     let is_done = AtomicBool::new(false);
     let services = cluster.list("services");
     let services = services.iter().filter(|service| service["spec"]["selector"].is_object());
+
     std::thread::scope(|scope| {
         let stop = StopOnDrop(&is_done);
         let mut clients = Vec::new();
@@ -46,6 +48,7 @@ pub fn measure<T>(cluster: &RealCluster, work: impl FnOnce() -> T) -> (T, BTreeM
             assert!(responds(node, &url), "the Service {name} is down before the upgrade");
             clients.push((name, scope.spawn(move || follow(node, &url, is_done))));
         }
+
         let result = work();
         drop(stop);
         (result, clients.into_iter().map(|(name, client)| (name, client.join().expect("no panic"))).collect())
@@ -56,13 +59,13 @@ fn follow(node: &str, url: &str, is_done: &AtomicBool) -> Downtime {
     let mut outages = Vec::new();
     let mut down_since = None::<Instant>;
     while !is_done.load(Ordering::Relaxed) {
-        let asked = Instant::now();
+        let sent = Instant::now();
         if responds(node, url) {
             outages.extend(down_since.take().map(|since| since.elapsed()));
         } else {
-            down_since.get_or_insert(asked);
+            down_since.get_or_insert(sent);
         }
-        std::thread::sleep(INTERVAL.saturating_sub(asked.elapsed()));
+        std::thread::sleep(INTERVAL.saturating_sub(sent.elapsed()));
     }
     Downtime { outages, is_still_down: down_since.is_some() }
 }

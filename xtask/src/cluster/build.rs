@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The Kubernetes version that Seaworthy is compared with.
-pub(super) const VERSION: &str = "1.36.3";
+pub(crate) const VERSION: &str = "1.36.3";
 const ETCD: &str = "v3.6.6";
 /// The Go version to build with. Older ones cannot build it, and 1.27 produces malformed OpenAPI.
 const GO: &str = "1.26";
@@ -44,14 +44,14 @@ const PROGRAMS: &[(&str, &str, &str)] = &[
 ];
 
 /// Returns the directory of the binaries, if they have been built.
-pub(super) fn built() -> Option<PathBuf> {
+pub(crate) fn built() -> Option<PathBuf> {
     let bin = directory().join("bin");
     let is_there = |name: &str| bin.join(name).is_file();
     (PROGRAMS.iter().all(|(name, ..)| is_there(name)) && is_there("etcd")).then_some(bin)
 }
 
 /// Returns the directory of the binaries, and builds them if necessary.
-pub(super) fn programs() -> Result<PathBuf, Failure> {
+pub(crate) fn programs() -> Result<PathBuf, Failure> {
     if let Some(bin) = built() {
         return Ok(bin);
     }
@@ -63,7 +63,7 @@ pub(super) fn programs() -> Result<PathBuf, Failure> {
     Ok(directory.join("bin"))
 }
 
-fn directory() -> PathBuf {
+pub(super) fn directory() -> PathBuf {
     crate::test::cache_directory().join(format!("reference-{VERSION}"))
 }
 
