@@ -44,6 +44,7 @@ const RULES: &[Rule] = &[
     ("tables", generated_tables),
     ("sizes", text::sizes),
     ("home-paths", text::home_paths),
+    ("outside-paths", text::outside_paths),
     ("registry-hosts", text::registry_hosts),
     ("determinism", code::determinism),
     ("assertions", code::tests_assert),

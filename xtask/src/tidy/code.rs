@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn ambient_names_are_refused_in_what_core_ships() {
+    fn nondeterministic_names_are_rejected_in_core_crates() {
         let core = "crates/store/src/a.rs";
         for (text, findings) in [
             ("use std::collections::HashMap;", 1),

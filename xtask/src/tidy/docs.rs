@@ -94,7 +94,7 @@ pub(super) fn proofs(repo: &Repo) -> Vec<Finding> {
                 |message: String| findings.push(Finding::error(format!("{document}:{number}"), message));
             let (Some(first), Some(last)) = (cells.first(), cells.last()) else { continue };
             if !seen.insert(first.clone()) {
-                fault(format!("the row {first:?} is there twice"));
+                fault(format!("the row {first:?} appears twice"));
             }
             let proofs: Vec<&str> = last.split('`').skip(1).step_by(2).collect();
             if proofs.is_empty() {
@@ -151,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn links_lead_somewhere() {
+    fn relative_links_must_resolve() {
         let link = |text: &str| links(&Repo::of(&[MANIFEST, ("README.md", "x"), ("docs/a.md", text)])).len();
         assert_eq!(link("[x](../README.md#top) [y](../crates/store) [z](https://example.com) [s](#here)"), 0);
         assert_eq!(link("[x](README.md)"), 1);
     }
 
     #[test]
-    fn rows_name_proofs_that_exist_and_no_row_is_there_twice() {
+    fn table_rows_must_be_unique_and_cite_existing_evidence() {
         let rows = |rows: &str| {
             let text =
                 format!("| Source | Control | Proved by |\n|---|---|---|\n{rows}\n| not | a | table |");
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn scenarios_are_named_whole() {
+    fn a_scenario_must_be_mentioned_by_its_full_name() {
         let named = |text: &str| {
             scenarios(&Repo::of(&[("scenarios/k8s-1.yaml", ""), ("scenarios/README.md", text)])).len()
         };

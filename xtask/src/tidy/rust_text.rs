@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn literals_of_every_kind_end_where_they_end() {
+    fn the_end_of_each_kind_of_literal_is_found() {
         for text in [r"'\''", r"'\\'", r"'\u{1F600}'", "'é'", "b'x'", r##"br#"a"b"#"##, r#""\\""#, "'('"] {
             let code = blank(&format!("{text} end"));
             assert!(code.ends_with(" end"), "{text}: {code:?}");
@@ -240,13 +240,13 @@ mod tests {
     }
 
     #[test]
-    fn names_are_found_whole() {
+    fn only_whole_names_match() {
         assert_eq!(find_name("MyHashMap HashMap<u8> HashMaps", "HashMap"), [10]);
         assert_eq!(find_name("crand::x rand::y", "rand::"), [9]);
     }
 
     #[test]
-    fn tests_are_not_what_is_shipped() {
+    fn without_tests_removes_test_code() {
         let code = "use a;\n#[cfg(test)]\nmod tests { fn x() { y } }\n#[cfg(test)]\nmod far;\nfn z() {}";
         let shipped = without_tests(code);
         assert!(shipped.contains("use a;") && shipped.contains("fn z()"), "{shipped}");

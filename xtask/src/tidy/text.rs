@@ -16,11 +16,10 @@ pub(super) fn sizes(repo: &Repo) -> Vec<Finding> {
         }
         let lines = file.text.lines().count();
         if lines > LINES_MAX {
-            let message =
-                format!("{lines} lines, {LINES_MAX} are the most: split it by what its parts are about");
+            let message = format!("{lines} lines, and the limit is {LINES_MAX}: split the file by purpose");
             findings.push(Finding::error(path, message));
         } else if lines > LINES_TO_REVIEW {
-            let message = format!("{lines} lines, over {LINES_TO_REVIEW}: is it two things?");
+            let message = format!("{lines} lines, over {LINES_TO_REVIEW}: consider splitting the file");
             findings.push(Finding::warning(path, message));
         }
     }
@@ -55,6 +54,30 @@ pub(super) fn home_paths(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
+/// A relative path that goes up and into a directory named `shared`.
+const UP_TO_SHARED: &str = r"((?:\.\./)+shared)(?:[^\w.-]|\.?$|\.\s)";
+
+/// Checks that no file refers to a directory `shared` beside the checkout, which a clone does not have.
+///
+/// The base of a relative path is not known, so this rejects any number of steps upward.
+pub(super) fn outside_paths(repo: &Repo) -> Vec<Finding> {
+    let pattern = Regex::new(UP_TO_SHARED).expect("a valid pattern");
+    let mut findings = Vec::new();
+
+    for (path, file) in repo.files() {
+        for (number, line) in file.text.lines().enumerate() {
+            if let Some(found) = pattern.captures(line) {
+                let message = format!(
+                    "{} is not part of a clone: add a fixture, or use testkit::third_party_data",
+                    &found[1]
+                );
+                findings.push(Finding::error(format!("{path}:{}", number + 1), message));
+            }
+        }
+    }
+    findings
+}
+
 /// Settings that point a build at a private mirror.
 const MIRRORS: &[&str] = &["replace-with", "[registries", "sparse+http", "GOPROXY=http", "index-url"];
 
@@ -74,8 +97,7 @@ pub(super) fn registry_hosts(repo: &Repo) -> Vec<Finding> {
         }
         for (number, line) in file.text.lines().enumerate() {
             if let Some(mirror) = MIRRORS.iter().find(|mirror| line.contains(**mirror)) {
-                let message =
-                    format!("{mirror:?} names a mirror: that belongs into a machine's own settings");
+                let message = format!("{mirror:?} names a mirror: move it to the machine's own settings");
                 findings.push(Finding::error(format!("{path}:{}", number + 1), message));
             }
         }
@@ -88,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_files_are_reported_longer_ones_refused_and_generated_ones_left_alone() {
+    fn long_files_get_a_warning_or_an_error_unless_generated() {
         let lines = |count: usize| "x\n".repeat(count);
         let generated = format!("// @generated\n{}", lines(5_000));
         let repo = Repo::of(&[
@@ -114,7 +136,22 @@ mod tests {
     }
 
     #[test]
-    fn mirrors_are_found_where_builds_are_described() {
+    fn paths_to_a_shared_directory_beside_the_checkout_are_rejected() {
+        // `UP` keeps this file from breaking the rule.
+        let count = |text: &str| outside_paths(&Repo::of(&[("a.rs", &text.replace("UP", ".."))])).len();
+
+        for text in
+            ["UP/shared", "join(\"UP/UP/UP/shared/tools\")", "in `UP/shared`, or", "See UP/shared. Or"]
+        {
+            assert_eq!(count(text), 1, "{text}");
+        }
+        for text in ["root.join(\"shared\")", "UP/shared.rs", "UP/shared-volumes/a", "UP/common/shared"] {
+            assert_eq!(count(text), 0, "{text}");
+        }
+    }
+
+    #[test]
+    fn mirrors_are_rejected_only_in_build_files() {
         let at = |path: &str| registry_hosts(&Repo::of(&[(path, MIRRORS[0])])).len();
         assert_eq!((at(".cargo/config.toml"), at(".ci/run"), at("docs/a.md")), (1, 1, 0));
     }
