@@ -13,6 +13,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
             format!("name one of: {}", crates.keys().cloned().collect::<Vec<_>>().join(", ")),
         ));
     }
+
     for (name, directory) in
         crates.iter().filter(|(name, _)| arguments.is_empty() || arguments.contains(name))
     {
@@ -23,21 +24,13 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Compares the simulation kernel with other simulators. The benchmark is a separate workspace, to keep their
-/// dependencies out of `Cargo.lock`.
-pub(crate) fn run_sim(_arguments: &[String]) -> Result<(), Failure> {
-    let mut command =
-        steps::cargo(&["run", "--release", "--locked", "--manifest-path", "bench/sim/Cargo.toml"]);
-    steps::run(&mut command, "")
-}
-
 /// Returns the directory of each crate that has benches, by the name of that directory.
 fn crates_with_benches() -> BTreeMap<String, PathBuf> {
     let children =
         |directory: &Path| directory.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
-    let top_level: Vec<PathBuf> =
-        children(&root().join("crates")).chain(children(&root().join("bench"))).collect();
+    let top_level: Vec<PathBuf> = children(&root().join("crates")).collect();
     let grouped = top_level.iter().flat_map(|group| children(group));
+
     grouped
         .chain(top_level.iter().cloned())
         .filter(|directory| directory.join("benches").is_dir())
@@ -52,7 +45,7 @@ mod tests {
     #[test]
     fn names_only_crates_with_benches() {
         let crates = crates_with_benches();
-        assert!(["cli", "object", "store"].iter().all(|name| crates.contains_key(*name)), "{crates:?}");
+        assert!(["cli", "sim", "store"].iter().all(|name| crates.contains_key(*name)), "{crates:?}");
         let failure = run(&["no-such-crate".into()]).expect_err("there is no such crate");
         assert!(failure.message.contains("no-such-crate"), "{failure:?}");
     }

@@ -123,11 +123,6 @@ const COMMANDS: &[Command] = &[
     },
     Command { name: "bench", about: "run all benchmarks, or those of the named crates", run: bench::run },
     Command {
-        name: "bench-sim",
-        about: "compare the simulation kernel with turmoil and madsim",
-        run: bench::run_sim,
-    },
-    Command {
         name: "bench-scale",
         about: "measure the simulator on large clusters, beside the real control plane with KWOK",
         run: with_reference!(bench_scale::run),

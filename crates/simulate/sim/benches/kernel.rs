@@ -1,5 +1,4 @@
-//! Measures the kernel's cost per event, for small simulations and at the size of a large cluster. `cargo
-//! xtask bench-sim` compares it with other simulators.
+//! Measures the kernel's cost per event, for small simulations and at the size of a large cluster.
 
 use std::time::Duration;
 
