@@ -72,6 +72,10 @@ pub fn find_tool(name: &str) -> Option<PathBuf> {
 ///
 /// The variable `SEAWORTHY_TEST_DATA` names the directory that has the data sets. Without it, this records a skip.
 ///
+/// The only data set is `testkube`. Its `test/` and `k8s/` hold the files with Testkube's kinds from
+/// <https://github.com/kubeshop/testkube> at 2b73b1310e, and its `marketplace/` is `workflows/` of
+/// <https://github.com/kubeshop/testkube-marketplace> at be26d31c86.
+///
 /// # Panics
 ///
 /// Panics if the variable is set and its directory lacks the data set.
