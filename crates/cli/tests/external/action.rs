@@ -65,6 +65,11 @@ fn the_workflows_and_scripts_pass_their_linters() {
         let scripts = ["install", "run"].map(|name| format!("{ROOT}/.github/action/{name}.sh"));
         Cli::new(&shellcheck).run(scripts).exits(0);
 
+        let cluster = std::fs::read_dir(format!("{ROOT}/xtask/cluster")).expect("a committed directory");
+        let cluster = cluster.map(|entry| entry.expect("a file").path());
+        let scripts = cluster.filter(|path| path.extension().is_some_and(|extension| extension == "sh"));
+        Cli::new(&shellcheck).run(scripts).exits(0);
+
         // In a repository that contains the action, actionlint also checks the inputs that the manual uses.
         let actionlint = Cli::new(conda_program("actionlint", "actionlint")?);
         let read = |path: &str| std::fs::read_to_string(format!("{ROOT}/{path}")).expect("a committed file");
