@@ -15,7 +15,7 @@ pub fn extend<'a>(digest: u64, bytes: impl IntoIterator<Item = &'a u8>) -> u64 {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn digests_are_those_of_the_draft() {
+    fn digests_match_the_draft() {
         for (text, digest) in
             [("", super::OFFSET), ("a", 0xaf63_dc4c_8601_ec8c), ("foobar", 0x8594_4171_f739_67e8)]
         {

@@ -271,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_keep_their_order_and_content_whatever_they_share() {
+    fn strings_with_common_prefixes_keep_order_and_content() {
         let times = ["2026-03-01T12:00:00Z", "2026-03-02T12:00:00Z"];
         let texts = ["", "\0", "a", "a\0", "apps", "abcdefgh", "abcdefgh\0", "abcdefgi", times[0], times[1]];
         for one in texts {

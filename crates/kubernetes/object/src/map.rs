@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_found_whatever_they_share() {
+    fn keys_with_common_prefixes_are_found() {
         // Keys with the same first eight bytes, and keys that are shorter than that.
         let names = ["a", "a\0", "containe", "containerID", "containerStatuses", "containers", "z"];
         let map: Map = names.iter().rev().map(|name| (Key::new(name), Value::from(*name))).collect();

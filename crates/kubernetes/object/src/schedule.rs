@@ -133,9 +133,11 @@ impl Schedule {
             Rule::Every(interval) => return Some(whole + *interval),
             Rule::Fields(fields, zone) => (*fields, zone),
         };
+
         let from = whole + Duration::from_secs(1);
         let first_day = zone.day_of(from);
         let last_year = date_of(first_day).year + YEARS_MAX;
+
         for day in first_day.. {
             let date = date_of(day);
             if date.year > last_year {
@@ -144,22 +146,26 @@ impl Schedule {
             if !falls_on([dom, month, dow], &date, day) {
                 continue;
             }
+
             let clock = (0..24)
                 .filter(|h| hour >> h & 1 == 1)
                 .flat_map(|h| (0..60).filter(|m| minute >> m & 1 == 1).map(move |m| (h, m)));
+
             let midnight = day * SECONDS_PER_DAY;
+            // Different offsets before and after the day mean that a transition is near.
             let [before, after] = [-1, 2]
                 .map(|days| zone.offset_seconds(Time::from_unix_seconds(midnight + days * SECONDS_PER_DAY)));
-            let by_old_clocks = |(h, m): (i8, i8)| {
+            let at_old_offset = |(h, m): (i8, i8)| {
                 Time::from_unix_seconds(midnight + i64::from(h) * 3_600 + i64::from(m) * 60 - before)
             };
             let is_ahead = |due: &Time| *due >= from;
+
             // At a daylight saving transition, the earliest local time may not be the earliest instant.
             let due = if before == after {
-                clock.map(by_old_clocks).find(is_ahead)
+                clock.map(at_old_offset).find(is_ahead)
             } else if is_once && hour & STAR == 0 {
                 clock
-                    .map(|(h, m)| zone.moments_of(day, h, m).next().unwrap_or(by_old_clocks((h, m))))
+                    .map(|(h, m)| zone.moments_of(day, h, m).next().unwrap_or(at_old_offset((h, m))))
                     .filter(is_ahead)
                     .min()
             } else {
@@ -201,6 +207,7 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, ScheduleError> {
             return Err(ScheduleError::TooManyHyphens(text.to_owned()));
         }
     };
+
     let step = match steps[..] {
         [_] => 1,
         [_, step] => {
@@ -212,6 +219,7 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, ScheduleError> {
         }
         _ => return Err(ScheduleError::TooManySlashes(text.to_owned())),
     };
+
     if start < min {
         return Err(ScheduleError::BelowMinimum { start, min, range: text.to_owned() });
     }
@@ -224,6 +232,7 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, ScheduleError> {
     if step == 0 {
         return Err(ScheduleError::ZeroStep(text.to_owned()));
     }
+
     let bits = (start..=end).step_by(step as usize).fold(0, |bits, at| bits | 1 << at);
     Ok(if is_star && step == 1 { bits | STAR } else { bits })
 }
@@ -276,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn schedules_are_due_as_their_fields_say() {
+    fn next_time_follows_the_cron_fields() {
         check("* * * * *", "2026-02-28T23:58:30.5Z", &["2026-02-28T23:59:00Z", "2026-03-01T00:00:00Z"]);
         check("*/15 3 * * *", "2026-05-05T03:40:00Z", &["2026-05-05T03:45:00Z", "2026-05-06T03:00:00Z"]);
         check("0 12 29 2 *", "2026-01-01T00:00:00Z", &["2028-02-29T12:00:00Z", "2032-02-29T12:00:00Z"]);
@@ -290,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_that_are_put_forward_skip_a_time_and_those_put_back_show_it_twice() {
+    fn daylight_saving_skips_or_repeats_a_time() {
         let berlin = "CRON_TZ=Europe/Berlin 30 2 * * *";
         check(berlin, "2026-03-28T02:00:00Z", &["2026-03-30T00:30:00Z", "2026-03-31T00:30:00Z"]);
         check(berlin, "2026-10-24T12:00:00Z", &["2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z"]);
@@ -299,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_never_due_has_no_next_time() {
+    fn impossible_schedules_have_no_next_time() {
         let never = Schedule::parse("59 23 31 2 *").expect("it is well formed");
         assert_eq!(never.next(Time::from_unix_seconds(0)), None);
     }

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_show_a_time_once_or_never_or_twice() {
+    fn local_times_can_be_unique_skipped_or_repeated() {
         check("", ("2026-11-20", 9, 30), &["2026-11-20T09:30:00Z"]);
         check("Asia/Kolkata", ("2026-11-20", 0, 15), &["2026-11-20T00:15:00+05:30"]);
         check("America/New_York", ("2026-07-01", 23, 0), &["2026-07-01T23:00:00-04:00"]);
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_in_the_database_is_no_zone() {
+    fn unknown_zones_are_rejected() {
         for name in ["Mars/Base", "0", "+05:30"] {
             assert_eq!(Zone::named(name), None, "{name}");
         }

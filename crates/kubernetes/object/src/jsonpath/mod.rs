@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_lead_to_fields_items_and_what_filters_let_through() {
+    fn paths_select_fields_items_and_filter_matches() {
         check(".spec.ports[0]", Some(value!(80)));
         check(".spec.ports[-1]", Some(value!(8080)));
         check(".spec.ports[1:]", Some(value!(443)));
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_path_is_not_read() {
+    fn invalid_paths_are_rejected() {
         for text in [".a[", ".a[b]", ".a[?(@.b]", ".a[?(@.b==)]", "....", ".a,b", ".a[?(@.b=='c)]"] {
             assert_eq!(JsonPath::parse(text), None, "{text}");
         }

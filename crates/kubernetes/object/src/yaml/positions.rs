@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_know_their_places() {
+    fn nodes_have_source_positions() {
         let text = "a: 1\nb:\n  c/d: [x, y]\n  e:\n  - f: 2\n";
         check(text, "/a", (1, 1), (1, 4));
         check(text, "/b/c~1d", (3, 3), (3, 8));
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_comes_again_is_told() {
+    fn duplicate_keys_are_reported() {
         let (_, positions) = parse_with_positions("a: 1\nb: {c: 1, c: 2}\n", Limits::default()).unwrap();
         let [(pointer, at)] = positions.duplicates() else { panic!("{positions:?}") };
         assert_eq!((pointer.as_str(), at.line, at.column), ("/b/c", 2, 11));

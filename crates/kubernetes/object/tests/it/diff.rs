@@ -11,8 +11,10 @@ fn patches_and_lines() {
         assert_eq!(diff::readable(&old, &new).trim_end(), lines);
         assert_eq!(apply(&old, &made), new);
     };
+
     check("{}", "{}", "[]", "");
     check("1", "1.0", r#"[{"op":"replace","path":"","value":1.0}]"#, "(whole): 1 → 1.0");
+
     check(
         r#"{"spec":{"replicas":2},"status":{"a":1}}"#,
         r#"{"metadata":{"labels":{"app.io/x":"y~"}},"spec":{"replicas":3},"status":{}}"#,
@@ -25,6 +27,7 @@ fn patches_and_lines() {
         r#"[{"op":"replace","path":"/labels/app.io~1x","value":"3"},{"op":"add","path":"/labels/a~0b","value":"2"}]"#,
         "labels[\"app.io/x\"]: \"1\" → \"3\"\n+ labels[\"a~b\"]: \"2\"",
     );
+
     check(
         r#"["a","b","c"]"#,
         r#"["b","c","d"]"#,
@@ -37,6 +40,7 @@ fn patches_and_lines() {
         r#"[{"op":"replace","path":"/1","value":"y"}]"#,
         "[1]: \"x\" → \"y\"",
     );
+
     check(
         r#"{"c":[{"type":"Ready","status":"True"},{"type":"Old","status":"True"}]}"#,
         r#"{"c":[{"type":"New","status":"True"},{"type":"Ready","status":"False"}]}"#,
@@ -99,7 +103,7 @@ fn pointers() {
 }
 
 #[test]
-fn pools_share_what_is_equal() {
+fn pools_share_equal_values() {
     let pod = |name: &str| {
         json::parse(
             format!(r#"{{"metadata":{{"name":"{name}"}},"spec":{{"x":["long enough"],"y":1}}}}"#).as_bytes(),

@@ -38,7 +38,7 @@ fn integers_above_the_largest_i64_stay_exact() {
 }
 
 #[test]
-fn text() {
+fn parses_json_and_reports_errors() {
     let check =
         |text: &str, expected: &str| assert_eq!(outcome(json::parse(text.as_bytes())), expected, "{text}");
     check(r#" {"b": [1, null, true], "a": {}, "c": []} "#, r#"{"a":{},"b":[1,null,true],"c":[]}"#);

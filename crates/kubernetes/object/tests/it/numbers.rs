@@ -31,7 +31,7 @@ fn numbers_and_percentages() {
 }
 
 #[test]
-fn names_of_types() {
+fn group_version_kinds_parse_and_print() {
     let deployment = GroupVersionKind::parse("apps/v1", "Deployment").unwrap();
     assert_eq!((&*deployment.group, &*deployment.version, &*deployment.kind), ("apps", "v1", "Deployment"));
     assert_eq!(deployment.to_string(), "apps/v1, Kind=Deployment");

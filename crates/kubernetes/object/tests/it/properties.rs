@@ -103,7 +103,7 @@ fn as_yaml_reads(value: &Value) -> Value {
 
 proptest! {
     #[test]
-    fn json_reads_what_it_writes(tree in tree()) {
+    fn json_round_trips(tree in tree()) {
         prop_assert_eq!(&json::parse(&json::to_vec(&tree)).unwrap(), &tree);
         prop_assert_eq!(&json::parse(json::to_string_pretty(&tree).as_bytes()).unwrap(), &tree);
         let serde: serde_json::Value = serde_json::from_str(&tree.to_string()).unwrap();
@@ -112,13 +112,13 @@ proptest! {
     }
 
     #[test]
-    fn yaml_reads_what_it_writes(tree in tree()) {
+    fn yaml_round_trips(tree in tree()) {
         let text = yaml::to_string(&tree);
         prop_assert_eq!(yaml::parse(&text).map_err(|error| format!("{error} in\n{text}")), Ok(as_yaml_reads(&tree)));
     }
 
     #[test]
-    fn a_patch_makes_the_new_of_the_old((old, new) in two_trees()) {
+    fn applying_a_diff_yields_the_new_value((old, new) in two_trees()) {
         let patch = diff::json_patch(&old, &new);
         prop_assert_eq!(&apply(&old, &patch), &new);
         prop_assert_eq!(patch.items().is_empty(), old == new);
@@ -139,7 +139,7 @@ proptest! {
     }
 
     #[test]
-    fn edits_never_change_the_tree_from_before(tree in tree(), path in prop::collection::vec("[a-c]{0,2}|new|name", 0..4), item in tree()) {
+    fn edits_leave_the_original_unchanged(tree in tree(), path in prop::collection::vec("[a-c]{0,2}|new|name", 0..4), item in tree()) {
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         let text = tree.to_string();
         let mut edited = tree.clone();
@@ -156,7 +156,12 @@ proptest! {
     }
 
     #[test]
-    fn quantities_compute_like_rationals(a in -1_000_000_000_000_i64..1_000_000_000_000, b in any::<i32>(), x in -9..=9_i32, y in -9..=9_i32) {
+    fn quantities_compute_like_rationals(
+        a in -1_000_000_000_000_i64..1_000_000_000_000,
+        b in any::<i32>(),
+        x in -9..=9_i32,
+        y in -9..=9_i32,
+    ) {
         // Both sides are in units of 10⁻⁹, the precision of a quantity.
         let exact = |number: i64, exponent: i32| i128::from(number) * 10_i128.pow((exponent + 9).try_into().unwrap());
         let left = exact(a, x);
@@ -184,7 +189,7 @@ proptest! {
     }
 
     #[test]
-    fn selectors_read_what_they_write(parts in prop::collection::vec(("[a-c](/[a-z]{1,3})?|in|notin", 0..9_u8, prop::collection::btree_set("[a-z0-9]{0,3}", 1..4), any::<i64>()), 0..5)) {
+    fn selectors_round_trip(parts in prop::collection::vec(("[a-c](/[a-z]{1,3})?|in|notin", 0..9_u8, prop::collection::btree_set("[a-z0-9]{0,3}", 1..4), any::<i64>()), 0..5)) {
         let requirements: Vec<Requirement> = parts.iter().map(|(key, operator, values, number)| {
             let number = number.to_string();
             let one: Vec<&str> = values.iter().take(1).map(String::as_str).collect();
@@ -206,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_read_or_refused(text in "[a-c=!<>(), \\\\.in0-9KMGimnE+-]{0,16}|\\PC{0,12}") {
+    fn any_text_is_parsed_or_rejected(text in "[a-c=!<>(), \\\\.in0-9KMGimnE+-]{0,16}|\\PC{0,12}") {
         if let Ok(selector) = Selector::parse(&text) {
             prop_assert_eq!(Selector::parse(&selector.to_string()), Ok(selector));
         }
@@ -224,7 +229,7 @@ proptest! {
     }
 
     #[test]
-    fn times_and_durations_read_what_they_write(nanos in any::<i64>()) {
+    fn times_and_durations_round_trip(nanos in any::<i64>()) {
         let time = Time::from_nanos(nanos);
         prop_assert_eq!(Time::parse(&time.rfc3339_nanos()), Ok(time));
         prop_assert_eq!(Time::parse(&time.rfc3339()), Ok(time.truncated_to_second()));

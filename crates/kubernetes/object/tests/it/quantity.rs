@@ -9,11 +9,13 @@ const SUFFIX: &str = "error: unable to parse quantity's suffix";
 #[test]
 fn canonical_form() {
     let check = |text: &str, expected: &str| assert_eq!(outcome(Quantity::parse(text)), expected, "{text}");
+
     for same in
         ["0", "1", "500m", "100u", "7n", "12k", "3M", "5G", "9T", "2P", "1E", "100Ki", "1536Mi", "2Gi", "3e3"]
     {
         check(same, same);
     }
+
     check("1.5", "1500m");
     check("0.5", "500m");
     check("1.5Gi", "1536Mi");
@@ -26,6 +28,7 @@ fn canonical_form() {
     check("0.5Ki", "512");
     check("0.5Mi", "512Ki");
     check("1.1Ki", "1126400m");
+
     check("12E3", "12e3");
     check("1e1", "10");
     check("1E", "1E");
@@ -33,6 +36,7 @@ fn canonical_form() {
     check("1e2", "100");
     check("100e1", "1e3");
     check("1e-3", "1e-3");
+
     check("-1.5", "-1500m");
     check("+5", "5");
     check("007", "7");
@@ -42,6 +46,7 @@ fn canonical_form() {
     check("-", "0");
     check("e5", "0");
     check("0Ki", "0");
+
     check("8Ei", "9223372036854775807");
     check("-8Ei", "-9223372036854775807");
     check("99999999999999999999Ei", "9223372036854775807");
@@ -63,7 +68,7 @@ fn finer_than_nano_rounds_away_from_zero() {
 }
 
 #[test]
-fn refused() {
+fn invalid_quantities_are_rejected() {
     let check = |text: &str, expected: &str| assert_eq!(outcome(Quantity::parse(text)), expected, "{text}");
     for text in ["", "lots", "1.2.3", "1 Gi", " 1", "1e5x", "1Gi ", "0x10"] {
         check(text, SHAPE);
@@ -78,7 +83,7 @@ fn refused() {
 }
 
 #[test]
-fn amounts_beyond_the_range_are_refused() {
+fn out_of_range_quantities_are_rejected() {
     let check = |text: &str, expected: &str| assert_eq!(outcome(Quantity::parse(text)), expected, "{text}");
     check("170e27", "170e27");
     check("1e30", "error: quantity is out of range");
@@ -87,7 +92,7 @@ fn amounts_beyond_the_range_are_refused() {
 }
 
 #[test]
-fn what_the_api_server_stores() {
+fn stored_form_matches_the_api_server() {
     let check =
         |text: &str, expected: &str| assert_eq!(outcome(Quantity::stored_form(text)), expected, "{text}");
     check("0.5", "500m");

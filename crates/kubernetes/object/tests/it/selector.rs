@@ -56,6 +56,7 @@ fn matching() {
     let check = |text: &str, expected: bool| {
         assert_eq!(Selector::parse(text).expect(text).matches(&labels), expected, "{text}");
     };
+
     for text in [
         "",
         "app=web",
@@ -74,6 +75,7 @@ fn matching() {
     ] {
         check(text, true);
     }
+
     for text in [
         "app=db",
         "app=web,tier=back",
@@ -90,6 +92,7 @@ fn matching() {
     ] {
         check(text, false);
     }
+
     assert!(!Selector::nothing().matches(&labels));
     assert!(Selector::everything().matches(&value!(null)));
     assert_eq!(Selector::parse("app in (web),x").unwrap().exact("app"), Some("web"));

@@ -3,7 +3,7 @@ use object::{GoDuration, Time, value};
 use std::time::Duration;
 
 #[test]
-fn forms() {
+fn rfc3339_formats() {
     let check = |text: &str, seconds: &str, micros: &str, nanos: &str| {
         let time = Time::parse(text).expect(text);
         assert_eq!(
@@ -11,6 +11,7 @@ fn forms() {
             (seconds.into(), micros.into(), nanos.into())
         );
     };
+
     check(
         "1970-01-01T00:00:00Z",
         "1970-01-01T00:00:00Z",
@@ -50,7 +51,7 @@ fn forms() {
 }
 
 #[test]
-fn refused() {
+fn invalid_times_are_rejected() {
     for text in [
         "",
         "2026-01-01",

@@ -9,7 +9,7 @@ use object::{
 const RECORDED: &str = include_str!("../fixtures/upstream.tsv");
 
 #[test]
-fn every_recorded_answer_is_given() {
+fn results_match_upstream_recordings() {
     let mut count = 0;
     for line in RECORDED.lines().filter(|line| !line.starts_with('#')) {
         let columns: Vec<&str> = line.split('\t').collect();

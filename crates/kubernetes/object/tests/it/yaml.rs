@@ -85,7 +85,7 @@ fn anchors_and_merges() {
 }
 
 #[test]
-fn errors_say_where() {
+fn parse_errors_include_position() {
     let check = |text: &str, expected: &str| assert_eq!(read(text), format!("error: {expected}"), "{text}");
     check("x: 1\na: [1,\nb: }", "mismatched bracket '[' closed by '}' at line 2 column 4");
     check("a: b: c", "mapping values are not allowed in this context at line 1 column 5");
@@ -114,6 +114,7 @@ fn writing() {
         "list": ["--flag=x", "- x", "a: b", "", "a #b", "~", {"k": [[1, 2], {}], "z": null}, []],
         "numbers": [1, 1.5, (u64::MAX)], "odd": " lead\n", "time": "12:30", "url": "http://a:80/#b", "wild": "*",
     });
+
     let text = yaml::to_string(&value);
     let expected = r#"apiVersion: v1
 data:
@@ -149,6 +150,7 @@ time: "12:30"
 url: http://a:80/#b
 wild: '*'
 "#;
+
     assert_eq!(text, expected);
     assert_eq!(yaml::parse(&text).unwrap(), value);
     assert_eq!(yaml::to_string_all([&value!({"a": 1}), &value!("x")]), "---\na: 1\n---\nx\n");
