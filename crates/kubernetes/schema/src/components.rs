@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gates_are_locked_and_then_gone() {
+    fn feature_gates_are_locked_and_then_removed() {
         assert!(read(include_str!("../tables/components.txt")).is_ok());
         let of = |version| feature_gate("APIServerTracing", version).map(|gate| (gate.on, gate.locked));
         assert_eq!(of(KubernetesVersion::V1_33), Some((true, false)));

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_reads_and_names_only_what_it_has() {
+    fn table_parses_and_has_no_dangling_references() {
         let structs = read(include_str!("../tables/internal.txt")).expect("the table reads");
         let spec = internal_struct("core.PodSpec").expect("pods have a spec");
         assert_eq!((&*spec[0].name, &*spec[1].name), ("Volumes", "InitContainers"));

@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_read_as_servers_and_people_write_them() {
+    fn server_and_user_version_formats_are_parsed() {
         for text in ["1.36", "v1.36", "v1.36.3", "1.36+", "v1.36.3-gke.1020"] {
             assert_eq!(KubernetesVersion::parse(text), Ok(KubernetesVersion::V1_36), "{text}");
         }

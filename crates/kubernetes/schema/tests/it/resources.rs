@@ -25,10 +25,12 @@ fn well_known_resources_have_their_names_scope_and_verbs() {
             assert_eq!(subs.join(" "), subresources, "{name} in {version}");
         }
     };
+
     check("deploy", "apps/v1", "deployments", "Deployment", true, "scale status");
     check("Deployment", "apps/v1", "deployments", "Deployment", true, "scale status");
     check("deployments.apps", "apps/v1", "deployments", "Deployment", true, "scale status");
     check("deployments.v1.apps", "apps/v1", "deployments", "Deployment", true, "scale status");
+
     check("no", "v1", "nodes", "Node", false, "proxy status");
     check("ns", "v1", "namespaces", "Namespace", false, "finalize status");
     check("ep", "v1", "endpoints", "Endpoints", true, "");
@@ -36,6 +38,7 @@ fn well_known_resources_have_their_names_scope_and_verbs() {
     check("pv", "v1", "persistentvolumes", "PersistentVolume", false, "status");
     check("ev", "v1", "events", "Event", true, "");
     check("events.events.k8s.io", "events.k8s.io/v1", "events", "Event", true, "");
+
     check(
         "crd",
         "apiextensions.k8s.io/v1",
@@ -90,7 +93,7 @@ fn verbs_and_bodies_of_subresources() {
 }
 
 #[test]
-fn a_kind_leads_to_its_resource() {
+fn kinds_map_to_resources() {
     let schema = latest();
     for resource in schema.resources() {
         let found = schema.resource_for_kind(&resource.group, &resource.version, &resource.kind);
@@ -125,7 +128,7 @@ fn stable_versions_are_on_and_others_off() {
 
 /// Each row is in upstream's release notes or in the deprecation guide of the documentation.
 #[test]
-fn kinds_come_and_go_between_releases() {
+fn kinds_are_added_and_removed_between_versions() {
     let check = |group: &str, version: &str, kind: &str, known: std::ops::RangeInclusive<u8>, on: &[u8]| {
         let life = lifecycle(group, version, kind).unwrap_or_else(|| panic!("{group}/{version} {kind}"));
         let minors = |versions: &[KubernetesVersion]| versions.iter().map(|v| v.minor()).collect::<Vec<_>>();
@@ -160,7 +163,7 @@ fn kinds_come_and_go_between_releases() {
 
 /// Upstream's removals since 1.33; `k8s.io/api` marks them with `prerelease-lifecycle-gen`. None was on by default.
 #[test]
-fn these_kinds_went_away_and_no_others() {
+fn removed_kinds_are_exactly_the_known_ones() {
     let expected = "\
 1.34 admissionregistration.k8s.io/v1beta1 ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
 1.34 resource.k8s.io/v1alpha3 DeviceClass ResourceClaim ResourceClaimTemplate ResourceSlice
@@ -192,7 +195,7 @@ fn these_kinds_went_away_and_no_others() {
 }
 
 #[test]
-fn order_is_that_of_discovery() {
+fn resources_are_in_discovery_order() {
     for version in KubernetesVersion::ALL {
         let schema = Schema::for_version(version);
         let order: Vec<String> =
@@ -205,7 +208,7 @@ fn order_is_that_of_discovery() {
 
 /// Checks every recorded discovery response of a real API server.
 #[test]
-fn a_real_server_describes_its_resources_so() {
+fn resources_match_real_discovery() {
     let schema = Schema::for_version(KubernetesVersion::V1_36);
     let mut compared = 0;
     for row in include_str!("../fixtures/discovery-1.36.3.jsonl").lines() {

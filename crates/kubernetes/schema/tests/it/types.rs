@@ -26,7 +26,7 @@ fn strategy(field: Field<'_>) -> String {
 }
 
 #[test]
-fn lists_are_told_apart_by_the_right_keys() {
+fn lists_have_the_expected_keys() {
     let check = |kind: &str, path: &str, list_type: ListType, keys: &str, merge_key: Option<&str>| {
         for version in KubernetesVersion::ALL {
             let field =
@@ -107,7 +107,7 @@ fn every_group_version_has_options_and_events() {
 /// Lists all strategic merge metadata of the stable types: field, strategy, merge key and number of types.
 /// Upstream declares it in `k8s.io/api` with `patchStrategy` and `patchMergeKey`.
 #[test]
-fn strategic_merge_knows_these_fields_and_no_others() {
+fn patch_strategies_are_exactly_the_known_ones() {
     let expected = "\
 addresses merge by type in 1
 allocatedResourcesStatus merge by name in 1
@@ -141,6 +141,7 @@ volumeMounts merge by mountPath in 3
 volumes merge,retainKeys by name in 1
 webhooks merge by name in 2
 x-kubernetes-validations merge by rule in 1";
+
     let mut seen = BTreeSet::new();
     let mut rows: BTreeMap<String, usize> = BTreeMap::new();
     let schema = release(36);
@@ -164,12 +165,13 @@ x-kubernetes-validations merge by rule in 1";
             }
         }
     }
+
     let rows: Vec<String> = rows.iter().map(|(row, count)| format!("{row} in {count}")).collect();
     assert_eq!(rows.join("\n"), expected);
 }
 
 #[test]
-fn scalars_are_told_apart() {
+fn scalar_types_are_distinguished() {
     let check = |kind: &str, path: &str, expected: Scalar| {
         let field = field(release(36), kind, path).unwrap_or_else(|| panic!("{kind} {path}"));
         assert_eq!(field.ty().scalar(), Some(expected), "{kind} {path}");
@@ -192,7 +194,7 @@ fn scalars_are_told_apart() {
 }
 
 #[test]
-fn what_is_replaced_whole_says_so() {
+fn atomic_fields_are_marked() {
     let check = |kind: &str, path: &str, atomic: bool| {
         let found = field(release(36), kind, path).unwrap_or_else(|| panic!("{kind} {path}"));
         assert_eq!(found.ty().is_atomic(), atomic, "{kind} {path}");
@@ -246,7 +248,7 @@ fn fields_differ_between_releases() {
 }
 
 #[test]
-fn paths_lead_only_where_fields_are() {
+fn only_existing_field_paths_resolve() {
     let pod = release(36).type_for_kind("", "v1", "Pod").expect("a pod");
     assert_eq!(pod.at(&[]).and_then(TypeRef::name), Some("core.v1.Pod"));
     assert_eq!(pod.at(&["spec", "containers", "*"]).and_then(TypeRef::name), Some("core.v1.Container"));
@@ -260,7 +262,7 @@ fn paths_lead_only_where_fields_are() {
 }
 
 #[test]
-fn fields_know_what_go_declares_of_them() {
+fn fields_carry_their_go_declarations() {
     let schema = Schema::for_version(KubernetesVersion::V1_36);
     let check = |name: &str, field: &str, expected: (&str, bool, bool, &[u32])| {
         let ty = schema.type_named(name).expect("a type of the release");
@@ -280,7 +282,7 @@ fn fields_know_what_go_declares_of_them() {
 }
 
 #[test]
-fn zeros_and_orders_are_those_of_gos_encoder() {
+fn zero_values_and_field_order_match_go() {
     let schema = |version| Schema::for_version(version);
     let zero = |version, name| schema(version).type_named(name).expect("a type of the release").zero();
     assert_eq!(
