@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_position_compares_like_the_key_it_stands_for() {
+    fn a_position_compares_like_its_key() {
         let places = [
             ("", "a"),
             ("", "a-b"),

@@ -93,7 +93,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn lengths_are_those_of_the_json() {
+    fn sizes_match_the_json_length() {
         let cases = [
             (value!(null), "null"),
             (value!({"a": 1, "b": [true, false, null], "c": {}}), r#"{"a":1,"b":[true,false,null],"c":{}}"#),

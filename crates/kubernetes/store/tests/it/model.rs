@@ -152,12 +152,13 @@ impl Model {
         let mut state = self.head().clone();
         let mut results = Vec::new();
         let mut events = Vec::new();
+
         for Transaction { resource, namespace, name, op, precondition } in writes {
             let key = (resource.clone(), namespace.to_string(), name.to_string());
             let current = self.head().get(&key).cloned();
-            let asked = precondition.exists == Some(true) || matches!(op, Op::Delete { .. });
+            let must_exist = precondition.exists == Some(true) || matches!(op, Op::Delete { .. });
             match &current {
-                None if asked || precondition.uid.is_some() || precondition.revision.is_some() => {
+                None if must_exist || precondition.uid.is_some() || precondition.revision.is_some() => {
                     return Err(ConflictReason::NotFound);
                 }
                 Some(_) if precondition.exists == Some(false) => return Err(ConflictReason::Exists),
@@ -169,6 +170,7 @@ impl Model {
                 }
                 _ => {}
             }
+
             let stamped = |object: &Value, at: u64| {
                 object.clone().with(&["metadata", "resourceVersion"], at.to_string())
             };
@@ -192,6 +194,7 @@ impl Model {
                 }
             }
         }
+
         if !events.is_empty() {
             self.revision = revision;
             self.states.insert(revision, state);

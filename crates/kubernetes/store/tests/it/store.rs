@@ -15,8 +15,8 @@ fn small(limits: Limits) -> Store {
 }
 
 fn events(store: &Store, after: u64) -> Vec<(u64, EventKind, String)> {
-    let tell = |event: &Event| (event.revision, event.kind, event.name().to_owned());
-    store.events_after(after).unwrap().map(tell).collect()
+    let summary = |event: &Event| (event.revision, event.kind, event.name().to_owned());
+    store.events_after(after).unwrap().map(summary).collect()
 }
 
 #[test]
@@ -30,7 +30,7 @@ fn a_new_store_is_at_revision_one_like_etcd() {
 }
 
 #[test]
-fn a_write_of_the_same_content_is_no_write() {
+fn writing_the_same_content_is_a_no_op() {
     let mut store = Store::new();
     let created = store.commit(Transaction::create("pods", pod("a"))).unwrap();
     // A new tree that differs only in its resourceVersion is a no-op.
@@ -60,7 +60,7 @@ fn the_event_of_a_deletion_carries_the_revision_of_the_deletion() {
 }
 
 #[test]
-fn a_conflict_carries_what_is_stored() {
+fn conflicts_include_the_stored_object() {
     let mut store = Store::new();
     let created = store.commit(Transaction::create("pods", pod("a"))).unwrap();
     let error = store.commit(Transaction::create("pods", pod("a"))).unwrap_err();
@@ -71,7 +71,7 @@ fn a_conflict_carries_what_is_stored() {
 }
 
 #[test]
-fn several_writes_share_a_revision_or_none_is_made() {
+fn batched_writes_are_atomic_and_share_a_revision() {
     let mut store = Store::new();
     store.commit(Transaction::create("pods", pod("a"))).unwrap();
     let both = vec![Transaction::delete("pods", "shop", "a"), Transaction::create("pods", pod("b"))];
@@ -95,7 +95,7 @@ fn several_writes_share_a_revision_or_none_is_made() {
 }
 
 #[test]
-fn objects_beyond_the_size_limit_are_refused() {
+fn oversized_objects_are_rejected() {
     let mut store = Store::new();
     let with_data = |bytes: usize| pod("a").with(&["data"], "x".repeat(bytes));
     let limit = store.limits().object_bytes_max;
@@ -107,7 +107,7 @@ fn objects_beyond_the_size_limit_are_refused() {
 }
 
 #[test]
-fn places_that_form_no_key_are_refused() {
+fn invalid_keys_are_rejected() {
     let mut store = Store::new();
     for (namespace, name) in [("", ""), ("shop", ""), ("shop", "a/b"), ("a/b", "c")] {
         let object = value!({"metadata": {"namespace": namespace, "name": name}});
@@ -130,7 +130,7 @@ impl ParseResource for str {
 }
 
 #[test]
-fn the_oldest_history_goes_when_there_is_too_much_and_it_is_told() {
+fn excess_history_is_compacted_and_reported() {
     let mut store = small(Limits { events_max: 3, ..Limits::default() });
     for name in ["a", "b", "c", "d", "e"] {
         store.commit(Transaction::create("pods", pod(name))).unwrap();
@@ -199,7 +199,7 @@ fn a_store_can_begin_with_loaded_objects() {
 }
 
 #[test]
-fn what_does_not_change_is_shared_between_revisions() {
+fn unchanged_data_is_shared_between_revisions() {
     let mut store = Store::new();
     let template = value!({"containers": [{"name": "web", "image": "registry.example.com/web:1"}]});
     let first = store.commit(Transaction::create("pods", pod("a").with(&["spec"], template))).unwrap();
@@ -209,7 +209,7 @@ fn what_does_not_change_is_shared_between_revisions() {
 }
 
 #[test]
-fn answers_do_not_depend_on_whether_there_is_an_index() {
+fn results_do_not_depend_on_indexes() {
     let build = |indexes: Indexes| {
         let mut store = Store::with(indexes, Limits::default());
         for (name, node) in [("a", "n1"), ("b", "n2"), ("c", "n1"), ("d", "")] {
@@ -240,7 +240,7 @@ fn answers_do_not_depend_on_whether_there_is_an_index() {
 }
 
 #[test]
-fn a_list_is_continued_after_any_text() {
+fn lists_continue_after_any_key() {
     let mut store = Store::new();
     for name in ["a", "b", "c"] {
         store.commit(Transaction::create("pods", pod(name))).unwrap();
@@ -299,7 +299,7 @@ fn an_object_cannot_grow_beyond_the_size_limit_in_small_steps() {
 }
 
 #[test]
-fn the_budgets_that_may_select_a_pod_are_found_without_the_others() {
+fn pdb_lookup_returns_only_candidates_for_a_pod() {
     let mut store = Store::new();
     let selectors = [
         ("web", value!({"matchLabels": {"app": "frontend", "tier": "a"}})),
