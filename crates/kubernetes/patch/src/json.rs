@@ -285,8 +285,9 @@ mod tests {
     }
 
     #[test]
-    fn the_examples_of_the_rfc_hold() {
+    fn rfc_examples_pass() {
         let foo = || value!({"foo": "bar"});
+
         check(
             foo(),
             value!([{"op": "add", "path": "/baz", "value": "qux"}]),
@@ -297,12 +298,14 @@ mod tests {
             value!([{"op": "add", "path": "/foo/1", "value": "qux"}]),
             Ok(value!({"foo": ["bar", "qux", "baz"]})),
         );
+
         check(
             value!({"foo": ["bar", "qux", "baz"]}),
             value!([{"op": "remove", "path": "/foo/1"}]),
             Ok(value!({"foo": ["bar", "baz"]})),
         );
         check(foo(), value!([{"op": "replace", "path": "/foo", "value": "boo"}]), Ok(value!({"foo": "boo"})));
+
         check(
             value!({"foo": {"bar": "baz", "waldo": "fred"}, "qux": {"corge": "grault"}}),
             value!([{"op": "move", "from": "/foo/waldo", "path": "/qux/thud"}]),
@@ -313,6 +316,7 @@ mod tests {
             value!([{"op": "move", "from": "/foo/1", "path": "/foo/3"}]),
             Ok(value!({"foo": ["all", "cows", "eat", "grass"]})),
         );
+
         check(
             value!({"baz": "qux", "foo": ["a", 2, "c"]}),
             value!([{"op": "test", "path": "/baz", "value": "qux"}, {"op": "test", "path": "/foo/1", "value": 2}]),
@@ -323,6 +327,7 @@ mod tests {
             value!([{"op": "test", "path": "/baz", "value": "bar"}]),
             Err("operation 0: test at \"/baz\" failed"),
         );
+
         check(
             foo(),
             value!([{"op": "add", "path": "/child", "value": {"grandchild": {}}}]),
@@ -333,6 +338,7 @@ mod tests {
             value!([{"op": "add", "path": "/baz/bat", "value": "qux"}]),
             Err("operation 0: nothing to add at \"/baz/bat\""),
         );
+
         check(
             value!({"/": 9, "~1": 10}),
             value!([{"op": "test", "path": "/~01", "value": 10}]),
@@ -343,6 +349,7 @@ mod tests {
             value!([{"op": "add", "path": "/foo/-", "value": ["abc", "def"]}]),
             Ok(value!({"foo": ["bar", ["abc", "def"]]})),
         );
+
         check(
             value!({"foo": {"a": [1]}}),
             value!([{"op": "copy", "from": "/foo/a", "path": "/bar"}]),
@@ -351,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_cannot_be_changed() {
+    fn operations_on_missing_paths_fail() {
         let target = || value!({"data": {"a": "1"}, "list": [1, 2]});
         for (op, path) in
             [("remove", "/data/b"), ("replace", "/data/b"), ("remove", "/list/2"), ("replace", "/list/-")]
@@ -423,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_patch_leaves_the_target_and_a_good_one_shares_with_it() {
+    fn patches_are_atomic_and_share_subtrees() {
         let target = value!({"a": {"x": 1}, "b": {"y": 2}});
         let failing = value!([{"op": "remove", "path": "/a"}, {"op": "remove", "path": "/c"}]);
         assert!(json(&target, &failing).is_err());
@@ -434,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_hold() {
+    fn limits_are_enforced() {
         let one = value!({"op": "test", "path": "/a", "value": null});
         let many = |n: usize| std::iter::repeat_n(one.clone(), n).collect::<Value>();
         assert_eq!(json(&value!({}), &many(MAX_OPERATIONS)), Ok(value!({})));

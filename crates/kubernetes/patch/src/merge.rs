@@ -48,7 +48,7 @@ mod tests {
 
     /// The examples of RFC 7386, appendix A.
     #[test]
-    fn the_examples_of_the_rfc_hold() {
+    fn rfc_examples_pass() {
         check(value!({"a": "b"}), value!({"a": "c"}), value!({"a": "c"}));
         check(value!({"a": "b"}), value!({"b": "c"}), value!({"a": "b", "b": "c"}));
         check(value!({"a": "b"}), value!({"a": null}), value!({}));
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_touched_is_shared() {
+    fn untouched_subtrees_are_shared() {
         let target = value!({"spec": {"a": {"x": 1}, "b": 2}, "status": {"c": 3}});
         let merged = merge(&target, &value!({"spec": {"b": 4}}));
         assert!(merged["status"].same(&target["status"]));

@@ -24,14 +24,14 @@ impl Conflict {
     /// Describes the owner: `"ctl" with subresource "status" using apps/v1`.
     pub fn manager(&self) -> String {
         let ManagerId { manager, operation, api_version, subresource } = &self.with;
-        let mut said = quoted(manager);
+        let mut description = quoted(manager);
         if !subresource.is_empty() {
-            said.push_str(&format!(" with subresource {}", quoted(subresource)));
+            description.push_str(&format!(" with subresource {}", quoted(subresource)));
         }
         if *operation == Operation::Update {
-            said.push_str(&format!(" using {api_version}"));
+            description.push_str(&format!(" using {api_version}"));
         }
-        said
+        description
     }
 
     /// Formats all conflicts, grouped by manager.

@@ -190,7 +190,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn steps_are_written_as_go_writes_them() {
+    fn path_elements_are_serialized_as_in_go() {
         let port = value!({"containerPort": 80.0, "protocol": "TCP"});
         let step = keyed_step(port.entries().map(|(name, value)| (name.as_str(), value)));
         assert_eq!(step.as_str(), r#"k:{"containerPort":80,"protocol":"TCP"}"#);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_are_shown_and_ordered_as_conflicts_name_them() {
+    fn path_elements_are_printed_and_sorted_as_in_conflicts() {
         let mut steps = [
             "v:\"a\"",
             "k:{\"port\":443}",
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_of_clients_are_brought_into_form() {
+    fn client_path_elements_are_normalized() {
         let check = |text: &str, expected: Result<Option<&str>, &str>| {
             let read = read_step(text).map_err(|error| error.to_string());
             let read = read.as_ref().map(|key| key.as_ref().map(Key::as_str)).map_err(String::as_str);

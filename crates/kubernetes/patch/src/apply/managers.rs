@@ -180,18 +180,20 @@ pub(super) fn cap(entries: &mut Vec<Entry>) {
         .filter(|entry| entry.id.operation == Operation::Update)
         .map(|entry| (entry.seconds(), entry.id.sort_text(), entry.id.clone()))
         .collect();
-    let mut left = updates.len();
-    if left <= UPDATE_MANAGERS_MAX {
+    let mut remaining = updates.len();
+    if remaining <= UPDATE_MANAGERS_MAX {
         return;
     }
+
     updates.sort_by(|(a, a_text, _), (b, b_text, _)| match a.cmp(b) {
         Ordering::Equal => a_text.cmp(b_text),
         order => order,
     });
+
     // The first entry of a version becomes the one into which others are merged.
     let mut firsts: Vec<(Text, ManagerId)> = Vec::new();
     for (_, _, id) in updates {
-        if left <= UPDATE_MANAGERS_MAX {
+        if remaining <= UPDATE_MANAGERS_MAX {
             return;
         }
         let Some(at) = entries.iter().position(|entry| entry.id == id) else { continue };
@@ -200,13 +202,15 @@ pub(super) fn cap(entries: &mut Vec<Entry>) {
             firsts.push((version, id));
             continue;
         };
+
         let bucket = ManagerId::new(ANCIENT, Operation::Update, &version, "");
         let merged = entries.remove(at);
-        left -= 1;
+        remaining -= 1;
         if id == bucket {
             // The API server also drops it if an entry with the same timestamp sorts before it.
             continue;
         }
+
         if !entries.iter().any(|entry| entry.id == bucket)
             && let Some(first) = entries.iter_mut().find(|entry| entry.id == *first)
         {
@@ -244,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_cannot_be_read_are_named() {
+    fn errors_name_the_invalid_entry() {
         let check = |entry: Value, expected: &str| {
             assert_eq!(read(&value!([entry]), false).expect_err("an error").to_string(), expected);
         };

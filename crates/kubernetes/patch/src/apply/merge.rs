@@ -68,12 +68,14 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
         Some(before) => merge(inner, before, item),
         None => item.clone(),
     };
+
     let mut shared = right.0.iter().map(|(step, _)| step).filter(|step| left.has(step));
     let mut next_shared = shared.next();
     let mut taken: Vec<&Key> = Vec::new();
     let mut merged: Vec<Value> = Vec::new();
     let mut l = 0;
     let mut r = 0;
+
     while l < left.0.len() || r < right.0.len() {
         if let (Some((step, _)), Some((other, item))) = (left.0.get(l), right.0.get(r)) {
             if step == other {
@@ -89,7 +91,9 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
                 continue;
             }
         }
+
         if let Some((step, item)) = left.0.get(l) {
+            // An item that the applied list does not name keeps its position.
             if !right.has(step) {
                 merged.push((*item).clone());
                 l += 1;
@@ -99,6 +103,7 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
                 l += 1;
             }
         }
+
         if let Some((step, item)) = right.0.get(r) {
             taken.push(step);
             merged.push(merge_item(step, item));
@@ -108,6 +113,8 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
             }
         }
     }
+
+    // Return the live list if possible, so that it stays shared.
     let unchanged = merged.len() == live.items().len()
         && merged.iter().zip(live.items()).all(|(merged, live)| merged == live);
     if unchanged { live.clone() } else { merged.into_iter().collect() }

@@ -101,10 +101,11 @@ impl FieldManager<'_> {
         if config["metadata"]["managedFields"].as_list().is_some() {
             return Err(ApplyError::BadRequest("metadata.managedFields must be nil".to_owned()));
         }
+
         let errors = self.ty.validate(config, false);
         if !errors.is_empty() {
             let (group, version) = split_api_version(config.api_version());
-            let place = format!(
+            let target = format!(
                 "{}/{}; {group}/{version}, Kind={}",
                 config.namespace(),
                 config.name(),
@@ -112,11 +113,13 @@ impl FieldManager<'_> {
             );
             let errors = validation_message(&errors);
             return Err(ApplyError::Unfit(format!(
-                "failed to create typed patch object ({place}): {errors}"
+                "failed to create typed patch object ({target}): {errors}"
             )));
         }
+
         self.reconcile(&mut entries);
         let merged = merge(self.ty, live, config);
+
         let id = ManagerId::new(self.manager, Operation::Apply, self.api_version, self.subresource);
         let mut entry =
             Entry::new(id, self.api_version, Value::Null, self.reset.filter(fields_of(self.ty, config)));
@@ -125,11 +128,15 @@ impl FieldManager<'_> {
             entry.time = last.time.clone();
         }
         entries.push(entry);
+
+        // Remove the fields that this manager applied before and no longer does, unless others own them.
         let new = match last.filter(|last| !last.fields.is_empty()) {
             Some(last) => self.pruned(&merged, &entries, &last),
             None => merged,
         };
+
         self.settle_conflicts(&mut entries, live, &new, force)?;
+
         // A no-op apply keeps the timestamps, and a new entry gets none.
         let changed = !equal(live, &new);
         if let Some(own) = entries.last_mut() {

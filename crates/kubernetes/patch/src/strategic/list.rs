@@ -60,32 +60,36 @@ fn merge_objects(
     let key = meta.merge_key;
     let (directives, change): (Vec<&Value>, Vec<&Value>) =
         change.iter().partition(|item| item.get(DIRECTIVE).is_some());
-    let mut gone = std::collections::BTreeSet::new();
+
+    let mut deleted = std::collections::BTreeSet::new();
     let mut replaces = false;
     for item in directives {
         match item[DIRECTIVE].str() {
             "delete" => {
-                gone.insert(identity(key_of(item, key)?, ""));
+                deleted.insert(identity(key_of(item, key)?, ""));
             }
             "replace" => replaces = true,
             "merge" => return Err(StrategicError::MergesList),
             _ => return Err(StrategicError::BadDirective(item[DIRECTIVE].clone(), item.clone())),
         }
     }
+
     if replaces {
         for item in &change {
             key_of(item, key)?;
         }
         return Ok(change.into_iter().cloned().collect());
     }
+
     let kept: Vec<Value> =
-        before.iter().filter(|item| !gone.contains(&identity(item, key))).cloned().collect();
+        before.iter().filter(|item| !deleted.contains(&identity(item, key))).cloned().collect();
     let present = Positions::of(&kept, key);
-    let mut places = present.clone();
+    let mut positions = present.clone();
     let mut merged = kept;
+
     for item in &change {
         key_of(item, key)?;
-        match (places.get(item), item) {
+        match (positions.get(item), item) {
             (Some(at), Value::Map(patch)) => {
                 if let Value::Map(old) = &merged[at] {
                     let new = merge_map(old, patch, meta.ty)?;
@@ -95,14 +99,16 @@ fn merge_objects(
                 }
             }
             _ => {
-                places.add(item, merged.len());
+                positions.add(item, merged.len());
                 merged.push((*item).clone());
             }
         }
     }
+
     for item in &merged {
         key_of(item, key)?;
     }
+
     let changed = Positions::of(change.iter().copied(), key);
     let (ours, theirs) = merged.into_iter().partition(|item| changed.has(item));
     Ok(in_order(ours, theirs, &changed, &present))

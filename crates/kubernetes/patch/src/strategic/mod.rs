@@ -112,10 +112,12 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
             _ => Err(StrategicError::BadDirective(directive.clone(), Value::Map(patch.clone()))),
         };
     }
+
     let mut merged = MapEdits { before: original, changes: BTreeMap::new() };
     if let Some(retained) = patch.get(RETAIN_KEYS) {
         retain_keys(&mut merged, patch, retained)?;
     }
+
     // Lists that were merged together with their `$setElementOrder`, and must not be merged again.
     let mut done = Vec::new();
     let ordered = patch.iter().filter(|(key, _)| key.as_str().starts_with(ELEMENT_ORDER));
@@ -132,6 +134,7 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
             done.push(field);
         }
     }
+
     for (key, change) in patch.iter() {
         let key = key.as_str();
         if key == RETAIN_KEYS || key.starts_with(ELEMENT_ORDER) || done.contains(&key) {
@@ -145,6 +148,7 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
         };
         merge_field(&mut merged, key, change, deletes, ty)?;
     }
+
     Ok(merged.finish())
 }
 

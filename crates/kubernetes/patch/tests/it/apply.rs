@@ -87,7 +87,7 @@ impl Object {
     }
 }
 
-fn told(error: &ApplyError) -> String {
+fn describe(error: &ApplyError) -> String {
     match error {
         ApplyError::Conflicts(conflicts) => {
             let causes = conflicts.iter().map(|conflict: &Conflict| {
@@ -116,7 +116,7 @@ fn cases() {
                 "update" => object.update(&manager, &body),
                 "apply" => {
                     if let Err(error) = object.apply(&manager, &body, case.has("force")) {
-                        return told(&error);
+                        return describe(&error);
                     }
                 }
                 _ => case.unknown(),
@@ -150,6 +150,7 @@ fn config(
         (prop::option::of(word.clone()), ports, prop::option::of(prop::collection::vec(word.clone(), 0..3)));
     let labels = some(words, word.clone());
     let finalizers = prop::collection::btree_set(prop::sample::select(words), 0..3);
+
     (labels, finalizers, some(containers, container)).prop_map(|(labels, finalizers, containers)| {
         let mut pod = value!({"metadata": {"name": "p"}});
         if !labels.is_empty() {
@@ -159,6 +160,7 @@ fn config(
         if !finalizers.is_empty() {
             pod.set(&["metadata", "finalizers"], finalizers.into_iter().map(Value::from).collect::<Value>());
         }
+
         let containers = containers.into_iter().map(|(name, (image, ports, args))| {
             let mut container = value!({"name": name});
             if let Some(image) = image {
@@ -175,6 +177,7 @@ fn config(
             }
             container
         });
+
         let containers: Value = containers.collect();
         if !containers.is_empty() {
             pod.set(&["spec", "containers"], containers);
@@ -200,7 +203,7 @@ const ALL: &[&str] = &["a", "b", "c"];
 
 proptest! {
     #[test]
-    fn an_apply_said_twice_changes_nothing(before in config(ALL, ALL), config in config(ALL, ALL)) {
+    fn apply_is_idempotent(before in config(ALL, ALL), config in config(ALL, ALL)) {
         let mut object = Object::new("Pod");
         object.apply("m1", &before, false).expect("nobody else manages anything");
         object.apply("m2", &config, true).expect("it is forced");
@@ -224,7 +227,7 @@ proptest! {
     }
 
     #[test]
-    fn what_nobody_applies_any_longer_is_gone(one in config(ALL, ALL), other in config(ALL, ALL)) {
+    fn fields_without_a_manager_are_removed(one in config(ALL, ALL), other in config(ALL, ALL)) {
         let nothing = value!({"metadata": {"name": "p"}});
         let mut object = Object::new("Pod");
         object.apply("m1", &one, false).expect("nobody else manages anything");
@@ -237,7 +240,7 @@ proptest! {
     }
 
     #[test]
-    fn a_forced_apply_is_had(one in config(ALL, ALL), other in config(ALL, ALL)) {
+    fn forced_apply_takes_effect(one in config(ALL, ALL), other in config(ALL, ALL)) {
         let mut object = Object::new("Pod");
         object.apply("m1", &one, false).expect("nobody else manages anything");
         object.apply("m2", &other, true).expect("it is forced");

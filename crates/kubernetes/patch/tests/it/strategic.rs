@@ -22,7 +22,7 @@ fn apply(case: &Value) -> (Value, String) {
 }
 
 #[test]
-fn patches_end_as_upstream_ends_them() {
+fn patch_results_match_upstream() {
     let mut differences = Vec::new();
     for (at, line) in CASES.lines().enumerate() {
         let case: Value = line.parse().expect("a case is JSON");
@@ -42,7 +42,7 @@ fn patches_end_as_upstream_ends_them() {
 }
 
 #[test]
-fn what_is_not_touched_is_shared() {
+fn untouched_subtrees_are_shared() {
     let object = value!({"spec": {"containers": [{"name": "a", "args": ["1"]}, {"name": "b"}], "nodeSelector": {"x": "y"}}});
     let case = value!({"kind": "Pod", "original": &object, "patch": {"spec": {"containers": [{"name": "b", "image": "i"}]}}});
     let (patched, _) = apply(&case);
