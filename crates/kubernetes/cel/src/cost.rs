@@ -149,22 +149,24 @@ impl Estimate<'_> {
 
     fn fold(&mut self, expr: &Expr, fold: &Fold) -> Range {
         let mut sum = self.cost(&fold.range).plus(self.cost(&fold.start));
-        let outside = self.locals.len();
+        let depth = self.locals.len();
         let path = self.path(&fold.start).unwrap_or_default();
         let size = self.size(&fold.start);
         let entry = self.entry(&fold.start);
         self.locals.push(Local { path, size, entry });
+
         if &*fold.names.0 == "#unused" {
             // This is `cel.bind`, which only names a value.
             sum = sum.plus(self.cost(&fold.result));
-            self.locals.truncate(outside);
+            self.locals.truncate(depth);
             self.copy(expr, &fold.result);
             return sum;
         }
+
         let entry = self.entry(&fold.range);
         let list = entry.map_or(matches!(self.ty(&fold.range), Type::List(_)), |entry| entry.list);
         let path = self.path(&fold.range).unwrap_or_default();
-        let mut hold = |name: &str, size: Option<Range>| {
+        let mut declare = |name: &str, size: Option<Range>| {
             let path = path.iter().cloned().chain([name.into()]).collect();
             self.locals.push(Local { path, size, entry: None });
         };
@@ -172,20 +174,22 @@ impl Estimate<'_> {
         let value = entry.map(|entry| entry.value);
         match (fold.names.1.is_some(), list) {
             (true, true) => {
-                hold("@indices", key);
-                hold("@items", value);
+                declare("@indices", key);
+                declare("@items", value);
             }
             (true, false) => {
-                hold("@keys", key);
-                hold("@values", value);
+                declare("@keys", key);
+                declare("@values", value);
             }
-            (false, true) => hold("@items", value),
-            (false, false) => hold("@keys", key),
+            (false, true) => declare("@items", value),
+            (false, false) => declare("@keys", key),
         }
+
         let each = self.cost(&fold.condition).plus(self.cost(&fold.step));
-        self.locals.truncate(outside + 1);
+        self.locals.truncate(depth + 1);
         sum = sum.plus(self.cost(&fold.result));
-        self.locals.truncate(outside);
+        self.locals.truncate(depth);
+
         let count = self.size_or_unknown(&fold.range);
         match &fold.start.node {
             Node::Literal(_) => self.set_size(expr, self.size(&fold.start)),
@@ -197,6 +201,8 @@ impl Estimate<'_> {
             }
             _ => {}
         }
+
+        // The condition and the step run once for each element.
         sum.plus(count.times(each))
     }
 

@@ -74,8 +74,8 @@ impl<'a> Interpreter<'_, 'a> {
             {
                 return Ok(Val::Bool(true));
             }
-            found => found.map_err(|fault| match operand {
-                Val::Dict(..) | Val::Entries(_) | Val::Scope(_) => fault,
+            found => found.map_err(|error| match operand {
+                Val::Dict(..) | Val::Entries(_) | Val::Scope(_) => error,
                 _ => EvalError::new(format!("no such key: {field}")),
             })?,
         };
@@ -86,6 +86,7 @@ impl<'a> Interpreter<'_, 'a> {
     }
 
     fn call(&mut self, call: &'a Call) -> EvalResult<'a> {
+        // These functions cannot have their arguments evaluated in advance.
         match &*call.function {
             "_&&_" => return self.logical(&call.args, false),
             "_||_" => return self.logical(&call.args, true),
@@ -105,24 +106,29 @@ impl<'a> Interpreter<'_, 'a> {
             "_+_" if let Some(appended) = self.append(call) => return appended,
             _ => {}
         }
+
         let mut args = Vec::with_capacity(call.args.len());
         for arg in &call.args {
             args.push(self.eval(arg)?);
         }
+
         if let (None, Some(host)) = (call.native, self.host) {
             let (result, cost) = host.call(&call.function, &args)?;
             self.spend(cost)?;
             return Ok(result);
         }
+
         let result = match (&call.pattern, call.native) {
             (Some(pattern), _) => library::strings::with_pattern(&call.function, &args, pattern),
             (None, Some(native)) => native(&args),
             (None, None) => Err(EvalError::no_overload()),
         };
-        let result = result.map_err(|fault| {
+
+        let result = result.map_err(|error| {
             self.cost += 1;
-            if fault == EvalError::no_overload() { no_overload_for(&call.function, &args) } else { fault }
+            if error == EvalError::no_overload() { no_overload_for(&call.function, &args) } else { error }
         })?;
+
         self.spend(library::cost::of_call(&call.function, &args, &result))?;
         Ok(result)
     }
@@ -139,10 +145,10 @@ impl<'a> Interpreter<'_, 'a> {
         }
         let item = match self.eval(item) {
             Ok(item) => item,
-            Err(fault) => return Some(Err(fault)),
+            Err(error) => return Some(Err(error)),
         };
-        if let Err(fault) = self.spend(2 + LIST_COST) {
-            return Some(Err(fault));
+        if let Err(error) = self.spend(2 + LIST_COST) {
+            return Some(Err(error));
         }
         let Ok(Val::List(mut list, identity)) = std::mem::replace(&mut self.locals[*at], Ok(Val::Null))
         else {
@@ -154,18 +160,18 @@ impl<'a> Interpreter<'_, 'a> {
 
     /// Evaluates `&&` or `||`. A decisive operand wins even if others fail.
     fn logical(&mut self, args: &'a [Expr], decisive: bool) -> EvalResult<'a> {
-        let mut fault = None;
+        let mut error = None;
         for arg in args {
             match self.eval(arg) {
                 Ok(Val::Bool(found)) if found == decisive => return Ok(Val::Bool(decisive)),
                 Ok(Val::Bool(_)) => {}
                 Err(EvalError::CostLimitExceeded) => return Err(EvalError::CostLimitExceeded),
-                Err(found) => fault = fault.or(Some(found)),
-                Ok(_) => fault = fault.or_else(|| Some(EvalError::no_overload())),
+                Err(found) => error = error.or(Some(found)),
+                Ok(_) => error = error.or_else(|| Some(EvalError::no_overload())),
             }
         }
-        match fault {
-            Some(fault) => Err(fault),
+        match error {
+            Some(error) => Err(error),
             None => Ok(Val::Bool(!decisive)),
         }
     }

@@ -109,7 +109,7 @@ mod tests {
     use super::{names, overloads};
 
     #[test]
-    fn every_function_of_the_table_is_computed_by_something() {
+    fn every_declared_function_is_implemented() {
         // The interpreter implements these itself, because they do not evaluate all arguments.
         let special = ["_&&_", "_||_", "_?_:_", "@not_strictly_false"];
         let missing: Vec<&str> =

@@ -206,9 +206,11 @@ pub(crate) fn unescape(written: &str, bytes: bool) -> Option<Vec<u8>> {
     let long = body.len() >= 6 && body.starts_with(&quote.repeat(3));
     let quotes = if long { 3 } else { 1 };
     let body = body.get(quotes..body.len() - quotes)?;
+
     if raw || !body.contains('\\') {
         return Some(body.as_bytes().to_vec());
     }
+
     let mut out = Vec::with_capacity(body.len());
     let mut rest: Vec<char> = body.chars().collect();
     rest.reverse();
@@ -217,6 +219,7 @@ pub(crate) fn unescape(written: &str, bytes: bool) -> Option<Vec<u8>> {
             out.extend(c.to_string().as_bytes());
             continue;
         }
+
         let escape = rest.pop()?;
         let mut digits = |count: usize, base: u32, first: u32| {
             (0..count).try_fold(first, |sum, _| Some(sum * base + rest.pop()?.to_digit(base)?))
@@ -235,11 +238,14 @@ pub(crate) fn unescape(written: &str, bytes: bool) -> Option<Vec<u8>> {
             '0'..='3' => digits(2, 8, escape.to_digit(8)?)?,
             other => other as u32,
         };
+
+        // In a bytes literal, a hexadecimal or octal escape is one byte, not a code point.
         if bytes && !matches!(escape, 'u' | 'U') {
             out.push(u8::try_from(code).ok()?);
         } else {
             out.extend(char::from_u32(code)?.to_string().as_bytes());
         }
     }
+
     Some(out)
 }

@@ -131,6 +131,8 @@ impl MacroExpander<'_> {
     ) -> Expr {
         let predicate = rest.remove(0);
         let so_far = self.result();
+
+        // The parts are the initial value, the loop condition, the step and the result.
         let parts = match function {
             "all" => {
                 let before = self.result();
@@ -152,6 +154,7 @@ impl MacroExpander<'_> {
                 ]
             }
             _ => {
+                // `exists_one` counts the matches, so it cannot stop early.
                 let one = self.literal(Literal::Int(1));
                 let wanted = self.literal(Literal::Int(1));
                 let next = self.call("_+_", vec![so_far, one]);
@@ -165,6 +168,7 @@ impl MacroExpander<'_> {
                 ]
             }
         };
+
         self.fold(range, names, parts)
     }
 

@@ -76,6 +76,7 @@ fn rewrite(text: &str) -> Result<String, PatternError> {
     let mut rest = text;
     let mut open = 0_usize;
     let mut can_repeat = false;
+
     while let Some(c) = rest.chars().next() {
         let mut taken = c.len_utf8();
         match c {
@@ -135,6 +136,7 @@ fn rewrite(text: &str) -> Result<String, PatternError> {
         }
         rest = &rest[taken..];
     }
+
     if open > 0 { Err(PatternError::MissingParen(text.to_owned())) } else { Ok(out) }
 }
 
@@ -190,7 +192,9 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, Pattern
     let Some(c) = rest[1..].chars().next() else {
         return Err(PatternError::TrailingBackslash);
     };
+
     let plain = 1 + c.len_utf8();
+    // Go's Perl classes and word boundaries are ASCII-only, but those of the regex crate are not.
     let (inside, outside) = match c {
         'd' => ("0-9", "[0-9]"),
         'D' => ("[^0-9]", "[^0-9]"),
@@ -231,13 +235,10 @@ fn escape(rest: &str, out: &mut String, in_class: bool) -> Result<usize, Pattern
         c if c.is_ascii_alphanumeric() => return Err(PatternError::InvalidEscape(format!("\\{c}"))),
         c => {
             out.push_str(&regex::escape(&c.to_string()));
-            if in_class && matches!(c, '&' | '~' | '-') {
-                // Escaped already or harmless alone.
-                return Ok(plain);
-            }
             return Ok(plain);
         }
     };
+
     out.push_str(if in_class { inside } else { outside });
     Ok(plain)
 }
@@ -251,13 +252,16 @@ fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
         at += 1;
     }
     let first = at;
+
     // The previous character, which could start a range, and whether a range has started.
     let mut low = None;
     let mut is_range = false;
+
     loop {
         let rest = &text[at..];
         let Some(c) = rest.chars().next() else { return Err(PatternError::MissingBracket(text.to_owned())) };
         let single = match c {
+            // A bracket at the start of a class is literal.
             ']' if at > first => {
                 out.push(']');
                 return Ok(at + 1);
@@ -287,6 +291,7 @@ fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
                 Some(c)
             }
         };
+
         if let (true, Some(from), Some(to)) = (is_range, low, single)
             && ![from, to].contains(&'\\')
             && to < from
@@ -313,9 +318,9 @@ mod tests {
     use super::Pattern;
 
     #[test]
-    fn patterns_mean_what_they_mean_to_go() {
+    fn patterns_match_as_in_go() {
         let check = |pattern: &str, text: &str, expected: bool| {
-            let compiled = Pattern::new(pattern).unwrap_or_else(|why| panic!("{pattern}: {why}"));
+            let compiled = Pattern::new(pattern).unwrap_or_else(|error| panic!("{pattern}: {error}"));
             assert_eq!(compiled.is_match(text), expected, "{pattern} on {text}");
         };
         check("^\\d+$", "12", true);
@@ -334,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_pattern_is_told_in_words_of_go() {
+    fn invalid_pattern_errors_match_go() {
         let check = |pattern: &str, expected: &str| {
             assert_eq!(
                 Pattern::new(pattern).expect_err("no pattern").to_string(),

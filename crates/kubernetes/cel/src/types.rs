@@ -240,13 +240,13 @@ impl TypeBindings {
 
     fn fits(&mut self, from: &Type, to: &Type) -> bool {
         if matches!(to, Type::Param(_)) {
-            let (valid, known) = self.stands_for(from, to);
+            let (valid, known) = self.try_bind(from, to);
             if valid || known {
                 return valid;
             }
         }
         match (from, to) {
-            (Type::Param(_), _) => self.stands_for(to, from).0,
+            (Type::Param(_), _) => self.try_bind(to, from).0,
             _ if from.is_dyn_or_error() || to.is_dyn_or_error() => true,
             (Type::Null, other) | (other, Type::Null) => other.takes_null(),
             (Type::List(a), Type::List(b)) => self.fits(a, b),
@@ -258,7 +258,7 @@ impl TypeBindings {
     }
 
     /// Returns whether `param` can be bound to `ty`, and whether it was already bound.
-    fn stands_for(&mut self, ty: &Type, param: &Type) -> (bool, bool) {
+    fn try_bind(&mut self, ty: &Type, param: &Type) -> (bool, bool) {
         if ty.is_exactly(param) {
             return (true, true);
         }

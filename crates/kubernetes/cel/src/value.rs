@@ -121,6 +121,7 @@ impl<'a> Val<'a> {
     /// If the value has a different type.
     pub fn bind(value: &'a Value, shape: &'a Shape) -> Result<Self, EvalError> {
         let wrong = |expected: &str| Err(EvalError::new(format!("invalid data, expected {expected}")));
+
         Ok(match (&shape.form, value) {
             (ShapeKind::Any, _) => Self::native(value),
             (_, Value::Null) if shape.nullable => Self::Null,
@@ -143,7 +144,7 @@ impl<'a> Val<'a> {
             },
             (ShapeKind::Duration, Value::Str(text)) => match GoDuration::parse(text) {
                 Ok(duration) => Self::Duration(duration.as_nanos()),
-                Err(why) => return Err(EvalError::new(format!("Invalid duration {text}: {why}"))),
+                Err(error) => return Err(EvalError::new(format!("Invalid duration {text}: {error}"))),
             },
             (ShapeKind::Date, Value::Str(text)) => match Time::parse(&format!("{text}T00:00:00Z")) {
                 Ok(time) => Self::Timestamp(time),

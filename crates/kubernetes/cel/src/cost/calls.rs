@@ -21,11 +21,13 @@ impl Estimate<'_> {
         if let Some((cost, size)) = by_library {
             return (cost.plus(args), size);
         }
+
         let size = |estimate: &Self, at: usize| {
             call.args.get(at).and_then(|arg| estimate.size(arg)).unwrap_or(Range::UNKNOWN)
         };
         let a = size(self, 0);
         let b = size(self, 1);
+
         let (cost, result) = match overload {
             "string_format" => (a.scaled(TRAVERSAL), None),
             "string_to_bytes" => {
@@ -75,6 +77,7 @@ impl Estimate<'_> {
             }
             _ => (ONE, None),
         };
+
         (cost.plus(args), result)
     }
 
@@ -118,6 +121,7 @@ impl Estimate<'_> {
         let a = size(self, 0);
         let b = size(self, 1);
         let plain = |cost: Range| Some((cost, None));
+
         match &*call.function {
             "check" => plain(Range::fixed(AUTHORIZER)),
             "fieldSelector" | "labelSelector" => {

@@ -54,26 +54,7 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
             flatten(&args[0], depth, &mut flat)?;
             Ok(Val::list(flat))
         },
-        "slice" => |args| {
-            let all = items(&args[0])?;
-            let start = number(args, 1)?;
-            let end = number(args, 2)?;
-            if start < 0 || end < 0 {
-                return Err(EvalError::new(format!(
-                    "cannot slice({start}, {end}), negative indexes not supported"
-                )));
-            }
-            if start > end {
-                let why = "start index must be less than or equal to end index";
-                return Err(EvalError::new(format!("cannot slice({start}, {end}), {why}")));
-            }
-            let length = all.len();
-            let part = usize::try_from(end).ok().and_then(|end| all.get(start as usize..end));
-            let part = part.ok_or_else(|| {
-                EvalError::new(format!("cannot slice({start}, {end}), list is length {length}"))
-            })?;
-            Ok(Val::list(part.to_vec()))
-        },
+        "slice" => slice,
         "lists.range" => |args| {
             let count = number(args, 0)?;
             if count > RANGE_MAX {
@@ -99,6 +80,25 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
         },
         _ => return None,
     })
+}
+
+fn slice<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
+    let all = items(&args[0])?;
+    let start = number(args, 1)?;
+    let end = number(args, 2)?;
+    if start < 0 || end < 0 {
+        return Err(EvalError::new(format!("cannot slice({start}, {end}), negative indexes not supported")));
+    }
+    if start > end {
+        let message = "start index must be less than or equal to end index";
+        return Err(EvalError::new(format!("cannot slice({start}, {end}), {message}")));
+    }
+
+    let length = all.len();
+    let part = usize::try_from(end).ok().and_then(|end| all.get(start as usize..end));
+    let part =
+        part.ok_or_else(|| EvalError::new(format!("cannot slice({start}, {end}), list is length {length}")))?;
+    Ok(Val::list(part.to_vec()))
 }
 
 fn items<'a>(list: &Val<'a>) -> Result<Vec<Val<'a>>, EvalError> {
@@ -142,11 +142,11 @@ fn sorted<'a>(items: Vec<Val<'a>>, keys: Vec<Val<'a>>) -> EvalResult<'a> {
     if items.len() != keys.len() {
         let items = items.len();
         let keys = keys.len();
-        let why = format!(
+        let message = format!(
             "@sortByAssociatedKeys() expected a list of the same size as the associated keys list, but \
                            got {items} and {keys} elements respectively"
         );
-        return Err(EvalError::new(why));
+        return Err(EvalError::new(message));
     }
     if keys.iter().any(|key| key.type_name() != keys[0].type_name()) {
         return Err(EvalError::new("list elements must have the same type"));

@@ -83,8 +83,8 @@ fn arguments(expr: &Expr, call: &Call, types: &[Type], issues: &mut Vec<Issue>) 
         "format" => {
             if let (Some(format), [Expr { node: Node::List(values), .. }]) = (text, rest) {
                 let values: Vec<&Expr> = values.iter().map(|(value, _)| value).collect();
-                if let Err((at, why)) = formatted(format, &values, types) {
-                    report(at.unwrap_or(expr), why.to_string(), issues);
+                if let Err((at, error)) = formatted(format, &values, types) {
+                    report(at.unwrap_or(expr), error.to_string(), issues);
                 }
             }
         }
@@ -99,13 +99,13 @@ fn formatted<'a>(
     types: &[Type],
 ) -> Result<(), (Option<&'a Expr>, FormatError)> {
     let mut next = 0;
-    for part in printf::parts(format).map_err(|why| (None, why))? {
+    for part in printf::parts(format).map_err(|message| (None, message))? {
         let Part::Clause(letter, _) = part else { continue };
         let value = values.get(next).ok_or((None, FormatError::MissingArgument { index: next }))?;
         next += 1;
         if let Some(wrong) = mismatched_argument(letter, value, types) {
-            let why = printf::wrong_type(letter, types[wrong.id as usize].runtime_name());
-            return Err((Some(wrong), why.into()));
+            let message = printf::wrong_type(letter, types[wrong.id as usize].runtime_name());
+            return Err((Some(wrong), message.into()));
         }
     }
     if values.len() > next {

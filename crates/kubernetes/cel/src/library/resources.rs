@@ -21,7 +21,9 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
 fn quantities(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "quantity" => |args| {
-            Quantity::parse(text(args, 0)?).map(Val::Quantity).map_err(|why| EvalError::new(why.to_string()))
+            Quantity::parse(text(args, 0)?)
+                .map(Val::Quantity)
+                .map_err(|error| EvalError::new(error.to_string()))
         },
         "isQuantity" => |args| Ok(Val::Bool(Quantity::parse(text(args, 0)?).is_ok())),
         "isInteger" => |args| Ok(Val::Bool(units(quantity(&args[0])?).is_some())),
@@ -89,7 +91,8 @@ fn urls(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "url" => |args| {
             let parsed = Url::parse(text(args, 0)?);
-            let shown = |why| EvalError::new(format!("URL parse error during conversion from string: {why}"));
+            let shown =
+                |message| EvalError::new(format!("URL parse error during conversion from string: {message}"));
             parsed.map(|url| Val::Url(Rc::new(url))).map_err(shown)
         },
         "isURL" => |args| Ok(Val::Bool(Url::parse(text(args, 0)?).is_ok())),

@@ -51,6 +51,7 @@ impl Semver {
         let [major, minor, rest] = parts.as_slice() else {
             return Err(SemverError::MissingParts);
         };
+
         let (rest, build) = rest.split_once('+').map_or((*rest, None), |(rest, build)| (rest, Some(build)));
         let (patch, prerelease) =
             rest.split_once('-').map_or((rest, None), |(patch, prerelease)| (patch, Some(prerelease)));
@@ -59,6 +60,7 @@ impl Semver {
             number(minor, "minor", "Minor")?,
             number(patch, "patch", "Patch")?,
         ];
+
         let prerelease: Vec<String> = prerelease
             .map(|prerelease| prerelease.split('.').map(str::to_owned).collect())
             .unwrap_or_default();
@@ -73,6 +75,7 @@ impl Semver {
                 return Err(SemverError::PrereleaseLeadingZero(part.clone()));
             }
         }
+
         for part in build.into_iter().flat_map(|build| build.split('.')) {
             if part.is_empty() {
                 return Err(SemverError::EmptyBuild);
@@ -81,6 +84,7 @@ impl Semver {
                 return Err(SemverError::InvalidBuild(part.to_owned()));
             }
         }
+
         Ok(Self { numbers, prerelease })
     }
 

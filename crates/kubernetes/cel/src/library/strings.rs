@@ -35,18 +35,7 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
         "lowerAscii" => |args| Ok(Val::text(text(args, 0)?.to_ascii_lowercase())),
         "upperAscii" => |args| Ok(Val::text(text(args, 0)?.to_ascii_uppercase())),
         "trim" => |args| Ok(Val::text(text(args, 0)?.trim())),
-        "replace" => |args| {
-            let (text, old, new) = (text(args, 0)?, text(args, 1)?, text(args, 2)?);
-            let count = if args.len() > 3 { number(args, 3)? } else { -1 };
-            let places = if old.is_empty() { text.len() + 1 } else { text.len() / old.len() };
-            if places.saturating_mul(new.len()) > REPLACED_BYTES_MAX {
-                return Err(EvalError::CostLimitExceeded);
-            }
-            Ok(Val::text(match usize::try_from(count) {
-                Ok(count) => text.replacen(old, new, count),
-                Err(_) => text.replace(old, new),
-            }))
-        },
+        "replace" => replace,
         "split" => split,
         "substring" => substring,
         "strings.quote" => |args| Ok(Val::text(quote(text(args, 0)?))),
@@ -55,6 +44,23 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
         "findAll" => |args| all_matches(args, &pattern(text(args, 1)?)?),
         _ => return None,
     })
+}
+
+fn replace<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
+    let input = text(args, 0)?;
+    let old = text(args, 1)?;
+    let new = text(args, 2)?;
+    let count = if args.len() > 3 { number(args, 3)? } else { -1 };
+
+    // Refuse before allocating a result that could be too large.
+    let places = if old.is_empty() { input.len() + 1 } else { input.len() / old.len() };
+    if places.saturating_mul(new.len()) > REPLACED_BYTES_MAX {
+        return Err(EvalError::CostLimitExceeded);
+    }
+    Ok(Val::text(match usize::try_from(count) {
+        Ok(count) => input.replacen(old, new, count),
+        Err(_) => input.replace(old, new),
+    }))
 }
 
 pub(super) fn text<'b>(args: &'b [Val<'_>], at: usize) -> Result<&'b str, EvalError> {
@@ -73,7 +79,7 @@ fn out_of_range(at: i64) -> EvalError {
 }
 
 fn pattern(text: &str) -> Result<Pattern, EvalError> {
-    Pattern::new(text).map_err(|why| EvalError::new(format!("Illegal regex: {why}")))
+    Pattern::new(text).map_err(|error| EvalError::new(format!("Illegal regex: {error}")))
 }
 
 /// Calls a regex function with a precompiled pattern.
@@ -100,20 +106,21 @@ fn all_matches<'a>(args: &[Val<'a>], pattern: &Pattern) -> EvalResult<'a> {
 }
 
 fn split<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
-    let (text, separator) = (text(args, 0)?, text(args, 1)?);
+    let input = text(args, 0)?;
+    let separator = text(args, 1)?;
     let limit = if args.len() > 2 { number(args, 2)? } else { -1 };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     if limit == 0 {
         return Ok(Val::list(Vec::new()));
     }
     if !separator.is_empty() {
-        return Ok(texts(text.splitn(limit, separator).map(str::to_owned)));
+        return Ok(texts(input.splitn(limit, separator).map(str::to_owned)));
     }
-    let count = text.chars().count().min(limit);
-    let mut parts: Vec<String> = text.chars().take(count).map(String::from).collect();
+    let count = input.chars().count().min(limit);
+    let mut parts: Vec<String> = input.chars().take(count).map(String::from).collect();
     // The last part holds the remainder.
     if let Some(last) = parts.last_mut() {
-        *last = text.chars().skip(count - 1).collect();
+        *last = input.chars().skip(count - 1).collect();
     }
     Ok(texts(parts))
 }
@@ -135,22 +142,22 @@ fn substring<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
 
 /// Returns the index of a substring, in characters.
 pub(super) fn index_of<'a>(args: &[Val<'a>], last: bool) -> EvalResult<'a> {
-    let (text, part): (Vec<char>, Vec<char>) =
-        (text(args, 0)?.chars().collect(), text(args, 1)?.chars().collect());
+    let input: Vec<char> = text(args, 0)?.chars().collect();
+    let part: Vec<char> = text(args, 1)?.chars().collect();
     let offset = if args.len() > 2 { Some(number(args, 2)?) } else { None };
     if part.is_empty() {
-        return Ok(Val::Int(offset.unwrap_or(if last { text.len() as i64 } else { 0 })));
+        return Ok(Val::Int(offset.unwrap_or(if last { input.len() as i64 } else { 0 })));
     }
     let from = match offset {
         Some(offset) => usize::try_from(offset).map_err(|_| out_of_range(offset))?,
-        None if last => text.len().saturating_sub(1),
+        None if last => input.len().saturating_sub(1),
         None => 0,
     };
-    if from >= text.len() || part.len() > text.len() {
+    if from >= input.len() || part.len() > input.len() {
         return Ok(Val::Int(-1));
     }
-    let ends = text.len() - part.len();
-    let is_at = |at: &usize| text[*at..].starts_with(&part);
+    let ends = input.len() - part.len();
+    let is_at = |at: &usize| input[*at..].starts_with(&part);
     let found = if last { (0..=from.min(ends)).rev().find(is_at) } else { (from..=ends).find(is_at) };
     Ok(Val::Int(found.map_or(-1, |at| at as i64)))
 }

@@ -42,7 +42,7 @@ fn local_seconds(time: Time, args: &[Val<'_>]) -> Result<i64, EvalError> {
     let name = text(args, 1)?;
     let offset = match name.split_once(':') {
         Some((hours, minutes)) => {
-            let number = |text: &str| text.parse::<i64>().map_err(|why| EvalError::new(why.to_string()));
+            let number = |text: &str| text.parse::<i64>().map_err(|error| EvalError::new(error.to_string()));
             let hours = number(hours)?;
             let minutes = number(minutes)?;
             hours * 3_600 + if name.starts_with('-') { -minutes } else { minutes } * 60
@@ -95,7 +95,7 @@ mod tests {
     use super::calendar;
 
     #[test]
-    fn days_have_dates() {
+    fn day_numbers_convert_to_dates() {
         let check = |days: i64, expected: (i64, i64, i64, i64)| {
             let date = calendar(days);
             assert_eq!((date.year, date.month, date.day, date.day_of_year), expected, "{days}");

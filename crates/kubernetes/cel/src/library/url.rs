@@ -186,14 +186,14 @@ mod tests {
     use super::Url;
 
     #[test]
-    fn urls_have_parts() {
+    fn urls_are_parsed_into_components() {
         let url = Url::parse("https://u:p@[::1]:80/a%20b?x=1&x=2&y").expect("a URL");
         assert_eq!((&*url.host, url.hostname(), url.port(), &*url.path), ("[::1]:80", "::1", "80", "/a%20b"));
         assert_eq!(url.queries()["x"], ["1", "2"]);
         assert_eq!(Url::parse("/a").expect("a path").path, "/a");
-        let why = |text: &str| Url::parse(text).expect_err("no URL").to_string();
-        assert_eq!(why("x"), "parse \"x\": invalid URI for request");
-        assert_eq!(why("https://a:b/"), "parse \"https://a:b/\": invalid port \":b\" after host");
-        assert_eq!(why("/%zz"), "parse \"/%zz\": invalid URL escape \"%zz\"");
+        let message = |text: &str| Url::parse(text).expect_err("no URL").to_string();
+        assert_eq!(message("x"), "parse \"x\": invalid URI for request");
+        assert_eq!(message("https://a:b/"), "parse \"https://a:b/\": invalid port \":b\" after host");
+        assert_eq!(message("/%zz"), "parse \"/%zz\": invalid URL escape \"%zz\"");
     }
 }

@@ -117,7 +117,7 @@ fn try_it(source: &str, object: &Value) {
 }
 
 #[test]
-fn words_in_any_order_are_answered() {
+fn arbitrary_token_sequences_do_not_panic() {
     let object = value!({"a": 1, "list": [1, "a", null, [2]], "map": {"a": {"b": 1.5}}});
     bolero::check!().with_type::<Vec<u8>>().for_each(|bytes| {
         let words: Vec<&str> =
@@ -127,13 +127,13 @@ fn words_in_any_order_are_answered() {
 }
 
 #[test]
-fn any_text_is_answered() {
+fn arbitrary_text_does_not_panic() {
     let object = Value::Null;
     bolero::check!().with_type::<String>().for_each(|text| try_it(text, &object));
 }
 
 #[test]
-fn deep_and_long_expressions_are_refused() {
+fn deep_and_long_expressions_are_rejected() {
     let object = Value::Null;
     for (open, close) in [("(", ")"), ("[", "]"), ("!", ""), ("-", ""), ("{1:", "}"), ("dyn(", ")")] {
         try_it(&format!("{}1{}", open.repeat(100_000), close.repeat(100_000)), &object);

@@ -22,7 +22,7 @@ const DIFFERENT: [(&str, &str); 5] = [
 ];
 
 #[test]
-fn expressions_are_what_the_real_server_makes_of_them() {
+fn expression_results_match_the_real_server() {
     let mut differences = String::new();
     let mut equal = 0;
     let mut unlike = Vec::new();
@@ -47,13 +47,13 @@ fn expressions_are_what_the_real_server_makes_of_them() {
 /// Returns the recorded compile error, or the type, estimated cost and result.
 fn recorded(row: &Value) -> String {
     let error = row["error"].str();
-    let fault = row["evalError"].str();
+    let detail = row["evalError"].str();
     // Upstream evaluates calls on literals when it builds the program.
-    let fault = error.strip_prefix("program: ").unwrap_or(fault);
+    let detail = error.strip_prefix("program: ").unwrap_or(detail);
     if row["type"].is_null() {
         return error.to_owned();
     }
-    let outcome = if fault.is_empty() { row["value"].str().to_owned() } else { format!("fault {fault}") };
+    let outcome = if detail.is_empty() { row["value"].str().to_owned() } else { format!("fault {detail}") };
     format!("{} {:?} {outcome}", row["type"].str(), row["estimate"])
 }
 
@@ -64,7 +64,7 @@ fn answer(source: &str, with_estimate: bool) -> String {
     };
     let outcome = match program.evaluate(&[], COST_MAX).value {
         Ok(value) => show(&value),
-        Err(fault) => format!("fault {fault}"),
+        Err(error) => format!("fault {error}"),
     };
     let (min, max) = program.cost();
     let estimate = if with_estimate { value!([min, max]) } else { Value::Null };
