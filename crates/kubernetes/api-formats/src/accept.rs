@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_clause_that_fits_is_chosen() {
+    fn first_acceptable_clause_is_chosen() {
         use Endpoint::{Action, Collection, Custom, Object, Plain};
         let refused = "only the following media types are accepted: application/json, application/yaml, \
                        application/vnd.kubernetes.protobuf";
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn built_in_kinds_stand_behind_a_router_with_its_own_words() {
+    fn built_in_kinds_return_the_routers_406_message() {
         let refused = "406: Not Acceptable\n\nAvailable representations: application/json, application/yaml, \
                        application/vnd.kubernetes.protobuf";
         check("text/html", Endpoint::Object, refused);
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn people_get_json_that_can_be_read() {
+    fn pretty_printing_follows_query_and_user_agent() {
         assert!(wants_pretty(None, "curl/8.5"));
         assert!(!wants_pretty(Some("false"), "curl/8.5"));
         assert!(wants_pretty(Some("1"), "kubectl"));

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_keep_two_or_three_figures() {
+    fn durations_keep_two_or_three_significant_digits() {
         for (seconds, expected) in [
             (-2, "<invalid>"),
             (-1, "0s"),

@@ -17,7 +17,7 @@ pub(crate) fn document(text: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn digests_are_those_of_the_real_server() {
+    fn digests_match_the_real_server() {
         assert_eq!(super::storage_version("", "v1", "Pod"), "xPOwRZ+Yhw8=");
         assert!(super::document(b"").starts_with("CF83E1357EEFB8BDF1542850D66D8007"));
     }

@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_keep_their_order_and_texts_are_escaped_as_go_does() {
+    fn fields_keep_their_order_and_strings_use_go_escapes() {
         let list = Node::texts(["<a&b>", "\u{2028}\u{1}\"é"]);
         let node = Node::from(Fields::new().with("b", list).with("a", true).with_list("none", Vec::new()));
         let text = node.to_json();

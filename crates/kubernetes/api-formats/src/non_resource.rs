@@ -89,29 +89,30 @@ const KEPT: Duration = Duration::from_hours(365 * 24);
 /// Serves a non-resource request.
 ///
 /// As upstream, only some paths check the method: those that are routes rather than wrapping handlers.
-pub fn answer(served: &ServedApis<'_>, question: &NonResourceRequest<'_>) -> NonResourceResponse {
-    let path = question.path;
+pub fn answer(served: &ServedApis<'_>, request: &NonResourceRequest<'_>) -> NonResourceResponse {
+    let path = request.path;
     let trimmed = path.strip_suffix('/').unwrap_or(path);
     let parts: Vec<&str> = trimmed.split('/').skip(1).collect();
+
     match parts[..] {
         [] | ["index.html"] if path != "/index.html/" => indented(&root(served)),
-        ["api"] => aggregated_or(served, question, true),
-        ["apis"] => aggregated_or(served, question, false),
+        ["api"] => aggregated_or(served, request, true),
+        ["apis"] => aggregated_or(served, request, false),
         ["apis", group] => match discovery::group(served, group) {
-            Some(node) => negotiated(question, &node),
+            Some(node) => negotiated(request, &node),
             None => NonResourceResponse::NoSuchPath,
         },
-        ["api", version] => resources(served, question, "", version),
-        ["apis", group, version] => resources(served, question, group, version),
-        ["version"] => routed(question, &[Encoding::Json], |_| indented(&version(served))),
-        [".well-known", "openid-configuration"] => keys(JSON, &issuer(question.server_address)),
+        ["api", version] => resources(served, request, "", version),
+        ["apis", group, version] => resources(served, request, group, version),
+        ["version"] => routed(request, &[Encoding::Json], |_| indented(&version(served))),
+        [".well-known", "openid-configuration"] => keys(JSON, &issuer(request.server_address)),
         ["openid", "v1", "jwks"] => {
             keys("application/jwk-set+json", &Fields::new().with("keys", Vec::new()).into())
         }
         ["metrics"] if path == trimmed => metrics(served),
         ["openapi", "v2"] if path == trimmed => {
             let document = openapi_cache::v2(served);
-            published(question, &document, "v2", || document.v2_protobuf(served))
+            published(request, &document, "v2", || document.v2_protobuf(served))
         }
         ["openapi", "v3"] if path == trimmed => {
             let document = Document::new(200, openapi_cache::index(served).into_bytes())
@@ -121,14 +122,14 @@ pub fn answer(served: &ServedApis<'_>, question: &NonResourceRequest<'_>) -> Non
         ["openapi", "v3", ..] => {
             let name = path.strip_prefix("/openapi/v3/").unwrap_or_default();
             match openapi_cache::v3(served, name) {
-                Some(document) => published(question, &document, "v3", || document.v3_protobuf(served, name)),
+                Some(document) => published(request, &document, "v3", || document.v3_protobuf(served, name)),
                 None => NonResourceResponse::Document(Document::new(404, Vec::new())),
             }
         }
         ["api", ..] => NonResourceResponse::NoSuchResource,
         [family, ..] if path == trimmed => {
             match HealthEndpoint::ALL.into_iter().find(|it| it.name() == family) {
-                Some(family) => health(family, &parts[1..].join("/"), question.query),
+                Some(family) => health(family, &parts[1..].join("/"), request.query),
                 None => NonResourceResponse::NoSuchPath,
             }
         }
@@ -238,31 +239,31 @@ fn health(family: HealthEndpoint, check: &str, query: &[(String, String)]) -> No
 
 /// Serves a route, which allows only `GET` and first checks the `Accept` header by media type name.
 fn routed(
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     produces: &[Encoding],
     serve: impl Fn(&NonResourceRequest<'_>) -> NonResourceResponse,
 ) -> NonResourceResponse {
-    if question.method != "GET" {
+    if request.method != "GET" {
         return NonResourceResponse::MethodNotAllowed;
     }
     let named = |clause: &str| {
         let name = clause.split(';').next().unwrap_or_default().trim();
         name == "*/*" || produces.iter().any(|encoding| encoding.media_type() == name)
     };
-    if !question.accept.is_empty() && !question.accept.split(',').any(named) {
+    if !request.accept.is_empty() && !request.accept.split(',').any(named) {
         let available: Vec<&str> = produces.iter().map(|encoding| encoding.media_type()).collect();
         return NonResourceResponse::NotAcceptable(NotAcceptable::by_router(format!(
             "{ROUTED}{}",
             available.join(", ")
         )));
     }
-    serve(question)
+    serve(request)
 }
 
 /// Serves a document in the negotiated encoding.
-fn negotiated(question: &NonResourceRequest<'_>, node: &Node<'_>) -> NonResourceResponse {
-    let clauses = accept::clauses(question.accept);
-    let chosen = if question.accept.is_empty() {
+fn negotiated(request: &NonResourceRequest<'_>, node: &Node<'_>) -> NonResourceResponse {
+    let clauses = accept::clauses(request.accept);
+    let chosen = if request.accept.is_empty() {
         Some(Encoding::Json)
     } else {
         let allows =
@@ -270,20 +271,20 @@ fn negotiated(question: &NonResourceRequest<'_>, node: &Node<'_>) -> NonResource
         accept::choose(&clauses, None, allows).map(|(_, encoding)| encoding)
     };
     match chosen {
-        Some(encoding) => written(question, node, encoding, encoding.media_type().to_owned()),
+        Some(encoding) => written(request, node, encoding, encoding.media_type().to_owned()),
         None => NonResourceResponse::NotAcceptable(accept::nothing_fits()),
     }
 }
 
 fn written(
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     node: &Node<'_>,
     encoding: Encoding,
     content_type: String,
 ) -> NonResourceResponse {
     let text = match encoding {
         Encoding::Yaml => yaml::to_string(&json::parse(node.to_json().as_bytes()).unwrap_or(Value::Null)),
-        _ if question.pretty => node.to_json_indented(),
+        _ if request.pretty => node.to_json_indented(),
         _ => node.to_json() + "\n",
     };
     NonResourceResponse::Document(Document::new(200, text.into_bytes()).with("content-type", content_type))
@@ -291,12 +292,12 @@ fn written(
 
 fn resources(
     served: &ServedApis<'_>,
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     group: &str,
     version: &str,
 ) -> NonResourceResponse {
     if let Some(node) = discovery::resource_list(served, group, version) {
-        return routed(question, &Encoding::ALL, |question| negotiated(question, &node));
+        return routed(request, &Encoding::ALL, |request| negotiated(request, &node));
     }
     // Paths below an existing group are treated as resources.
     if group.is_empty() || discovery::group(served, group).is_some() {
@@ -310,10 +311,10 @@ fn resources(
 /// otherwise.
 fn aggregated_or(
     served: &ServedApis<'_>,
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     core: bool,
 ) -> NonResourceResponse {
-    let clauses = accept::clauses(question.accept);
+    let clauses = accept::clauses(request.accept);
     let is_aggregated = |target: &accept::Target<'_>| {
         (target.group, target.version, target.kind) == ("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList")
     };
@@ -321,53 +322,54 @@ fn aggregated_or(
         encoding != Encoding::Protobuf && target.is_none_or(|target| is_aggregated(&target))
     };
     let chosen = accept::choose(&clauses, None, allows).filter(|(clause, _)| clause.target().is_some());
-    let serve = |question: &NonResourceRequest<'_>| match chosen {
-        Some((_, encoding)) => aggregated(served, question, core, encoding),
-        None if core => negotiated(question, &discovery::api_versions(question.server_address)),
-        None => negotiated(question, &discovery::group_list(served)),
+    let serve = |request: &NonResourceRequest<'_>| match chosen {
+        Some((_, encoding)) => aggregated(served, request, core, encoding),
+        None if core => negotiated(request, &discovery::api_versions(request.server_address)),
+        None => negotiated(request, &discovery::group_list(served)),
     };
-    if core { routed(question, &Encoding::ALL, serve) } else { serve(question) }
+    if core { routed(request, &Encoding::ALL, serve) } else { serve(request) }
 }
 
 fn aggregated(
     served: &ServedApis<'_>,
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     core: bool,
     encoding: Encoding,
 ) -> NonResourceResponse {
     let items = discovery::aggregated(served, core);
     let bare = Fields::new().with("metadata", Fields::new()).with("items", items);
     let etag = format!("{:?}", digest::document(Node::from(bare.clone()).to_json().as_bytes()));
-    let said = |document: Document| {
+    let with_cache_headers = |document: Document| {
         let document = document.with("etag", etag.clone()).with("vary", "Accept");
         NonResourceResponse::Document(document.with("cache-control", "public"))
     };
-    if question.if_none_match == etag {
-        return said(Document::new(304, Vec::new()));
+    if request.if_none_match == etag {
+        return with_cache_headers(Document::new(304, Vec::new()));
     }
     let mut list =
         Fields::new().with("kind", "APIGroupDiscoveryList").with("apiVersion", "apidiscovery.k8s.io/v2");
     list.0.extend(bare.0);
-    match written(question, &list.into(), encoding, format!("{};{AGGREGATED}", encoding.media_type())) {
-        NonResourceResponse::Document(document) => said(document),
+    match written(request, &list.into(), encoding, format!("{};{AGGREGATED}", encoding.media_type())) {
+        NonResourceResponse::Document(document) => with_cache_headers(document),
         other => other,
     }
 }
 
 /// Serves an OpenAPI document (upstream: `pkg/handler` and `pkg/handler3` of `kube-openapi`).
 fn published(
-    question: &NonResourceRequest<'_>,
+    request: &NonResourceRequest<'_>,
     document: &CachedDocument,
-    edition: &str,
+    version: &str,
     to_protobuf: impl FnOnce() -> Arc<[u8]>,
 ) -> NonResourceResponse {
-    let protobuf = format!("application/com.github.proto-openapi.spec.{edition}.v1.0+protobuf");
-    let older = format!("application/com.github.proto-openapi.spec.{edition}@v1.0+protobuf");
-    let header = if question.accept.is_empty() { "*/*" } else { question.accept };
+    let protobuf = format!("application/com.github.proto-openapi.spec.{version}.v1.0+protobuf");
+    let older = format!("application/com.github.proto-openapi.spec.{version}@v1.0+protobuf");
+    let header = if request.accept.is_empty() { "*/*" } else { request.accept };
     let clauses = accept::clauses(header);
     let wants = |name: &str| clauses.iter().position(|clause| clause.names(name));
     let as_json = wants(JSON);
     let as_protobuf = [wants(&protobuf), wants(&older)].into_iter().flatten().min();
+
     let vary = |document: Document| NonResourceResponse::Document(document.with("vary", "Accept"));
     let (content_type, body) = match (as_json, as_protobuf) {
         (None, None) => return vary(Document::new(406, Vec::new())),
@@ -376,15 +378,18 @@ fn published(
         }
         _ => (protobuf, to_protobuf()),
     };
+
     let etag = format!("{:?}", document.digest);
+    // The OpenAPI v3 index links to each document by its hash, and an outdated link is redirected.
     let hash =
-        question.query.iter().find(|(name, value)| edition == "v3" && name == "hash" && !value.is_empty());
+        request.query.iter().find(|(name, value)| version == "v3" && name == "hash" && !value.is_empty());
     if hash.is_some_and(|(_, hash)| *hash != document.digest) {
-        let place = format!("{}?hash={}", question.path, document.digest);
+        let location = format!("{}?hash={}", request.path, document.digest);
         let moved = Document::new(301, Vec::new()).with("content-type", content_type);
-        return vary(moved.with("etag", etag).with("location", place));
+        return vary(moved.with("etag", etag).with("location", location));
     }
-    let found = if question.if_none_match == etag {
+
+    let found = if request.if_none_match == etag {
         Document::new(304, Vec::new())
     } else {
         Document::new(200, body).with("content-type", content_type)
@@ -393,6 +398,8 @@ fn published(
     if hash.is_none() {
         return vary(found);
     }
-    let expires = (question.now + KEPT).rfc1123();
+
+    // The content behind a current hash never changes, so clients may cache it.
+    let expires = (request.now + KEPT).rfc1123();
     vary(found.with("cache-control", "public, immutable").with("expires", expires))
 }

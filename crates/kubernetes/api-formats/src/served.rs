@@ -32,20 +32,22 @@ pub struct CustomVersion {
 impl CustomVersion {
     /// Returns the served versions of a CRD, or nothing until it is established.
     pub fn all(definition: &Value) -> Vec<Self> {
-        let is = |condition: &str| {
+        let has_condition = |condition: &str| {
             let conditions = definition["status"]["conditions"].items().iter();
             conditions.filter(|found| found["type"] == condition).any(|found| found["status"] == "True")
         };
-        if !is("Established") {
+        if !has_condition("Established") {
             return Vec::new();
         }
+
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let texts = |value: &Value| value.items().iter().map(text).collect();
         let spec = &definition["spec"];
         let names = &definition["status"]["acceptedNames"];
         let versions = spec["versions"].items();
         let stored = versions.iter().find(|version| version["storage"].bool());
-        let one = |version: &Value| {
+
+        let read_version = |version: &Value| {
             let group = text(&spec["group"]);
             let name = text(&version["name"]);
             let kind = text(&names["kind"]);
@@ -56,6 +58,7 @@ impl CustomVersion {
                 kind: kind.clone(),
                 verbs: [Verb::Get, Verb::Patch, Verb::Update].into_iter().collect(),
             };
+
             let mut subresources = Vec::new();
             if !version["subresources"]["status"].is_null() {
                 subresources.push(sub("status", &group, &name, &kind));
@@ -63,6 +66,7 @@ impl CustomVersion {
             if !version["subresources"]["scale"].is_null() {
                 subresources.push(sub("scale", &"autoscaling".into(), &"v1".into(), &"Scale".into()));
             }
+
             let resource = Resource {
                 group,
                 version: name,
@@ -79,12 +83,13 @@ impl CustomVersion {
                 resource,
                 list_kind: text(&names["listKind"]),
                 storage_version: text(&stored.unwrap_or(version)["name"]),
-                terminating: is("Terminating"),
+                terminating: has_condition("Terminating"),
                 schema: version["schema"]["openAPIV3Schema"].clone(),
                 selectable_fields: version["selectableFields"].clone(),
             }
         };
-        versions.iter().filter(|version| version["served"].bool()).map(one).collect()
+
+        versions.iter().filter(|version| version["served"].bool()).map(read_version).collect()
     }
 }
 

@@ -87,9 +87,9 @@ impl<'a> Components<'a> {
 
     /// Returns the properties `apiVersion` and `kind` that every object has.
     pub(crate) fn type_meta(&self) -> [Node<'a>; 2] {
-        let said = self.schema.descriptions().of_type("core.v1.Pod");
+        let docs = self.schema.descriptions().of_type("core.v1.Pod");
         ["apiVersion", "kind"].map(|name| {
-            let text = said.and_then(|said| said.field(name)).map(|field| &*field.text);
+            let text = docs.and_then(|docs| docs.field(name)).map(|field| &*field.text);
             Fields::new().with_some("description", text).with("type", "string").into()
         })
     }
@@ -115,19 +115,19 @@ impl<'a> Components<'a> {
 
     fn component(&mut self, short_name: &str) -> Node<'a> {
         let schema = self.schema;
-        let said = schema.descriptions().of_type(short_name);
-        let text = said.map(|said| &*said.text).filter(|text| !text.is_empty());
+        let docs = schema.descriptions().of_type(short_name);
+        let text = docs.map(|docs| &*docs.text).filter(|text| !text.is_empty());
         if let Some((_, kept)) = KEPT.iter().find(|(name, _)| *name == short_name) {
             return self.kept(*kept, text);
         }
         let Some(of) = schema.type_named(short_name) else { return Fields::new().into() };
         let mut required: Vec<&str> =
             of.fields().filter(|field| field.is_required()).map(Field::name).collect();
-        if let Some(order) = said.map(|said| &said.required).filter(|order| !order.is_empty()) {
+        if let Some(order) = docs.map(|docs| &docs.required).filter(|order| !order.is_empty()) {
             required = order.iter().map(|name| &**name).collect();
         }
         let properties: Vec<_> =
-            of.fields().map(|field| (field.name().into(), self.property(field, said))).collect();
+            of.fields().map(|field| (field.name().into(), self.property(field, docs))).collect();
         Fields::new()
             .with_some("description", text)
             .with("type", "object")
@@ -137,7 +137,7 @@ impl<'a> Components<'a> {
             .with_some("x-kubernetes-map-type", of.is_atomic().then_some("atomic"))
             .with_some(
                 "x-kubernetes-unions",
-                said.map(|said| &said.unions).filter(|unions| !unions.is_null()),
+                docs.map(|docs| &docs.unions).filter(|unions| !unions.is_null()),
             )
             .into()
     }
@@ -174,26 +174,26 @@ impl<'a> Components<'a> {
     }
 
     fn property(&mut self, field: Field<'a>, owner: Option<&'a TypeDescription>) -> Node<'a> {
-        let said = owner.and_then(|owner| owner.field(field.name()));
-        let empty = said.is_some_and(|said| said.defaults_to_empty);
+        let docs = owner.and_then(|owner| owner.field(field.name()));
+        let empty = docs.is_some_and(|docs| docs.defaults_to_empty);
         let default = match field.default() {
             Some(default) => Some(Node::Tree(default.clone())),
             None => empty.then(|| Fields::new().into()),
         };
-        let text = said.map(|said| &*said.text).filter(|text| !text.is_empty());
-        let fields = self.shape(field.ty(), text, default, field.enum_values(), said);
+        let text = docs.map(|docs| &*docs.text).filter(|text| !text.is_empty());
+        let fields = self.shape(field.ty(), text, default, field.enum_values(), docs);
         let Node::Map(fields) = fields else { return fields };
-        let declared = |mark: fn(&FieldDescription) -> bool| said.is_some_and(mark);
+        let declared = |mark: fn(&FieldDescription) -> bool| docs.is_some_and(mark);
         let list_type = match field.list_type() {
             ListType::Set => Some("set"),
             ListType::Map => Some("map"),
-            ListType::Atomic => declared(|said| said.declared_atomic).then_some("atomic"),
+            ListType::Atomic => declared(|docs| docs.declared_atomic).then_some("atomic"),
         };
         let atomic = field.ty().is_atomic() && !self.is_atomic_itself(field.ty());
         let map_type = if atomic {
             Some("atomic")
         } else {
-            declared(|said| said.declared_granular).then_some("granular")
+            declared(|docs| docs.declared_granular).then_some("granular")
         };
         fields
             .with_list(
@@ -218,20 +218,21 @@ impl<'a> Components<'a> {
         text: Option<&'a str>,
         default: Option<Node<'a>>,
         values: &'a [Text],
-        said: Option<&'a FieldDescription>,
+        docs: Option<&'a FieldDescription>,
     ) -> Node<'a> {
         let default = default.filter(|_| self.edition == OpenApiVersion::V3);
         let fields = Fields::new().with_some("description", text);
         let allowed = || values.iter().map(|value| Node::from(&**value)).collect();
+
         let fields = match of.form() {
             Form::List(items) => {
                 let default = self.default_of_items(items);
-                let items = self.shape(items, None, default, values, said);
+                let items = self.shape(items, None, default, values, docs);
                 fields.with("type", "array").with("items", items)
             }
             Form::Map(items) => {
                 let default = self.default_of_items(items);
-                let items = self.shape(items, None, default, values, said);
+                let items = self.shape(items, None, default, values, docs);
                 fields.with("type", "object").with("additionalProperties", items)
             }
             Form::Scalar(scalar) => match plain(scalar) {
@@ -240,7 +241,7 @@ impl<'a> Components<'a> {
                     .with_some("format", format)
                     .with_some("default", default)
                     .with_list("enum", allowed()),
-                None => match referred(scalar, said) {
+                None => match referred(scalar, docs) {
                     Some(name) => return self.reference(name.into(), fields, default),
                     None => fields.with("type", "object"),
                 },
@@ -250,6 +251,7 @@ impl<'a> Components<'a> {
                 return self.reference(name.into(), fields, default);
             }
         };
+
         fields.into()
     }
 
@@ -296,13 +298,13 @@ fn plain(scalar: Scalar) -> Option<(&'static str, Option<&'static str>)> {
 }
 
 /// Returns the short name of a scalar's named schema.
-fn referred(scalar: Scalar, said: Option<&FieldDescription>) -> Option<&str> {
+fn referred(scalar: Scalar, docs: Option<&FieldDescription>) -> Option<&str> {
     match scalar {
         Scalar::Quantity => Some("api.resource.Quantity"),
         Scalar::IntOrString => Some("util.intstr.IntOrString"),
         Scalar::Time => Some("meta.v1.Time"),
         Scalar::MicroTime => Some("meta.v1.MicroTime"),
-        _ => said.and_then(|said| said.kept_as.as_deref()),
+        _ => docs.and_then(|docs| docs.kept_as.as_deref()),
     }
 }
 

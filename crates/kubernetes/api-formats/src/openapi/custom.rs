@@ -232,11 +232,13 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
     if depth > SCHEMA_DEPTH_MAX {
         return fields;
     }
+
     let int_or_string = schema["x-kubernetes-int-or-string"] == true
         && schema["anyOf"].is_null()
         && schema["allOf"].is_null();
     let is_v2 = components.edition() == OpenApiVersion::V2;
     let mut inner = |schema: &Value| -> Node<'a> { convert(schema, components, depth + 1).into() };
+
     for name in ORDER {
         let value = &schema[name];
         if is_v2 && is_left_out(schema, name) {
@@ -269,18 +271,21 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
         };
         fields = fields.with(name, node);
     }
+
     for (name, value) in schema.entries() {
-        let said = *value != false && !value.is_null();
-        if name.as_str().starts_with("x-kubernetes-") && said {
+        let is_set = *value != false && !value.is_null();
+        if name.as_str().starts_with("x-kubernetes-") && is_set {
             let is_rules = name.as_str() == "x-kubernetes-validations" && !is_v2;
             let node = if is_rules { rules(value) } else { Node::Tree(value.clone()) };
             fields = fields.with(name.as_str().to_owned(), node);
         }
     }
+
     let embedded = schema["x-kubernetes-embedded-resource"] == true;
-    let blurred =
+    let is_opaque =
         components.edition() == OpenApiVersion::V2 && schema["x-kubernetes-preserve-unknown-fields"] == true;
-    if embedded && !blurred {
+    // An embedded resource has type and object metadata, although its schema need not list them.
+    if embedded && !is_opaque {
         let metadata = components.described_reference("meta.v1.ObjectMeta", METADATA);
         let text = |text: &'static str| Fields::new().with("description", text).with("type", "string").into();
         let own = [
@@ -291,6 +296,7 @@ fn convert<'a>(schema: &Value, components: &mut Components<'a>, depth: usize) ->
         set_properties(&mut fields, own);
         require(&mut fields, ["kind", "apiVersion"]);
     }
+
     fields
 }
 
@@ -321,8 +327,8 @@ fn rules(rules: &Value) -> Node<'static> {
     const ORDER: [&str; 6] =
         ["rule", "message", "messageExpression", "reason", "fieldPath", "optionalOldSelf"];
     let one = |rule: &Value| {
-        let said = ORDER.into_iter().filter(|name| !rule[*name].is_null());
-        Fields(said.map(|name| (name.into(), Node::Tree(rule[name].clone()))).collect()).into()
+        let present = ORDER.into_iter().filter(|name| !rule[*name].is_null());
+        Fields(present.map(|name| (name.into(), Node::Tree(rule[name].clone()))).collect()).into()
     };
     Node::List(rules.items().iter().map(one).collect())
 }

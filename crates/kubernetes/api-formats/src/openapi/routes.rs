@@ -347,11 +347,13 @@ impl<'a> RouteBuilder<'a> {
             if resource.namespaced { ["Namespaced", "/namespaces/{namespace}"] } else { ["", ""] };
         let object = self.type_of(&resource.group, &resource.version, kind);
         let list = self.type_of(&resource.group, &resource.version, &format!("{kind}List"));
+
         let watch = verbs.contains(Verb::Watch);
         let list_description = format!("list{} objects of kind {kind}", if watch { " or watch" } else { "" });
         let watch_description = format!(
             "watch individual changes to a list of {kind}. deprecated: use the 'watch' parameter with a list operation instead."
         );
+
         let listing = |name: [&str; 2], path: Vec<Parameter<'a>>| {
             let mut get = self.operation("get", "list", list_description.clone(), name, own, list.clone());
             get.parameters = [path, self.query(LIST)].concat();
@@ -366,10 +368,12 @@ impl<'a> RouteBuilder<'a> {
             get.produces = STREAMS;
             get
         };
+
         let mut operations = Vec::new();
         if verbs.contains(Verb::List) {
             operations.push(listing(["list", &format!("{namespaced}{kind}")], self.in_path(None)));
         }
+
         if verbs.contains(Verb::Create) {
             let description = format!("create{}{kind}", article(kind));
             let mut post = self.operation(
@@ -385,6 +389,7 @@ impl<'a> RouteBuilder<'a> {
             post.codes = CREATE_CODES;
             operations.push(post);
         }
+
         if verbs.contains(Verb::DeleteCollection) {
             let description = format!("delete collection of {kind}");
             let name = ["delete", &format!("Collection{namespaced}{kind}")];
@@ -396,6 +401,7 @@ impl<'a> RouteBuilder<'a> {
             delete.body = Some(Body { of: "meta.v1.DeleteOptions".into(), required: false });
             operations.push(delete);
         }
+
         let plural = &resource.plural;
         if !operations.is_empty() {
             paths.insert(format!("{root}{within}/{plural}"), operations);
@@ -404,6 +410,8 @@ impl<'a> RouteBuilder<'a> {
             let all = watching(format!("{namespaced}{kind}List"), self.in_path(None));
             paths.insert(format!("{root}/watch{within}/{plural}"), vec![all]);
         }
+
+        // Namespaced resources can also be listed and watched across all namespaces.
         if resource.namespaced && verbs.contains(Verb::List) {
             let all = listing(["list", &format!("{kind}ForAllNamespaces")], Vec::new());
             paths.insert(format!("{root}/{plural}"), vec![all]);
@@ -424,6 +432,7 @@ impl<'a> RouteBuilder<'a> {
             if resource.namespaced { ["Namespaced", "/namespaces/{namespace}"] } else { ["", ""] };
         let name = format!("{namespaced}{kind}");
         let object = self.type_of(&resource.group, &resource.version, kind);
+
         let mut operations = self.reading_and_writing(verbs, "", &name, own, &object, kind);
         if verbs.contains(Verb::Delete) {
             let returned = if RETURN_DELETED.contains(&&*resource.plural) {
@@ -439,10 +448,12 @@ impl<'a> RouteBuilder<'a> {
             delete.codes = DELETE_CODES;
             operations.push(delete);
         }
+
         let path = format!("{within}/{}/{{name}}", resource.plural);
         if !operations.is_empty() {
             paths.insert(format!("{root}{path}"), operations);
         }
+
         if verbs.contains(Verb::Watch) {
             let description = format!(
                 "watch changes to an object of kind {kind}. deprecated: use the 'watch' parameter with a list operation \
@@ -504,10 +515,13 @@ impl<'a> RouteBuilder<'a> {
         let word = titled(&sub.name);
         let kind = [&*sub.group, &*sub.version, &*sub.kind];
         let path = format!("{root}{within}/{}/{{name}}/{}", resource.plural, sub.name);
+
+        // Subresources such as exec and proxy take options instead of an object.
         if sub.kind.ends_with("Options") {
             self.connection(&path, sub, kind, paths);
             return;
         }
+
         let name = format!("{namespaced}{parent}{word}");
         let object = self.type_of(&sub.group, &sub.version, &sub.kind);
         let mut operations = self.reading_and_writing(
@@ -518,6 +532,7 @@ impl<'a> RouteBuilder<'a> {
             &object,
             &sub.kind,
         );
+
         if &*sub.name == "log" {
             for get in &mut operations {
                 get.parameters.extend(self.texts.of("log"));
@@ -525,6 +540,7 @@ impl<'a> RouteBuilder<'a> {
                 get.produces = LOG_MEDIA;
             }
         }
+
         if sub.verbs.contains(Verb::Create) {
             let description = format!("create {} of{}{parent}", sub.name, article(parent));
             let mut post =
@@ -534,6 +550,7 @@ impl<'a> RouteBuilder<'a> {
             post.codes = CREATE_CODES;
             operations.push(post);
         }
+
         paths.insert(path, operations);
     }
 

@@ -116,6 +116,7 @@ fn other_operation<'a>(served: &ServedApis<'a>, name: &str) -> Option<Operation<
         }
         _ => return None,
     };
+
     match parts[0] {
         "version" => {
             (operation.consumes, operation.produces) = (&["application/json"], &["application/json"])
@@ -127,6 +128,7 @@ fn other_operation<'a>(served: &ServedApis<'a>, name: &str) -> Option<Operation<
         }
         _ => {}
     }
+
     Some(operation)
 }
 

@@ -123,7 +123,8 @@ pub(super) fn flow_schema(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn priority_level(object: &Value, now: Time) -> Cells {
-    let (spec, limited) = (&object["spec"], &object["spec"]["limited"]);
+    let spec = &object["spec"];
+    let limited = &object["spec"]["limited"];
     let queuing = &limited["limitResponse"]["queuing"];
     let number = |owner: &Value, field: &str| match owner {
         Value::Null => Value::from("<none>"),

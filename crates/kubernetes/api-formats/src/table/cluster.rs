@@ -14,7 +14,8 @@ pub(super) fn name_and_age(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn node(object: &Value, now: Time) -> Cells {
-    let (status, info) = (&object["status"], &object["status"]["nodeInfo"]);
+    let status = &object["status"];
+    let info = &object["status"]["nodeInfo"];
     let ready = status["conditions"].items().iter().rfind(|condition| condition["type"] == "Ready");
     let ready = match ready.map(|condition| condition["status"].str()) {
         Some("True") => "Ready",

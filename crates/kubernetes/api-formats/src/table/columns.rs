@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_cannot_be_read_is_named() {
+    fn parse_errors_name_the_line() {
         assert_eq!(
             read("kind Pod\nName|string|name|0|\"a\""),
             read("# x\nkind Pod\nName|string|name|0|\"a\"")
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn descriptions_are_texts_or_names_of_texts() {
+    fn descriptions_are_literals_or_references() {
         let read =
             read("text a.b \"x\\ny\"\nkind Pod\nA|string|name|0|a.b\nB|integer||1|\n").expect("it is right");
         let expected = value!([

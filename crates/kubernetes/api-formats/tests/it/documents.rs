@@ -48,7 +48,7 @@ fn document_with(target: &str, accept: &str, custom: &[CustomVersion]) -> Docume
 }
 
 #[test]
-fn every_document_is_that_of_the_real_server() {
+fn documents_match_the_real_server() {
     let mut wrong = Vec::new();
     let mut looked_at = 0;
     let definitions = object::json::parse(DEFINITIONS.as_bytes()).expect("the fixture is JSON");
@@ -91,13 +91,13 @@ fn every_release_has_all_its_documents() {
             let document = object::json::parse(&document.body).expect("a document is JSON");
             assert!(!document["paths"].is_empty(), "{version} {name}");
         }
-        let said = Schema::for_version(version).patch_version();
-        assert!(said.starts_with(&format!("v{version}.")), "{said}");
+        let patch_version = Schema::for_version(version).patch_version();
+        assert!(patch_version.starts_with(&format!("v{version}.")), "{patch_version}");
     }
 }
 
 #[test]
-fn what_is_known_by_its_digest_is_kept_for_long() {
+fn documents_requested_by_hash_are_cacheable() {
     let first = document("/openapi/v3/version", "");
     let header = |document: &Document, name: &str| {
         document.headers.iter().find(|(known, _)| *known == name).map(|(_, value)| value.clone())
@@ -115,7 +115,7 @@ fn what_is_known_by_its_digest_is_kept_for_long() {
 }
 
 #[test]
-fn methods_paths_and_media_types_are_refused_in_the_words_of_whoever_is_asked() {
+fn bad_requests_get_the_error_of_their_endpoint() {
     let check = |target: &str, accept: &str, expected: &str| {
         let shown = match ask(KubernetesVersion::V1_36, target, accept, &[]) {
             NonResourceResponse::Document(document) => format!("{}", document.code),
@@ -153,7 +153,7 @@ fn methods_paths_and_media_types_are_refused_in_the_words_of_whoever_is_asked() 
 
 /// Pins what `docs/DIVERGENCE.md` says of these paths.
 #[test]
-fn what_only_protobuf_would_fit_is_refused() {
+fn protobuf_only_discovery_is_not_acceptable() {
     let protobuf = "application/vnd.kubernetes.protobuf";
     assert!(matches!(
         ask(KubernetesVersion::V1_36, "/apis", protobuf, &[]),
@@ -168,7 +168,7 @@ fn what_only_protobuf_would_fit_is_refused() {
 }
 
 #[test]
-fn a_custom_resource_is_found_and_explained() {
+fn custom_resources_appear_in_discovery_and_openapi() {
     let definition = object::value!({
         "spec": {
             "group": "yard.io", "scope": "Namespaced",
@@ -187,21 +187,25 @@ fn a_custom_resource_is_found_and_explained() {
             },
         },
     });
+
     let custom = CustomVersion::all(&definition);
     let read = |target: &str, accept: &str| match ask(KubernetesVersion::V1_36, target, accept, &custom) {
         NonResourceResponse::Document(document) => object::json::parse(&document.body).expect("it is JSON"),
         other => panic!("{target}: {other:?}"),
     };
+
     let names = read("/apis/yard.io/v1", "")["resources"]
         .items()
         .iter()
         .map(|it| it["name"].str().to_owned())
         .collect::<Vec<_>>();
     assert_eq!(names, ["ships", "ships/status", "ships/scale"]);
+
     let groups = read("/apis", AGGREGATED);
     let last = groups["items"].items().last().expect("groups").clone();
     assert_eq!(last["metadata"]["name"], "yard.io");
     assert_eq!(last["versions"].items()[0]["resources"].items()[0]["responseKind"]["group"], "yard.io");
+
     let document = read("/openapi/v3/apis/yard.io/v1", "");
     let ship = &document["components"]["schemas"]["io.yard.v1.Ship"];
     assert_eq!(ship["properties"]["spec"]["properties"]["crew"]["type"], "integer");
@@ -209,5 +213,6 @@ fn a_custom_resource_is_found_and_explained() {
     assert!(
         document["components"]["schemas"].get("io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta").is_some()
     );
+
     assert!(read("/openapi/v2", "")["definitions"].get("io.yard.v1.ShipList").is_some());
 }

@@ -29,7 +29,7 @@ fn compare(what: &str, ours: &Value, real: &Value, wrong: &mut Vec<String>) {
 }
 
 #[test]
-fn tables_have_the_columns_and_cells_of_the_real_server() {
+fn tables_match_the_real_server() {
     let mut rows = 0;
     let mut wrong = Vec::new();
     for line in lines(include_str!("../fixtures/tables.jsonl")) {
@@ -50,7 +50,7 @@ fn tables_have_the_columns_and_cells_of_the_real_server() {
 }
 
 #[test]
-fn answers_have_the_form_that_was_asked_for() {
+fn responses_have_the_requested_format() {
     let mut wrong = Vec::new();
     for line in lines(include_str!("../fixtures/forms.jsonl")) {
         let name = line["name"].str();
