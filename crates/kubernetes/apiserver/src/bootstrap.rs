@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_and_bindings_are_those_of_a_real_server() {
+    fn roles_and_bindings_match_a_real_server() {
         let role = shown("ClusterRole", "system:discovery");
         assert_eq!(
             (role["rules"][0]["verbs"][0].str(), role["rules"][0]["nonResourceURLs"][1].str()),
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn older_versions_start_with_what_they_serve() {
+    fn older_versions_bootstrap_only_served_objects() {
         let now = Time::from_unix_seconds(0);
         let has = |version, kind: &str, name: &str| {
             initial_objects_of(version, now)

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_is_that_of_a_run_or_there_is_none() {
+    fn logs_require_a_started_container() {
         let log = |state: Value, last: Value, query: &str| {
             let statuses = value!([{"name": "web", "state": state, "lastState": last}]);
             let pod = value!({"metadata": {"name": "a"}, "status": {"containerStatuses": statuses}});
@@ -165,7 +165,7 @@ mod tests {
             }
             let read = log_options(&pod, "web", &options, Time::from_unix_seconds(100));
             read.map(|log| log.started.unix_seconds())
-                .map_err(|why| why.to_status()["message"].str().to_owned())
+                .map_err(|error| error.to_status()["message"].str().to_owned())
         };
         let at = |second: i64| value!({"startedAt": Time::from_unix_seconds(second)});
         let running = value!({"running": at(10)});
@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(log(running.clone(), ended.clone(), ""), Ok(10));
         assert_eq!(log(running.clone(), ended.clone(), "previous=true"), Ok(5));
         assert_eq!(log(value!({"waiting": {"reason": "CrashLoopBackOff"}}), ended, ""), Ok(5));
-        let refused = |why: &str| Err(why.to_owned());
+        let refused = |error: &str| Err(error.to_owned());
         assert_eq!(
             log(running, Value::map(), "previous=true"),
             refused("previous terminated container \"web\" in pod \"a\" not found")
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_tells_how_it_ended() {
+    fn exec_reports_the_exit_status() {
         let end =
             |code| object::json::parse(WatchEvent::end(code).object["text"].str().as_bytes()).expect("JSON");
         assert_eq!(end(0)["status"], "Success");

@@ -59,7 +59,7 @@ mod tests {
     use schema::KubernetesVersion;
 
     #[test]
-    fn what_is_shown_is_stored_in_one_place_or_none() {
+    fn exported_objects_have_at_most_one_storage_location() {
         let definition = value!({
             "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
             "spec": {"group": "sea.io", "names": {"plural": "ships", "kind": "Ship"}},

@@ -219,7 +219,7 @@ impl Display for FieldError {
 }
 
 /// Joins errors like upstream's aggregate: without duplicates, and in brackets if there are several.
-pub fn aggregate(errors: &[FieldError]) -> String {
+pub fn aggregate(errors: &[impl Display]) -> String {
     let mut texts: Vec<String> = Vec::new();
     for error in errors {
         let text = error.to_string();
@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_read_as_the_api_server_writes_them() {
+    fn field_errors_match_the_api_server() {
         let ports = FieldPath::new("spec").child("ports").index(1);
         let all = [
             FieldError::required(&ports.child("name"), ""),

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_refused_in_the_words_of_the_resource() {
+    fn unknown_fields_get_the_error_of_their_resource() {
         let refuse = |group: &str, resource: &str| {
             let selector = FieldSelector::parse("data.x=1").expect("a good selector");
             let refusal =

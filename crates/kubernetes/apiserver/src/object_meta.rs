@@ -32,16 +32,16 @@ pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
     let metadata = &object["metadata"];
     let base = &metadata["generateName"];
     if !base.is_empty() {
-        for fault in rule.prefix_errors(base.str()) {
-            errors.push(FieldError::invalid(&Child(path, "generateName"), base, &fault));
+        for detail in rule.prefix_errors(base.str()) {
+            errors.push(FieldError::invalid(&Child(path, "generateName"), base, &detail));
         }
     }
     let name = &metadata["name"];
     if name.is_empty() {
         errors.push(FieldError::required(&Child(path, "name"), "name or generateName is required"));
     } else {
-        for fault in rule.messages(name.str()) {
-            errors.push(FieldError::invalid(&Child(path, "name"), name, &fault));
+        for detail in rule.messages(name.str()) {
+            errors.push(FieldError::invalid(&Child(path, "name"), name, &detail));
         }
     }
     validate_maps(metadata, &Value::Null, path, errors);
@@ -84,21 +84,21 @@ fn validate_maps(new: &Value, old: &Value, path: &impl Display, errors: &mut Vec
 
 fn validate_labels(labels: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     for (key, text) in labels.entries() {
-        for fault in names::qualified_name_errors(key.as_str()) {
-            errors.push(FieldError::invalid(path, key.as_str(), &fault));
+        for detail in names::qualified_name_errors(key.as_str()) {
+            errors.push(FieldError::invalid(path, key.as_str(), &detail));
         }
-        for fault in names::label_value_errors(text.str()) {
-            errors.push(FieldError::invalid(path, text, &fault));
+        for detail in names::label_value_errors(text.str()) {
+            errors.push(FieldError::invalid(path, text, &detail));
         }
     }
 }
 
-fn validate_annotations(annotations: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
+pub(crate) fn validate_annotations(annotations: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let mut bytes = 0;
     for (key, text) in annotations.entries() {
         bytes += key.as_str().len() + text.str().len();
-        for fault in annotation_key_errors(key.as_str()) {
-            errors.push(FieldError::invalid(path, key.as_str(), &fault));
+        for detail in annotation_key_errors(key.as_str()) {
+            errors.push(FieldError::invalid(path, key.as_str(), &detail));
         }
     }
     if bytes > ANNOTATION_BYTES_MAX {
@@ -149,8 +149,8 @@ pub fn drop_errors_exempt_for_custom_resources(errors: &mut Vec<FieldError>) {
 fn validate_finalizers(finalizers: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let has = |name: &str| finalizers.items().iter().any(|finalizer| *finalizer == name);
     for finalizer in finalizers.items() {
-        for fault in names::qualified_name_errors(finalizer.str()) {
-            errors.push(FieldError::invalid(path, finalizer, &fault));
+        for detail in names::qualified_name_errors(finalizer.str()) {
+            errors.push(FieldError::invalid(path, finalizer, &detail));
         }
         let standard = matches!(finalizer.str(), ORPHAN | FOREGROUND | "kubernetes");
         if !finalizer.str().contains('/') && !standard {

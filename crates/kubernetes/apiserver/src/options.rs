@@ -126,7 +126,7 @@ fn check_delete(options: &Options, errors: &mut Vec<FieldError>) {
 
 fn check_list(options: &Options, errors: &mut Vec<FieldError>) {
     let path = "resourceVersionMatch";
-    let mut forbid = |why: &str| errors.push(FieldError::forbidden(&path, why));
+    let mut forbid = |message: &str| errors.push(FieldError::forbidden(&path, message));
     if !options.resource_version_match.is_empty() {
         if options.resource_version.is_empty() {
             forbid("resourceVersionMatch is forbidden unless resourceVersion is provided");
@@ -150,7 +150,7 @@ fn check_list(options: &Options, errors: &mut Vec<FieldError>) {
 
 fn check_watch(options: &Options, errors: &mut Vec<FieldError>) {
     let path = "resourceVersionMatch";
-    let mut forbid = |why: &str| errors.push(FieldError::forbidden(&path, why));
+    let mut forbid = |detail: &str| errors.push(FieldError::forbidden(&path, detail));
     let matched = &*options.resource_version_match;
     if options.send_initial_events.is_some() && matched != "NotOlderThan" {
         forbid("sendInitialEvents requires setting resourceVersionMatch to NotOlderThan");

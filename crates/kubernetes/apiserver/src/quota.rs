@@ -84,6 +84,7 @@ impl<D: Driver> Call<'_, D> {
         if !in_scope(quota, &self.storage, object) {
             return Ok(None);
         }
+
         let hard = amounts(&quota["status"]["hard"]);
         let used = amounts(&quota["status"]["used"]);
         let mut counted: Usage = usage
@@ -91,9 +92,11 @@ impl<D: Driver> Call<'_, D> {
             .filter(|(name, _)| hard.contains_key(*name))
             .map(|(name, amount)| (name.clone(), *amount))
             .collect();
-        let refuse = |why: String| Err(self.forbidden(object, &why));
-        let asked: Vec<&str> =
+
+        let refuse = |message: String| Err(self.forbidden(object, &message));
+        let tracked: Vec<&str> =
             hard.keys().filter(|name| counts(&self.storage, name)).map(String::as_str).collect();
+
         // With pod-level resources, containers need not declare their own.
         if is_pod && object["spec"]["resources"].is_empty() {
             let lacking = lacking_amounts(object, &hard);
@@ -101,10 +104,12 @@ impl<D: Driver> Call<'_, D> {
                 return refuse(format!("failed quota: {}: must specify {lacking}", quota.name()));
             }
         }
-        if asked.iter().any(|name| !used.contains_key(*name)) {
-            let list = asked.join(",");
+        if tracked.iter().any(|name| !used.contains_key(*name)) {
+            let list = tracked.join(",");
             return refuse(format!("status unknown for quota: {}, resources: {list}", quota.name()));
         }
+
+        // An update is charged only for the increase.
         if !admission.old.is_null() && in_scope(quota, &self.storage, admission.old) {
             let before = usage_of(&self.storage, admission.old, self.driver.now());
             for (name, amount) in &mut counted {
@@ -116,6 +121,7 @@ impl<D: Driver> Call<'_, D> {
         if counted.is_empty() {
             return Ok(None);
         }
+
         let zero = Quantity::ZERO;
         let sum = |name: &String, amount: &Quantity| *used.get(name).unwrap_or(&zero) + *amount;
         let exceeds = |name: &String, amount: &Quantity| {
@@ -136,6 +142,7 @@ impl<D: Driver> Call<'_, D> {
                 listed(&hard)
             ));
         }
+
         let mut charged = quota.clone();
         for (name, amount) in &counted {
             charged.set(&["status", "used", name], sum(name, amount).to_string());
@@ -186,7 +193,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn containers_must_state_what_is_counted() {
+    fn containers_must_specify_tracked_resources() {
         let pod = value!({"spec": {"containers": [
             {"name": "a", "resources": {"requests": {"cpu": "1"}}}, {"name": "b"},
         ]}});

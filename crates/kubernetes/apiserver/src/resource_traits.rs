@@ -3,6 +3,7 @@
 //! Upstream: the strategies in `pkg/registry/*/*/strategy.go`. The behaviour of each kind is in
 //! [`crate::kinds`].
 
+use crate::kinds::path_segment_errors;
 use object::names;
 use schema::{KubernetesVersion, Resource};
 
@@ -166,17 +167,19 @@ impl ResourceTraits {
             format!("{}/{}", resource.group, resource.plural)
         };
         let is_in = |list: &[&str]| list.contains(&name.as_str());
-        let decides = &*resource.group == "admissionregistration.k8s.io";
+        let is_admission_config = &*resource.group == "admissionregistration.k8s.io";
         let since_1_33 = version >= KubernetesVersion::V1_33;
         let is_beta = &*resource.version == "v1beta3";
+
         Self {
-            tracks_generation: (is_in(WITH_GENERATION) || decides) && (name != "pods" || since_1_33),
+            tracks_generation: (is_in(WITH_GENERATION) || is_admission_config)
+                && (name != "pods" || since_1_33),
             splits_status: resource.subresource("status").is_some(),
             completes_status: matches!(
                 name.as_str(),
                 "pods" | "nodes" | "apps/deployments" | "apps/replicasets"
             ),
-            unconditional_update: !is_in(CONDITIONAL_UPDATE) && !decides,
+            unconditional_update: !is_in(CONDITIONAL_UPDATE) && !is_admission_config,
             create_on_update: is_in(CREATE_ON_UPDATE),
             // A deleted Namespace remains while it terminates, and the response shows it.
             returns_deleted: api_formats::RETURN_DELETED.contains(&&*resource.plural) || name == "namespaces",
@@ -194,10 +197,10 @@ impl ResourceTraits {
                 _ => NameRule::Subdomain,
             },
             metadata_checks: MetadataChecks {
-                of_change: if decides || is_in(CHANGE_CHECKED_ONCE) { 1 } else { 2 },
+                of_change: if is_admission_config || is_in(CHANGE_CHECKED_ONCE) { 1 } else { 2 },
                 of_whole: match name.as_str() {
                     "persistentvolumes" => 3,
-                    _ => usize::from(decides || is_in(WHOLE_CHECKED)),
+                    _ => usize::from(is_admission_config || is_in(WHOLE_CHECKED)),
                 },
             },
             deprecation: match name.as_str() {
@@ -261,14 +264,6 @@ impl NameRule {
     }
 }
 
-fn path_segment_errors(name: &str) -> Vec<String> {
-    if matches!(name, "." | "..") {
-        return vec![format!("may not be '{name}'")];
-    }
-    let found = ['/', '%'].into_iter().filter(|letter| name.contains(*letter));
-    found.map(|letter| format!("may not contain '{letter}'")).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -278,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_deletion_answers_is_what_the_published_schema_says() {
+    fn delete_responses_match_the_openapi_schema() {
         let schema = schema::Schema::for_version(schema::KubernetesVersion::V1_36);
         for (group, kind, returns) in [
             ("", "Pod", true),

@@ -69,8 +69,10 @@ impl Server {
         let (resource, given) = self.in_served_version(object)?;
         let built_in = BuiltIn::find(self.schema(), &resource.group, &resource.version, &resource.plural);
         let built_in = built_in.ok_or(RestoreError::NotServed(self.version()))?;
-        let is_alike = previous["kind"] == *resource.kind && previous["apiVersion"] == *built_in.api_version;
-        let mut known = if is_alike { previous.clone() } else { Value::Null };
+
+        let is_same_type =
+            previous["kind"] == *resource.kind && previous["apiVersion"] == *built_in.api_version;
+        let mut known = if is_same_type { previous.clone() } else { Value::Null };
         let completes_status = built_in.traits.completes_status;
         let object = match built_in.object_type {
             // Drop unknown fields. Pods created from a template would lack them and never match it.
@@ -82,6 +84,7 @@ impl Server {
         if completes_status {
             known.set(&["status"], &object["status"]);
         }
+
         let mut object = kinds::to_stored(object, &built_in.api_version);
         let unreadable = |error| RestoreError::Undecodable(DecodeError::Quantity(error));
         let strategy = registry::strategy(resource);
@@ -89,6 +92,7 @@ impl Server {
         strategy.normalize_status(&mut object).map_err(unreadable)?;
         complete_metadata(&mut object, built_in, now);
         complete_workload(&mut object, resource, now)?;
+
         let (group, version) = split_api_version(object.api_version());
         let (ty, known) = if object["apiVersion"] == *built_in.api_version {
             (built_in.object_type, &known)
@@ -100,6 +104,7 @@ impl Server {
             let spec = object["spec"].clone().shared_with(&known["spec"]);
             object.set(&["spec"], spec);
         }
+
         if let Some(ty) = ty {
             object = in_form(&object, ty, known, Normalizer { completes: true, ..Normalizer::default() })?;
         }

@@ -101,19 +101,19 @@ impl StatusError {
     }
 
     /// 409: the write conflicts with another one.
-    pub fn conflict(resource: &GroupResource, name: &str, why: &str) -> Self {
-        let message = format!("Operation cannot be fulfilled on {resource} {name:?}: {why}");
+    pub fn conflict(resource: &GroupResource, name: &str, reason: &str) -> Self {
+        let message = format!("Operation cannot be fulfilled on {resource} {name:?}: {reason}");
         Self::new(409, "Conflict", message).about(resource, name)
     }
 
     /// 403: the request is forbidden.
-    pub fn forbidden(resource: &GroupResource, name: &str, why: &str) -> Self {
+    pub fn forbidden(resource: &GroupResource, name: &str, reason: &str) -> Self {
         let what = match (&*resource.resource, name) {
             ("", _) => String::new(),
             (_, "") => format!("{resource} is "),
             _ => format!("{resource} {name:?} is "),
         };
-        Self::new(403, "Forbidden", format!("{what}forbidden: {why}")).about(resource, name)
+        Self::new(403, "Forbidden", format!("{what}forbidden: {reason}")).about(resource, name)
     }
 
     /// 422: the object failed validation.
@@ -164,8 +164,8 @@ impl StatusError {
     }
 
     /// 504: the resourceVersion is in the future.
-    pub fn future_revision(asked: u64, current: u64) -> Self {
-        let message = format!("Too large resource version: {asked}, current: {current}");
+    pub fn future_revision(requested: u64, current: u64) -> Self {
+        let message = format!("Too large resource version: {requested}, current: {current}");
         let cause = value!([{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]);
         let refusal = Self::timeout(&message, 1);
         let details = refusal.details.clone().unwrap_or_default().with(&["causes"], cause);
@@ -173,8 +173,8 @@ impl StatusError {
     }
 
     /// 429: a PDB does not allow the eviction. `seconds` is the retry delay, or 0 if unknown.
-    pub fn budget_exhausted(why: &str, seconds: u32) -> Self {
-        let mut details = value!({"causes": [{"reason": "DisruptionBudget", "message": why}]});
+    pub fn budget_exhausted(reason: &str, seconds: u32) -> Self {
+        let mut details = value!({"causes": [{"reason": "DisruptionBudget", "message": reason}]});
         details.set_or_omit(&["retryAfterSeconds"], seconds);
         let message = "Cannot evict pod as it would violate the pod's disruption budget.";
         Self::new(429, "TooManyRequests", message).with_details(details).retry_after(seconds)
@@ -253,7 +253,7 @@ mod tests {
 
     /// The expected bodies are the recorded rows `sub/scale-missing`, `list/rv-future` and `crud/no-name`.
     #[test]
-    fn bodies_are_those_of_the_real_server() {
+    fn status_bodies_match_the_real_server() {
         check(
             StatusError::not_found(&GroupResource::new("apps", "deployments"), "nope"),
             value!({
@@ -262,6 +262,7 @@ mod tests {
                 "details": {"name": "nope", "group": "apps", "kind": "deployments"}, "code": 404,
             }),
         );
+
         check(
             StatusError::future_revision(99_999_999, 7),
             value!({
@@ -274,6 +275,7 @@ mod tests {
                 "code": 504,
             }),
         );
+
         let error = FieldError::required(
             &FieldPath::new("metadata").child("name"),
             "name or generateName is required",

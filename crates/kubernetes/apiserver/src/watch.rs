@@ -75,8 +75,8 @@ impl WatchEvent {
     }
 
     /// Creates the final event of a watch whose starting revision has been compacted.
-    pub fn expired(asked: u64, oldest: u64) -> Self {
-        Self::error(&StatusError::expired(format!("too old resource version: {asked} ({oldest})")))
+    pub fn expired(requested: u64, oldest: u64) -> Self {
+        Self::error(&StatusError::expired(format!("too old resource version: {requested} ({oldest})")))
     }
 
     /// Creates the final event of a watch that failed.

@@ -73,8 +73,8 @@ impl<'a> Attributes<'a> {
         let user = &*self.user.name;
         let verb = &self.verb;
         let Some(resource) = &self.resource else {
-            let why = format!("User {user:?} cannot {verb} path {:?}{reason}", self.path);
-            return StatusError::forbidden(&GroupResource::new("", ""), "", &why);
+            let message = format!("User {user:?} cannot {verb} path {:?}{reason}", self.path);
+            return StatusError::forbidden(&GroupResource::new("", ""), "", &message);
         };
         let what = if resource.subresource.is_empty() {
             resource.resource.clone()
@@ -86,11 +86,15 @@ impl<'a> Attributes<'a> {
         } else {
             format!("in the namespace {:?}", resource.namespace)
         };
-        let why = format!(
+        let message = format!(
             "User {user:?} cannot {verb} resource {what:?} in API group {:?} {place}{reason}",
             resource.group
         );
-        StatusError::forbidden(&GroupResource::new(&resource.group, &resource.resource), &resource.name, &why)
+        StatusError::forbidden(
+            &GroupResource::new(&resource.group, &resource.resource),
+            &resource.name,
+            &message,
+        )
     }
 }
 
@@ -146,7 +150,7 @@ mod tests {
 
     /// The first is the recorded row `access/forbidden-list`.
     #[test]
-    fn refusals_name_what_was_asked() {
+    fn forbidden_errors_describe_the_request() {
         let cases = [
             (
                 "GET",

@@ -86,7 +86,9 @@ impl Server {
                 name: name.to_owned(),
             }),
         };
+
         let mut parts = Vec::new();
+        // Only constrained impersonation, which passes its API group, treats nodes differently from users.
         let node = wanted.name.strip_prefix("system:node:").filter(|_| !group.is_empty());
         parts.push(match (wanted.service_account(), node) {
             (Some((namespace, name)), _) => part(group, namespace, "serviceaccounts", "", name),
@@ -100,6 +102,7 @@ impl Server {
         for (key, texts) in &wanted.extra {
             parts.extend(texts.iter().map(|text| part(AUTHENTICATION, "", "userextras", key, text)));
         }
+
         for part in &parts {
             self.authorize(driver, part).await?;
         }

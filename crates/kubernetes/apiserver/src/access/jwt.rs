@@ -50,14 +50,14 @@ mod tests {
 
     /// Test case 2 of RFC 4231.
     #[test]
-    fn hmac_is_that_of_the_standard() {
+    fn hmac_matches_the_standard() {
         let found = hmac(b"Jefe", b"what do ya want for nothing?");
         let text: String = found.iter().map(|byte| format!("{byte:02x}")).collect();
         assert_eq!(text, "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
     }
 
     #[test]
-    fn only_what_was_signed_with_the_key_is_believed() {
+    fn verification_requires_the_signing_key() {
         let claims = value!({"sub": "a"});
         let token = sign(b"key", &claims);
         assert_eq!(verified(b"key", &token), Some(claims));

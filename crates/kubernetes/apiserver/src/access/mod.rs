@@ -90,7 +90,7 @@ mod tests {
     use super::bearer_token;
 
     #[test]
-    fn only_bearer_tokens_are_looked_at() {
+    fn only_bearer_tokens_are_read() {
         assert_eq!(bearer_token("Bearer a"), Some("a"));
         assert_eq!(bearer_token("bearer a b"), Some("a"));
         assert_eq!(bearer_token("Basic YTpi"), None);

@@ -202,10 +202,14 @@ impl<D: Driver> Call<'_, D> {
         if &*self.storage.group != GROUP || !is_write || user.is_master() {
             return Ok(());
         }
+
+        // An update that changes none of these fields, such as removing a finalizer, grants nothing.
         let unchanged = ["rules", "aggregationRule", "roleRef", "subjects"];
         if admission.updates() && unchanged.iter().all(|field| object[*field] == admission.old[*field]) {
             return Ok(());
         }
+
+        // The `escalate` verb on a role, or `bind` on the referenced role, permits any grant.
         let plural = &*self.storage.resource;
         let is_binding = plural.ends_with("bindings");
         let namespace = &*self.request.namespace;
@@ -231,29 +235,34 @@ impl<D: Driver> Call<'_, D> {
         if self.server.decide(self.driver, &wanted).await.0 {
             return Ok(());
         }
+
+        // Otherwise, users can grant only the permissions that they hold.
         let rules = if is_binding { self.bound_rules(reference).await? } else { object["rules"].clone() };
         let held = self.server.grants(self.driver, user, namespace).await;
         let unresolved = self.unresolved(&held.missing);
         let held: Vec<Value> = held.rules.into_iter().map(|grant| grant.rule).collect();
-        let lacking = missing(&held, rules.items());
-        if !lacking.is_empty() {
-            let why = format!(
+        let not_held = missing(&held, rules.items());
+        if !not_held.is_empty() {
+            let message = format!(
                 "user {:?} (groups={}) is attempting to grant RBAC permissions not currently held:\n{}{unresolved}",
                 &*user.name,
                 go_list(user.groups.iter().map(|group| &**group)),
-                lacking.join("\n")
+                not_held.join("\n")
             );
-            return Err(StatusError::forbidden(&self.storage, object.name(), &why));
+            return Err(StatusError::forbidden(&self.storage, object.name(), &message));
         }
+
+        // An aggregation rule can select any ClusterRole, and so any permission.
         let aggregates = |role: &Value| !role["aggregationRule"]["clusterRoleSelectors"].is_empty();
         let everything = [
             value!({"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}),
             value!({"nonResourceURLs": ["*"], "verbs": ["*"]}),
         ];
         if (aggregates(object) || aggregates(admission.old)) && !missing(&held, &everything).is_empty() {
-            let why = "must have cluster-admin privileges to use the aggregationRule";
-            return Err(StatusError::forbidden(&self.storage, object.name(), why));
+            let message = "must have cluster-admin privileges to use the aggregationRule";
+            return Err(StatusError::forbidden(&self.storage, object.name(), message));
         }
+
         Ok(())
     }
 

@@ -102,9 +102,9 @@ impl<D: Driver> Call<'_, D> {
             extra: spec["extra"].entries().map(|(key, list)| (key.as_str().into(), texts(list))).collect(),
         };
         let user = if is_self { &self.request.user } else { &named };
-        let asked = &spec["resourceAttributes"];
-        let part = |field: &str| asked[field].str().to_owned();
-        let resource = (!asked.is_null()).then(|| ResourceAttributes {
+        let attributes = &spec["resourceAttributes"];
+        let part = |field: &str| attributes[field].str().to_owned();
+        let resource = (!attributes.is_null()).then(|| ResourceAttributes {
             group: part("group"),
             version: part("version"),
             namespace: part("namespace"),
@@ -118,7 +118,7 @@ impl<D: Driver> Call<'_, D> {
         let (allowed, reason) = self.server.decide(self.driver, &wanted).await;
         let mut status = value!({"allowed": allowed});
         status.set_or_omit(&["reason"], reason);
-        status.set_or_omit(&["evaluationError"], unread_selectors(asked).join("; "));
+        status.set_or_omit(&["evaluationError"], unread_selectors(attributes).join("; "));
         Ok(status)
     }
 }
@@ -144,13 +144,18 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
     let spec = &review["spec"];
     let path = FieldPath::new("spec");
     let resource = &spec["resourceAttributes"];
-    let other = &spec["nonResourceAttributes"];
+    let non_resource = &spec["nonResourceAttributes"];
     let mut errors = Vec::new();
-    if !resource.is_null() && !other.is_null() {
+
+    if !resource.is_null() && !non_resource.is_null() {
         let detail = "cannot be specified in combination with resourceAttributes";
-        errors.push(FieldError::invalid(&path.child("nonResourceAttributes"), &internal(other), detail));
+        errors.push(FieldError::invalid(
+            &path.child("nonResourceAttributes"),
+            &internal(non_resource),
+            detail,
+        ));
     }
-    if resource.is_null() && other.is_null() {
+    if resource.is_null() && non_resource.is_null() {
         let detail = "exactly one of nonResourceAttributes or resourceAttributes must be specified";
         errors.push(FieldError::invalid(&path.child("resourceAttributes"), &Value::Null, detail));
     }
@@ -158,6 +163,7 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
         let detail = "at least one of user or group must be specified";
         errors.push(FieldError::invalid(&path.child("user"), &value!(""), detail));
     }
+
     for selector in ["fieldSelector", "labelSelector"] {
         validate_selector(
             &resource[selector],
@@ -165,6 +171,7 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
             &mut errors,
         );
     }
+
     let allowed = if is_local { &["namespace", "managedFields"][..] } else { &["managedFields"] };
     if review["metadata"]
         .entries()
@@ -173,6 +180,7 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
         let detail = if is_local { "must be empty except for namespace" } else { "must be empty" };
         errors.push(FieldError::invalid(&FieldPath::new("metadata"), &review["metadata"], detail));
     }
+
     if is_local && !resource.is_null() && resource["namespace"].str() != review.namespace() {
         let path = path.child("resourceAttributes").child("namespace");
         errors.push(FieldError::invalid(
@@ -181,10 +189,15 @@ fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
             "must match metadata.namespace",
         ));
     }
-    if is_local && !other.is_null() {
+    if is_local && !non_resource.is_null() {
         let detail = "disallowed on this kind of request";
-        errors.push(FieldError::invalid(&path.child("nonResourceAttributes"), &internal(other), detail));
+        errors.push(FieldError::invalid(
+            &path.child("nonResourceAttributes"),
+            &internal(non_resource),
+            detail,
+        ));
     }
+
     errors
 }
 

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_held_is_described() {
+    fn missing_permissions_are_listed() {
         let held = [value!({"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]})];
         let wanted = [
             value!({"apiGroups": ["", "apps"], "resources": ["pods"], "verbs": ["get", "list", "watch"]}),

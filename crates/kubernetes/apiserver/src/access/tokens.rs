@@ -27,12 +27,13 @@ const SECONDS_EXTENDED: i64 = 365 * 24 * 3_600;
 impl<D: Driver> Call<'_, D> {
     /// Handles a TokenRequest.
     pub async fn issue_token(&self) -> Result<Response, StatusError> {
-        let asked = self.body()?;
+        let token_request = self.body()?;
         let name = &*self.request.name;
-        let metadata = &asked["metadata"];
+        let metadata = &token_request["metadata"];
         let invalid = |name: &str, errors: &[FieldError]| {
             Err(StatusError::invalid(&GroupKind::new("authentication.k8s.io", "TokenRequest"), name, errors))
         };
+
         for (field, wanted) in [("name", name), ("namespace", &*self.request.namespace)] {
             if !metadata[field].is_empty() && metadata[field] != wanted {
                 let path = FieldPath::new("metadata").child(field);
@@ -40,17 +41,19 @@ impl<D: Driver> Call<'_, D> {
                 return invalid(name, &[FieldError::invalid(&path, &metadata[field], &detail)]);
             }
         }
+
         let account = self.read_present(ReadAt::Latest).await?;
         if !metadata["uid"].is_empty() && metadata["uid"] != account.uid() {
-            let why = format!(
+            let message = format!(
                 "the UID in the token request ({}) does not match the UID of the service account ({})",
                 metadata["uid"].str(),
                 account.uid()
             );
             let resource = GroupResource::new("authentication.k8s.io", "TokenRequest");
-            return Err(StatusError::conflict(&resource, name, &why));
+            return Err(StatusError::conflict(&resource, name, &message));
         }
-        let spec = &asked["spec"];
+
+        let spec = &token_request["spec"];
         let seconds = spec["expirationSeconds"].as_i64().unwrap_or(SECONDS_DEFAULT);
         let audiences =
             if spec["audiences"].is_empty() { value!([ISSUER]) } else { spec["audiences"].clone() };
@@ -63,6 +66,7 @@ impl<D: Driver> Call<'_, D> {
             let detail = "may not specify a duration larger than 2^32 seconds";
             return invalid("", &[FieldError::invalid(&path, &Value::from(seconds), detail)]);
         }
+
         let mut bound = value!({
             "namespace": account.namespace(), "serviceaccount": {"name": account.name(), "uid": account.uid()},
         });
@@ -70,19 +74,22 @@ impl<D: Driver> Call<'_, D> {
         if !reference.is_null() {
             self.bind_token(reference, &mut bound).await?;
         }
+
         let now = self.driver.now();
+        // The token stays valid for a year, but the response reports the requested expiration.
         let extended =
             seconds == SECONDS_OF_KUBELETS && !bound["pod"].is_null() && audiences == value!([ISSUER]);
         if extended {
             bound.set(&["warnafter"], now.unix_seconds() + seconds);
         }
-        let lasts = if extended { SECONDS_EXTENDED } else { seconds };
+        let lifetime = if extended { SECONDS_EXTENDED } else { seconds };
         let claims = value!({
-            "aud": &audiences, "exp": now.unix_seconds() + lasts, "iat": now.unix_seconds(), "iss": ISSUER,
+            "aud": &audiences, "exp": now.unix_seconds() + lifetime, "iat": now.unix_seconds(), "iss": ISSUER,
             "jti": self.driver.uid(), "kubernetes.io": bound, "nbf": now.unix_seconds(),
             "sub": format!("system:serviceaccount:{}:{}", account.namespace(), account.name()),
         });
-        let mut answer = value!({
+
+        let mut response = value!({
             "kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1",
             "metadata": {
                 "name": account.name(), "namespace": account.namespace(), "uid": account.uid(),
@@ -95,9 +102,9 @@ impl<D: Driver> Call<'_, D> {
             },
         });
         if !reference.is_null() {
-            answer.set(&["spec", "boundObjectRef"], reference);
+            response.set(&["spec", "boundObjectRef"], reference);
         }
-        Ok(Response::object(201, answer))
+        Ok(Response::object(201, response))
     }
 
     /// Binds a token to the lifetime of a Pod, Node or Secret.
@@ -114,25 +121,28 @@ impl<D: Driver> Call<'_, D> {
                 return Err(StatusError::bad_request(message));
             }
         };
+
         let resource = GroupResource::new("", plural);
         let name = reference["name"].str();
         let found = self.read_other(&resource, namespace, name, ReadAt::Latest).await?;
         let found = found.ok_or_else(|| StatusError::not_found(&resource, name))?;
+
         let account = &*self.request.name;
         if kind == "Pod" && found["spec"]["serviceAccountName"] != account {
             return Err(StatusError::bad_request(format!(
                 "cannot bind token for serviceaccount {account:?} to pod running with different serviceaccount name."
             )));
         }
-        let asked = &reference["uid"];
-        if !asked.is_empty() && *asked != found.uid() {
-            let why = format!(
+        let expected_uid = &reference["uid"];
+        if !expected_uid.is_empty() && *expected_uid != found.uid() {
+            let reason = format!(
                 "the UID in the bound object reference ({}) does not match the UID in record. The object might have been \
                  deleted and then recreated",
-                asked.str()
+                expected_uid.str()
             );
-            return Err(StatusError::conflict(&GroupResource::new("", kind), name, &why));
+            return Err(StatusError::conflict(&GroupResource::new("", kind), name, &reason));
         }
+
         claims.set(&[&kind.to_lowercase()], value!({"name": name, "uid": found.uid()}));
         let node = found.node_name();
         if kind == "Pod" && !node.is_empty() {
@@ -142,6 +152,7 @@ impl<D: Driver> Call<'_, D> {
             claims.set(&["node"], claims["node"].clone());
             claims.slot(&["node"]).set_or_omit(&["uid"], found.uid());
         }
+
         Ok(())
     }
 }
@@ -182,21 +193,27 @@ impl Server {
         if claims["exp"].int() < driver.now().unix_seconds() {
             return Err(TokenError::Expired);
         }
-        let own: Vec<Text> = claims["aud"].items().iter().filter_map(Value::as_text).cloned().collect();
+
+        let token_audiences: Vec<Text> =
+            claims["aud"].items().iter().filter_map(Value::as_text).cloned().collect();
         let default = [Text::from(ISSUER)];
-        let asked = if audiences.is_empty() { &default } else { audiences };
-        let met: Vec<Text> = asked.iter().filter(|one| own.contains(one)).cloned().collect();
-        if met.is_empty() {
-            return Err(TokenError::WrongAudience { token: own, target: asked.to_vec() });
+        let requested = if audiences.is_empty() { &default } else { audiences };
+        let matching: Vec<Text> =
+            requested.iter().filter(|one| token_audiences.contains(one)).cloned().collect();
+        if matching.is_empty() {
+            return Err(TokenError::WrongAudience { token: token_audiences, target: requested.to_vec() });
         }
+
         let bound = &claims["kubernetes.io"];
         let namespace = bound["namespace"].str();
         let account = &bound["serviceaccount"];
+
         let mut extra = std::collections::BTreeMap::new();
-        let mut say = |key: &str, text: &str| {
+        let mut add_extra = |key: &str, text: &str| {
             extra.insert(Text::from(format!("authentication.kubernetes.io/{key}")), vec![Text::from(text)]);
         };
-        say("credential-id", &format!("JTI={}", claims["jti"].str()));
+        add_extra("credential-id", &format!("JTI={}", claims["jti"].str()));
+        // Deleting or recreating an object invalidates the tokens that are bound to it.
         for (field, plural, place) in [
             ("serviceaccount", "serviceaccounts", namespace),
             ("pod", "pods", namespace),
@@ -213,16 +230,18 @@ impl Server {
                 return Err(TokenError::BoundObjectGone { kind: field, name: name.to_owned() });
             }
         }
+
         for field in ["pod", "node"] {
             if !bound[field].is_null() {
-                say(&format!("{field}-name"), bound[field]["name"].str());
-                say(&format!("{field}-uid"), bound[field]["uid"].str());
+                add_extra(&format!("{field}-name"), bound[field]["name"].str());
+                add_extra(&format!("{field}-uid"), bound[field]["uid"].str());
             }
         }
+
         let groups = ["system:serviceaccounts", &format!("system:serviceaccounts:{namespace}")];
         let mut user = User::new(claims["sub"].str(), &groups);
         user.uid = account["uid"].as_text().cloned().unwrap_or_default();
         user.extra = extra;
-        Ok(Some(AuthenticatedToken { user, audiences: met }))
+        Ok(Some(AuthenticatedToken { user, audiences: matching }))
     }
 }

@@ -48,11 +48,11 @@ impl<D: Driver> Call<'_, D> {
         request: &Value,
     ) -> Result<(), StatusError> {
         let signer = "kubernetes.io/kube-apiserver-client";
-        let is_asked =
+        let applies =
             admission.creates() && self.is_certificate_request("") && request["spec"]["signerName"] == signer;
-        if is_asked && names_masters(request["spec"]["request"].str()) {
-            let why = format!("use of {signer} signer with system:masters group is not allowed");
-            return Err(self.forbidden(request, &why));
+        if applies && names_masters(request["spec"]["request"].str()) {
+            let message = format!("use of {signer} signer with system:masters group is not allowed");
+            return Err(self.forbidden(request, &message));
         }
         Ok(())
     }
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_group_of_administrators_is_found_in_a_subject() {
+    fn system_masters_is_found_in_a_subject() {
         let request = |group: &[u8]| {
             let bytes = [b"\x30\x20\x31", &ORGANISATION[..], &[0x0c, 14], group, b"\x01"].concat();
             let pem = format!(

@@ -75,9 +75,9 @@ impl<D: Driver> Call<'_, D> {
         admission: AdmissionRequest<'_>,
         object: &Value,
         matched: &MatchedResource<'_>,
-        asks: bool,
+        uses_authorizer: bool,
     ) -> Result<ExpressionInputs, StatusError> {
-        let roles = if asks { Roles::read(self.driver).await } else { None };
+        let roles = if uses_authorizer { Roles::read(self.driver).await } else { None };
         let is_namespace = self.storage.group.is_empty() && &*self.storage.resource == "namespaces";
         let name = if self.request.name.is_empty() { object.name() } else { &*self.request.name };
         let [shown, old] = self.convert_to_matched(matched, object, admission.old).await?;
@@ -162,7 +162,7 @@ impl CompiledExpression {
     }
 
     /// Returns whether the expression uses the authorizer.
-    pub fn asks(&self) -> bool {
+    pub fn uses_authorizer(&self) -> bool {
         self.source.contains("authorizer")
     }
 

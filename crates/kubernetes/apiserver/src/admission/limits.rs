@@ -3,6 +3,7 @@
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
+use crate::field_error::aggregate;
 use crate::quota::pod_amounts;
 use crate::resources::LIMIT_RANGES;
 use crate::status::StatusError;
@@ -43,7 +44,7 @@ impl<D: Driver> Call<'_, D> {
         for range in self.limit_ranges().await? {
             let errors = if is_pod { pod_errors(&range, object) } else { claim_errors(&range, object) };
             if !errors.is_empty() {
-                return Err(self.forbidden(object, &joined(errors)));
+                return Err(self.forbidden(object, &aggregate(&errors)));
             }
         }
         Ok(())
@@ -54,17 +55,6 @@ impl<D: Driver> Call<'_, D> {
         let snapshot = self.list_other(ranges, ReadAt::Any).await?;
         Ok(snapshot.list(ranges, Some(&self.request.namespace)).cloned().collect())
     }
-}
-
-/// Joins errors like upstream's aggregate.
-fn joined(errors: Vec<String>) -> String {
-    let mut kept: Vec<String> = Vec::new();
-    for error in errors {
-        if !kept.contains(&error) {
-            kept.push(error);
-        }
-    }
-    if kept.len() == 1 { kept.remove(0) } else { format!("[{}]", kept.join(", ")) }
 }
 
 fn limits_of<'a>(range: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {
@@ -110,64 +100,64 @@ impl Amounts<'_> {
     fn errors(&self, limit: &Value) -> Vec<String> {
         let mut errors = Vec::new();
         for (name, least) in limit["min"].entries() {
-            errors.extend(self.below(name.as_str(), least));
+            errors.extend(self.check_minimum(name.as_str(), least));
         }
         for (name, most) in limit["max"].entries() {
-            errors.extend(self.above(name.as_str(), most));
+            errors.extend(self.check_maximum(name.as_str(), most));
         }
         for (name, ratio) in limit["maxLimitRequestRatio"].entries() {
-            errors.extend(self.stretched(name.as_str(), ratio));
+            errors.extend(self.check_ratio(name.as_str(), ratio));
         }
         errors
     }
 
-    fn below(&self, name: &str, least: &Value) -> Option<String> {
-        let said = format!("minimum {name} usage per {} is {}", self.of, shown(least));
+    fn check_minimum(&self, name: &str, least: &Value) -> Option<String> {
+        let constraint = format!("minimum {name} usage per {} is {}", self.of, shown(least));
         let request = &self.requests[name];
         let limit = &self.limits[name];
-        let [asked, limited, enforced] = comparable([request, limit, least]);
+        let [requested, limited, enforced] = comparable([request, limit, least]);
         if request.is_null() {
-            Some(format!("{said}.  No request is specified"))
-        } else if asked < enforced {
-            Some(format!("{said}, but request is {}", shown(request)))
+            Some(format!("{constraint}.  No request is specified"))
+        } else if requested < enforced {
+            Some(format!("{constraint}, but request is {}", shown(request)))
         } else if !limit.is_null() && limited < enforced {
-            Some(format!("{said}, but limit is {}", shown(limit)))
+            Some(format!("{constraint}, but limit is {}", shown(limit)))
         } else {
             None
         }
     }
 
-    fn above(&self, name: &str, most: &Value) -> Option<String> {
-        let said = format!("maximum {name} usage per {} is {}", self.of, shown(most));
+    fn check_maximum(&self, name: &str, most: &Value) -> Option<String> {
+        let constraint = format!("maximum {name} usage per {} is {}", self.of, shown(most));
         let request = &self.requests[name];
         let limit = &self.limits[name];
-        let [asked, limited, enforced] = comparable([request, limit, most]);
+        let [requested, limited, enforced] = comparable([request, limit, most]);
         let is_claim = self.of == "PersistentVolumeClaim";
         if is_claim && request.is_null() {
-            Some(format!("{said}.  No request is specified"))
+            Some(format!("{constraint}.  No request is specified"))
         } else if !is_claim && limit.is_null() {
-            Some(format!("{said}.  No limit is specified"))
+            Some(format!("{constraint}.  No limit is specified"))
         } else if limited > enforced {
-            Some(format!("{said}, but limit is {}", shown(limit)))
-        } else if asked > enforced {
-            Some(format!("{said}, but request is {}", shown(request)))
+            Some(format!("{constraint}, but limit is {}", shown(limit)))
+        } else if requested > enforced {
+            Some(format!("{constraint}, but request is {}", shown(request)))
         } else {
             None
         }
     }
 
-    fn stretched(&self, name: &str, ratio: &Value) -> Option<String> {
-        let said = format!("{name} max limit to request ratio per {} is {}", self.of, shown(ratio));
-        let [asked, limited, _] = comparable([&self.requests[name], &self.limits[name], ratio]);
-        if asked == 0 {
-            return Some(format!("{said}, but no request is specified or request is 0"));
+    fn check_ratio(&self, name: &str, ratio: &Value) -> Option<String> {
+        let constraint = format!("{name} max limit to request ratio per {} is {}", self.of, shown(ratio));
+        let [requested, limited, _] = comparable([&self.requests[name], &self.limits[name], ratio]);
+        if requested == 0 {
+            return Some(format!("{constraint}, but no request is specified or request is 0"));
         }
         if limited == 0 {
-            return Some(format!("{said}, but no limit is specified or limit is 0"));
+            return Some(format!("{constraint}, but no limit is specified or limit is 0"));
         }
-        let found = limited as f64 / asked as f64;
+        let found = limited as f64 / requested as f64;
         let most = Quantity::of(ratio).unwrap_or_default().milli_value() as f64 / 1000.0;
-        (found > most).then(|| format!("{said}, but provided ratio is {found:.6}"))
+        (found > most).then(|| format!("{constraint}, but provided ratio is {found:.6}"))
     }
 }
 
@@ -233,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_noted() {
+    fn defaults_are_set_and_annotated() {
         let range = value!({"spec": {"limits": [{
             "type": "Container", "default": {"cpu": "1", "memory": "1Gi"}, "defaultRequest": {"cpu": "100m"},
         }]}});
@@ -255,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_are_worded_as_upstream_words_them() {
+    fn limit_errors_match_upstream() {
         let max = value!({"type": "Container", "max": {"cpu": "1"}});
         check(max.clone(), value!({}), &["maximum cpu usage per Container is 1.  No limit is specified"]);
         check(

@@ -143,9 +143,9 @@ impl<D: Driver> Call<'_, D> {
     /// Returns a Forbidden error for an object that may not have a name yet.
     ///
     /// Upstream: `admission.NewForbidden`.
-    pub(crate) fn forbidden(&self, object: &Value, why: &str) -> StatusError {
+    pub(crate) fn forbidden(&self, object: &Value, message: &str) -> StatusError {
         let names = [&*self.request.name, object.name(), object["metadata"]["generateName"].str()];
         let name = names.into_iter().find(|name| !name.is_empty()).unwrap_or("Unknown");
-        StatusError::forbidden(&self.storage, name, why)
+        StatusError::forbidden(&self.storage, name, message)
     }
 }

@@ -17,8 +17,8 @@ impl<D: Driver> Call<'_, D> {
     ) -> Result<(), StatusError> {
         if self.is_for_resource("", "namespaces") {
             if admission.operation == Operation::Delete && IMMORTAL.contains(&admission.old.name()) {
-                let why = "this namespace may not be deleted";
-                return Err(StatusError::forbidden(&self.storage, admission.old.name(), why));
+                let message = "this namespace may not be deleted";
+                return Err(StatusError::forbidden(&self.storage, admission.old.name(), message));
             }
             return Ok(());
         }
@@ -32,22 +32,23 @@ impl<D: Driver> Call<'_, D> {
     /// Checks that the request's namespace exists and is not terminating. `object` is only used in the error.
     pub async fn check_namespace(&self, object: &Value) -> Result<(), StatusError> {
         let namespaces = &*NAMESPACES;
-        let asked = &*self.request.namespace;
-        let held = self.read_other(namespaces, "", asked, ReadAt::Any).await?;
+        let name = &*self.request.namespace;
+        let cached = self.read_other(namespaces, "", name, ReadAt::Any).await?;
         // Released run keys depend on this second read after an etcd outage.
-        let found = match held.filter(|_| !self.driver.is_unconfirmed(namespaces)) {
+        let found = match cached.filter(|_| !self.driver.is_unconfirmed(namespaces)) {
             Some(found) => found,
             None => {
-                let read = self.read_other(namespaces, "", asked, ReadAt::Latest).await?;
-                read.ok_or_else(|| StatusError::not_found(namespaces, asked))?
+                let read = self.read_other(namespaces, "", name, ReadAt::Latest).await?;
+                read.ok_or_else(|| StatusError::not_found(namespaces, name))?
             }
         };
         if !found.is_deleting() && found.phase() != "Terminating" {
             return Ok(());
         }
-        let why = format!("unable to create new content in namespace {asked} because it is being terminated");
-        Err(self.forbidden(object, &why).with_cause(value!({
-            "reason": "NamespaceTerminating", "message": format!("namespace {asked} is being terminated"),
+        let message =
+            format!("unable to create new content in namespace {name} because it is being terminated");
+        Err(self.forbidden(object, &message).with_cause(value!({
+            "reason": "NamespaceTerminating", "message": format!("namespace {name} is being terminated"),
             "field": "metadata.namespace",
         })))
     }

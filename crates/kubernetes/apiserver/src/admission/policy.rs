@@ -174,13 +174,17 @@ impl<D: Driver> Call<'_, D> {
     ) -> Result<Vec<Denial>, StatusError> {
         let fails_open = policy["spec"]["failurePolicy"] == "Ignore";
         let invalid = |message: String| Denial { message, reason: "Invalid".into() };
+
         let params = match self.params(policy, binding).await? {
             Ok(params) => params,
             Err(_) if fails_open => return Ok(Vec::new()),
-            Err(why) => return Ok(vec![invalid(format!("failed to configure binding: {why}"))]),
+            Err(cause) => return Ok(vec![invalid(format!("failed to configure binding: {cause}"))]),
         };
-        let asks = program.conditions.iter().chain(&program.validations).any(CompiledExpression::asks);
-        let mut inputs = self.inputs(admission, object, matched, asks).await?;
+
+        let uses_authorizer =
+            program.conditions.iter().chain(&program.validations).any(CompiledExpression::uses_authorizer);
+        let mut inputs = self.inputs(admission, object, matched, uses_authorizer).await?;
+
         let mut denials = Vec::new();
         for params in params {
             inputs.params = params;
@@ -193,6 +197,7 @@ impl<D: Driver> Call<'_, D> {
                     continue;
                 }
             }
+
             let outcomes = inputs.evaluate_all(&program.variables, &program.validations);
             let messages = inputs.evaluate_all(&program.variables, &program.messages);
             let validations = policy["spec"]["validations"].items();
@@ -209,6 +214,7 @@ impl<D: Driver> Call<'_, D> {
                 }
             }
         }
+
         Ok(denials)
     }
 
@@ -222,8 +228,10 @@ impl<D: Driver> Call<'_, D> {
         let kind = &policy["spec"]["paramKind"];
         let reference = &binding["spec"]["paramRef"];
         if kind.is_null() || reference.is_null() {
+            // A policy without parameters is evaluated once, with `params` set to null.
             return Ok(Ok(vec![Value::Null]));
         }
+
         let (group, version) = schema::split_api_version(kind["apiVersion"].str());
         let Some((resource, namespaced)) = self.resource_of_kind(group, version, kind.kind()).await? else {
             return Ok(Err(ParamError::UnknownKind {
@@ -231,6 +239,7 @@ impl<D: Driver> Call<'_, D> {
                 kind: kind.kind().to_owned(),
             }));
         };
+
         let own = reference["namespace"].str();
         let namespace = match (namespaced, own, &*self.request.namespace) {
             (false, "", _) => "",
@@ -239,6 +248,7 @@ impl<D: Driver> Call<'_, D> {
             (true, "", namespace) => namespace,
             (true, namespace, _) => namespace,
         };
+
         let snapshot = self.list_other(&resource, ReadAt::Any).await?;
         let name = reference["name"].str();
         let found: Vec<Value> = if name.is_empty() {
@@ -251,6 +261,7 @@ impl<D: Driver> Call<'_, D> {
         } else {
             snapshot.get(&resource, namespace, name).cloned().into_iter().collect()
         };
+
         if found.is_empty() && reference["parameterNotFoundAction"] == "Deny" {
             return Ok(Err(ParamError::NotFound));
         }
@@ -313,7 +324,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_fall_back_to_what_was_asked() {
+    fn messages_fall_back_to_the_expression() {
         let check = |validation: Value, computed: Option<&str>, expected: &str| {
             let computed = computed.map(|text| ExpressionValue::Text(text.to_owned()));
             assert_eq!(message_of(&validation, computed), expected);

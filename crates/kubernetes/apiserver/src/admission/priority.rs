@@ -53,15 +53,15 @@ impl<D: Driver> Call<'_, D> {
 
     fn check_priority(&self, pod: &Value, priority: i64, policy: &str) -> Result<(), StatusError> {
         let spec = &pod["spec"];
-        let refuse = |why: String| Err(self.forbidden(pod, &why));
-        if spec["priority"].as_i64().is_some_and(|asked| asked != priority) {
+        let refuse = |message: String| Err(self.forbidden(pod, &message));
+        if spec["priority"].as_i64().is_some_and(|given| given != priority) {
             return refuse(format!(
                 "the integer value of priority ({}) must not be provided in pod spec; priority admission controller \
                  computed {priority} from the given PriorityClass name",
                 spec["priority"].int()
             ));
         }
-        if spec["preemptionPolicy"].as_str().is_some_and(|asked| asked != policy) {
+        if spec["preemptionPolicy"].as_str().is_some_and(|given| given != policy) {
             return refuse(format!(
                 "the string value of PreemptionPolicy ({}) must not be provided in pod spec; priority admission \
                  controller computed {policy} from the given PriorityClass name",
@@ -85,8 +85,8 @@ impl<D: Driver> Call<'_, D> {
         admission: AdmissionRequest<'_>,
         class: &Value,
     ) -> Result<(), StatusError> {
-        let asked = admission.creates() || admission.updates();
-        if !asked
+        let is_write = admission.creates() || admission.updates();
+        if !is_write
             || !class["globalDefault"].bool()
             || !self.is_for_resource("scheduling.k8s.io", "priorityclasses")
         {
@@ -94,11 +94,11 @@ impl<D: Driver> Call<'_, D> {
         }
         match self.default_priority_class().await? {
             Some(other) if admission.creates() || other.name() != class.name() => {
-                let why = format!(
+                let message = format!(
                     "PriorityClass {} is already marked as default. Only one default can exist",
                     other.name()
                 );
-                Err(self.forbidden(class, &why))
+                Err(self.forbidden(class, &message))
             }
             _ => Ok(()),
         }

@@ -25,12 +25,12 @@ impl<D: Driver> Call<'_, D> {
             let key = key.as_str();
             let found = &pod["spec"]["nodeSelector"][key];
             if !found.is_null() && found != wanted {
-                let why = format!(
+                let message = format!(
                     "conflict: runtimeClass.scheduling.nodeSelector[{key}] = {}; pod.spec.nodeSelector[{key}] = {}",
                     wanted.str(),
                     found.str()
                 );
-                return Err(self.forbidden(pod, &why));
+                return Err(self.forbidden(pod, &message));
             }
             pod.set(&["spec", "nodeSelector", key], wanted);
         }
@@ -56,8 +56,8 @@ impl<D: Driver> Call<'_, D> {
         if !class["overhead"].is_null() {
             return Err(self.overhead_differs(pod));
         }
-        let why = "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead";
-        Err(self.forbidden(pod, why))
+        let message = "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead";
+        Err(self.forbidden(pod, message))
     }
 
     fn overhead_differs(&self, pod: &Value) -> StatusError {
@@ -121,7 +121,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn a_toleration_that_another_covers_is_left_out() {
+    fn redundant_tolerations_are_dropped() {
         let check = |first: Value, second: Value, expected: Value| {
             assert_eq!(merged(first.items(), second.items()), expected);
         };

@@ -54,9 +54,9 @@ impl<D: Driver> Call<'_, D> {
         }
         let enforced = account.annotation("kubernetes.io/enforce-mountable-secrets");
         if matches!(enforced, Some("1" | "t" | "T" | "true" | "TRUE" | "True"))
-            && let Some(why) = unlisted_secret(&account, pod)
+            && let Some(message) = unlisted_secret(&account, pod)
         {
-            return Err(self.forbidden(pod, &why));
+            return Err(self.forbidden(pod, &message));
         }
         Ok(())
     }
@@ -81,16 +81,16 @@ impl<D: Driver> Call<'_, D> {
         if assumed {
             return Ok(value!({"metadata": {"name": name, "namespace": namespace}}));
         }
-        let why =
+        let message =
             format!("error looking up service account {namespace}/{name}: serviceaccount {name:?} not found");
-        Err(self.forbidden(pod, &why))
+        Err(self.forbidden(pod, &message))
     }
 
     /// Validates a mirror pod.
     fn check_mirror(&self, pod: &Value) -> Result<(), StatusError> {
         let sources = pod["spec"]["volumes"].items().iter().flat_map(|v| v["projected"]["sources"].items());
         let mut sources = sources.map(|source| &source["serviceAccountToken"]);
-        let why = if !pod["spec"]["serviceAccountName"].is_empty() {
+        let message = if !pod["spec"]["serviceAccountName"].is_empty() {
             "a mirror pod may not reference service accounts"
         } else if has_secrets(pod) {
             "a mirror pod may not reference secrets"
@@ -99,7 +99,7 @@ impl<D: Driver> Call<'_, D> {
         } else {
             return Ok(());
         };
-        Err(self.forbidden(pod, why))
+        Err(self.forbidden(pod, message))
     }
 
     /// Adds the token volume and mounts it in every container that has no mount at that path.
@@ -164,21 +164,23 @@ fn unlisted_secret(account: &Value, pod: &Value) -> Option<String> {
     let is_listed =
         |list: &str, name: &str| account[list].items().iter().any(|secret| secret["name"] == name);
     let not_allowed = format!("is not allowed because service account {owner} does not reference that");
+
     for volume in pod["spec"]["volumes"].items().iter().filter(|volume| !volume["secret"].is_null()) {
         let name = volume["secret"]["secretName"].str();
         if !is_listed("secrets", name) {
             return Some(format!("volume with secret.secretName=\"{name}\" {not_allowed} secret"));
         }
     }
-    for (list, called) in [("initContainers", "init container"), ("containers", "container")] {
+
+    for (list, description) in [("initContainers", "init container"), ("containers", "container")] {
         for container in pod["spec"][list].items() {
-            let of = container["name"].str();
+            let container_name = container["name"].str();
             for env in container["env"].items() {
                 let secret = &env["valueFrom"]["secretKeyRef"];
                 let name = secret["name"].str();
                 if !secret.is_null() && !is_listed("secrets", name) {
                     return Some(format!(
-                        "{called} {of} with envVar {} referencing secret.secretName=\"{name}\" {not_allowed} secret",
+                        "{description} {container_name} with envVar {} referencing secret.secretName=\"{name}\" {not_allowed} secret",
                         env["name"].str()
                     ));
                 }
@@ -187,12 +189,13 @@ fn unlisted_secret(account: &Value, pod: &Value) -> Option<String> {
                 let name = from["secretRef"]["name"].str();
                 if !from["secretRef"].is_null() && !is_listed("secrets", name) {
                     return Some(format!(
-                        "{called} {of} with envFrom referencing secret.secretName=\"{name}\" {not_allowed} secret"
+                        "{description} {container_name} with envFrom referencing secret.secretName=\"{name}\" {not_allowed} secret"
                     ));
                 }
             }
         }
     }
+
     let pulls = pod["spec"]["imagePullSecrets"].items().iter().enumerate();
     let mut unlisted = pulls.filter(|(_, secret)| !is_listed("imagePullSecrets", secret["name"].str()));
     unlisted.next().map(|(at, secret)| {
@@ -205,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_account_may_limit_the_secrets_of_its_pods() {
+    fn service_account_limits_mountable_secrets() {
         let account = value!({"metadata": {"name": "a"}, "secrets": [{"name": "s"}], "imagePullSecrets": [{"name": "i"}]});
         let check = |spec: Value, expected: Option<&str>| {
             assert_eq!(unlisted_secret(&account, &value!({"spec": spec})).as_deref(), expected);

@@ -117,8 +117,8 @@ impl<D: Driver> Call<'_, D> {
                 return Ok(());
             }
         }
-        let why = "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must \
+        let message = "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must \
                    support resize";
-        Err(self.forbidden(claim, why))
+        Err(self.forbidden(claim, message))
     }
 }

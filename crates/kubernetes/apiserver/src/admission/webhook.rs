@@ -18,7 +18,7 @@ use std::task::Poll;
 /// Tracks which webhooks were called and which must be reinvoked because the object changed afterwards.
 #[derive(Default)]
 pub(super) struct ReinvocationState {
-    asked: Vec<String>,
+    called: Vec<String>,
     again: Vec<String>,
     /// The object after the last webhook.
     left: Value,
@@ -32,7 +32,7 @@ impl ReinvocationState {
     }
 
     fn schedule_reinvocation(&mut self) {
-        self.again.append(&mut self.asked);
+        self.again.append(&mut self.called);
     }
 }
 
@@ -124,7 +124,7 @@ impl<D: Driver> Call<'_, D> {
                 rounds.schedule_reinvocation();
             }
             if hook["reinvocationPolicy"] == "IfNeeded" {
-                rounds.asked.push(id);
+                rounds.called.push(id);
             }
         }
         rounds.left = object.clone();
@@ -165,9 +165,10 @@ impl<D: Driver> Call<'_, D> {
         if snapshot.count(configurations) == 0 {
             return Ok(Vec::new());
         }
-        let is_asked = |configuration: &&Value| configuration.annotation(ANSWER_ANNOTATION) != Some("allow");
-        let asked = snapshot.list(configurations, None).filter(is_asked);
-        let hooks = asked.flat_map(|configuration| {
+        let needs_call =
+            |configuration: &&Value| configuration.annotation(ANSWER_ANNOTATION) != Some("allow");
+        let to_call = snapshot.list(configurations, None).filter(needs_call);
+        let hooks = to_call.flat_map(|configuration| {
             let hooks = configuration["webhooks"].items().iter();
             hooks.map(|hook| (format!("{}/{}", configuration.name(), hook["name"].str()), hook.clone()))
         });
@@ -192,8 +193,8 @@ impl<D: Driver> Call<'_, D> {
         if conditions.is_empty() {
             return Ok(Some(matched));
         }
-        let asks = conditions.iter().any(CompiledExpression::asks);
-        match self.inputs(admission, object, &matched, asks).await?.meets(&conditions) {
+        let uses_authorizer = conditions.iter().any(CompiledExpression::uses_authorizer);
+        match self.inputs(admission, object, &matched, uses_authorizer).await?.meets(&conditions) {
             Ok(meets) => Ok(meets.then_some(matched)),
             Err(_) if hook["failurePolicy"] == "Ignore" => Ok(None),
             Err(error) => Err(self.forbidden(object, &error.to_string())),
@@ -210,9 +211,9 @@ impl<D: Driver> Call<'_, D> {
             Ok(answer) => Ok(Some(answer)),
             Err(WebhookFailure::Rejected(refusal)) => Err(refusal),
             Err(WebhookFailure::Call(_)) if hook["failurePolicy"] == "Ignore" => Ok(None),
-            Err(WebhookFailure::Call(why)) => {
+            Err(WebhookFailure::Call(message)) => {
                 let name = hook["name"].str();
-                Err(StatusError::internal_error(format!("failed calling webhook {name:?}: {why}")))
+                Err(StatusError::internal_error(format!("failed calling webhook {name:?}: {message}")))
             }
         }
     }
@@ -291,11 +292,12 @@ impl<D: Driver> Call<'_, D> {
         matched: &MatchedResource<'_>,
     ) -> Result<Value, WebhookFailure> {
         let name = hook["name"].str();
-        let is_harmless = matches!(hook["sideEffects"].str(), "None" | "NoneOnDryRun");
-        if self.request.options.is_dry_run() && !is_harmless {
+        let supports_dry_run = matches!(hook["sideEffects"].str(), "None" | "NoneOnDryRun");
+        if self.request.options.is_dry_run() && !supports_dry_run {
             let message = format!("admission webhook {name:?} does not support dry run");
             return Err(WebhookFailure::Rejected(StatusError::bad_request(message)));
         }
+
         let Some(version) = hook["admissionReviewVersions"]
             .items()
             .iter()
@@ -303,6 +305,7 @@ impl<D: Driver> Call<'_, D> {
         else {
             return Err(WebhookFailure::Call(CallError::UnknownReviewVersions));
         };
+
         let uid = self.driver.uid();
         let review = self.admission_review(admission, object, matched, &uid, version.str());
         let seconds = hook["timeoutSeconds"].as_i64().unwrap_or(10).unsigned_abs();
@@ -312,11 +315,14 @@ impl<D: Driver> Call<'_, D> {
             Err(error) => Err(error),
         };
         let answer = answer.map_err(|error| WebhookFailure::Call(CallError::Request(error)))?;
+
         let response = &answer["response"];
         let invalid = |error| WebhookFailure::Call(CallError::InvalidResponse(error));
         if response.is_null() {
             return Err(invalid(ResponseError::Absent));
         }
+
+        // A v1beta1 response need not repeat the UID, the kind or the API version.
         if *version == "v1" {
             if response["uid"] != *uid {
                 let found = response["uid"].str().to_owned();
@@ -334,6 +340,7 @@ impl<D: Driver> Call<'_, D> {
                 }));
             }
         }
+
         for warning in response["warnings"].items() {
             self.warn(warning.str().to_owned());
         }
@@ -405,7 +412,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusals_are_worded_as_upstream_words_them() {
+    fn denial_messages_match_upstream() {
         let check = |status: Value, code: u16, message: &str| {
             let refusal = refusal("w.x.io", &value!({"status": status}));
             assert_eq!((refusal.code(), refusal.to_status()["message"].str()), (code, message));

@@ -35,11 +35,11 @@ impl<D: Driver> Call<'_, D> {
         let wanted = &self.resource.kind;
         let (group, version) = split_api_version(api_version);
         // A patch that changes `apiVersion` is rejected later, in validation.
-        let is_asked = api_version == &*self.api_version || self.request.verb == Verb::Patch;
-        if is_asked || group == &*self.resource.group {
+        let is_requested_version = api_version == &*self.api_version || self.request.verb == Verb::Patch;
+        if is_requested_version || group == &*self.resource.group {
             let mut unknown = Vec::new();
             let metadata = self.server.schema().type_named("meta.v1.ObjectMeta");
-            let read = custom.pruned(body, is_asked, metadata, &mut unknown);
+            let read = custom.pruned(body, is_requested_version, metadata, &mut unknown);
             let mut strict_errors = self.strict_errors_in_body();
             strict_errors.extend(unknown.into_iter().map(|path| StrictError::UnknownField { path }));
             let read = read.and_then(|read| self.apply_field_validation(strict_errors).map(|()| read));
@@ -49,7 +49,7 @@ impl<D: Driver> Call<'_, D> {
                 expected_kind: wanted.to_string(),
                 source: Box::new(error),
             })?;
-            if is_asked {
+            if is_requested_version {
                 return Ok(custom.with_defaults(&read));
             }
         }

@@ -146,6 +146,7 @@ impl<D: Driver> Call<'_, D> {
             "policy/v1beta1" if kind == "Eviction" => (target.group, target.version),
             api_version => split_api_version(api_version),
         };
+
         let is_same = (group, version, kind) == (target.group, target.version, target.kind);
         if is_same {
             if let Some(ty) = target.ty {
@@ -156,6 +157,8 @@ impl<D: Driver> Call<'_, D> {
             self.apply_field_validation(strict_errors)?;
             return Ok(tree.clone());
         }
+
+        // The body has another type than the endpoint. What follows only selects the error.
         let ty = self.server.schema().type_for_kind(group, version, kind);
         let api_version = schema::api_version(group, version);
         let other_version = || DecodeError::WrongVersion {
@@ -164,6 +167,7 @@ impl<D: Driver> Call<'_, D> {
         };
         let converts =
             kind == target.kind && former_groups::group(group, version, kind) == Some(target.group);
+
         match ty {
             Some(ty) => {
                 self.conformed(undecoded, ty, known)?;
@@ -177,6 +181,7 @@ impl<D: Driver> Call<'_, D> {
                 return Err(DecodeError::NotRegistered { kind: kind.to_owned(), api_version });
             }
         }
+
         let package = target.group.split('.').next().filter(|name| !name.is_empty()).unwrap_or("core");
         Err(DecodeError::UnknownConversion {
             from: format!("{version}.{kind}"),
@@ -314,9 +319,9 @@ impl<D: Driver> Call<'_, D> {
         Err(self.unrecognized(&format!("unexpected GroupVersion string: {api_version}")))
     }
 
-    fn unrecognized(&self, why: &str) -> StatusError {
+    fn unrecognized(&self, message: &str) -> StatusError {
         StatusError::bad_request(format!(
-            "the object provided is unrecognized (must be of type {}): {why} ({})",
+            "the object provided is unrecognized (must be of type {}): {message} ({})",
             self.target().kind,
             body_summary(&self.request.source)
         ))
@@ -349,8 +354,8 @@ impl<D: Driver> Call<'_, D> {
             } else {
                 ""
             };
-            let why = source.parse_error.as_deref().unwrap_or("unexpected end of JSON input");
-            self.unrecognized(&format!("{frame}{why}"))
+            let message = source.parse_error.as_deref().unwrap_or("unexpected end of JSON input");
+            self.unrecognized(&format!("{frame}{message}"))
         })
     }
 
@@ -359,12 +364,12 @@ impl<D: Driver> Call<'_, D> {
     /// # Errors
     /// Status 400 if the object names a different namespace.
     pub fn ensure_namespace(&self, object: &mut Value) -> Result<(), StatusError> {
-        let asked = &self.request.namespace;
+        let requested = &self.request.namespace;
         if !self.resource.namespaced {
             object.remove(&["metadata", "namespace"]);
         } else if object.namespace().is_empty() {
-            object.set(&["metadata", "namespace"], asked);
-        } else if object.namespace() != &**asked {
+            object.set(&["metadata", "namespace"], requested);
+        } else if object.namespace() != &**requested {
             let message =
                 "the namespace of the provided object does not match the namespace sent on the request";
             return Err(StatusError::bad_request(message));
@@ -379,7 +384,7 @@ const SHOWN_BYTES: usize = 30;
 /// Returns the error of upstream's `SimpleMetaFactory` if `kind` or `apiVersion` cannot be read.
 fn type_meta_error(body: &Value) -> Option<DecodeError> {
     let name = |value: &Value| diagnose::name(&Node::from(value)).to_owned();
-    let why = if body.as_map().is_none() && !body.is_null() {
+    let message = if body.as_map().is_none() && !body.is_null() {
         let go_type = r#"struct { APIVersion string "json:\"apiVersion,omitempty\""; Kind string "json:\"kind,omitempty\"" }"#;
         DecodeError::WrongValueType { found: name(body), go_type: go_type.to_owned() }
     } else {
@@ -392,7 +397,7 @@ fn type_meta_error(body: &Value) -> Option<DecodeError> {
             go_type: "string".to_owned(),
         }
     };
-    Some(DecodeError::TypeMeta(Box::new(why)))
+    Some(DecodeError::TypeMeta(Box::new(message)))
 }
 
 /// Checks that the body of a delete request is a valid `DeleteOptions`. This precedes any lookup of the
@@ -402,8 +407,8 @@ pub(crate) fn check_delete_options(
     source: &BodySource,
     schema: &Schema,
 ) -> Result<(), DecodeError> {
-    if let Some(why) = type_meta_error(body) {
-        return Err(why);
+    if let Some(error) = type_meta_error(body) {
+        return Err(error);
     }
     if !matches!(body.kind(), "" | "DeleteOptions") {
         return Err(DecodeError::NotRegistered {

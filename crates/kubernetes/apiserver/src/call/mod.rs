@@ -177,8 +177,8 @@ impl<'a, D: Driver> Call<'a, D> {
 /// Converts a failed read to a `Status`.
 pub(crate) fn read_error_status(error: ReadError, at: ReadAt) -> StatusError {
     match (error, at) {
-        (ReadError::Future { current }, ReadAt::NotOlderThan(asked) | ReadAt::Exact(asked)) => {
-            StatusError::future_revision(asked, current)
+        (ReadError::Future { current }, ReadAt::NotOlderThan(requested) | ReadAt::Exact(requested)) => {
+            StatusError::future_revision(requested, current)
         }
         (ReadError::Future { current }, _) => StatusError::future_revision(current, current),
         (ReadError::Compacted { .. }, _) => {

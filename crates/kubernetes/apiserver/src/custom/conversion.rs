@@ -56,7 +56,8 @@ enum InvalidConversion {
 impl Converter {
     /// Reads the webhook of a CRD. Returns `None` if there is none, or if an annotation disables it.
     pub fn read(definition: &Value) -> Option<Self> {
-        let (spec, conversion) = (&definition["spec"], &definition["spec"]["conversion"]);
+        let spec = &definition["spec"];
+        let conversion = &definition["spec"]["conversion"];
         if conversion["strategy"] != "Webhook" || definition.annotation(ANSWER_ANNOTATION) == Some("allow") {
             return None;
         }
@@ -81,17 +82,17 @@ impl Converter {
             objects.iter_mut().filter(|object| !object.is_null() && object.api_version() != to).collect();
         let Some(first) = others.first() else { return Ok(()) };
         let about = format!("conversion webhook for {}, Kind={}", first.api_version(), first.kind());
-        let refusal = |why: String| StatusError::internal(format!("{about} {why}"));
+        let refusal = |error: String| StatusError::internal(format!("{about} {error}"));
         let sent = others.iter().map(|object| (**object).clone()).collect();
         let answer = Box::pin(self.send_review(driver, sent, to)).await;
-        let converted = answer.map_err(|why| refusal(format!("failed: {why}")))?;
+        let converted = answer.map_err(|error| refusal(format!("failed: {error}")))?;
         let converted = converted.items();
         if converted.len() != others.len() {
             return Err(refusal(format!("returned {} objects, expected {}", converted.len(), others.len())));
         }
         for (index, (object, converted)) in others.into_iter().zip(converted).enumerate() {
             *object = accept(object, converted, to)
-                .map_err(|why| refusal(format!("returned invalid object at index {index}: {why}")))?;
+                .map_err(|error| refusal(format!("returned invalid object at index {index}: {error}")))?;
         }
         Ok(())
     }

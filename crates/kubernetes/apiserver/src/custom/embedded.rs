@@ -53,8 +53,8 @@ fn object(value: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
                 let rule = format!("may have mixed case, but should otherwise match: {}", wrong.join(","));
                 errors.push(FieldError::invalid(&path, found, &rule));
             }
-        } else if let Err(why) = GroupVersion::parse(text) {
-            errors.push(FieldError::invalid(&path, found, &why.to_string()));
+        } else if let Err(error) = GroupVersion::parse(text) {
+            errors.push(FieldError::invalid(&path, found, &error.to_string()));
         }
     }
     if value["metadata"].as_map().is_some() {

@@ -196,7 +196,7 @@ mod tests {
     use super::{holds, is_recognised};
 
     #[test]
-    fn texts_have_formats() {
+    fn string_formats_are_validated() {
         let check = |format: &str, text: &str, expected: bool| {
             assert_eq!(holds(format, text), expected, "{format} of {text}");
         };

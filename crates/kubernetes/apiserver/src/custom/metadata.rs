@@ -33,6 +33,7 @@ impl<'b> MetadataDecoder<'_, 'b> {
                         self.dropped.push(inner);
                         continue;
                     };
+
                     if path.ends_with("metadata") {
                         self.field = key.as_str();
                     }
@@ -82,6 +83,8 @@ impl<'b> MetadataDecoder<'_, 'b> {
         if fits {
             return Ok(value);
         }
+
+        // Use the type names of Go's JSON decoder, whose error this reproduces.
         let found = match &value {
             Value::Null => "null",
             Value::Bool(_) => "bool",
@@ -100,6 +103,7 @@ impl<'b> MetadataDecoder<'_, 'b> {
             Form::Scalar(_) if self.field == "uid" => "types.UID",
             Form::Scalar(_) => "string",
         };
+
         Err(DecodeError::WrongFieldType {
             found: found.to_owned(),
             structure: "ObjectMeta".to_owned(),

@@ -61,16 +61,18 @@ impl CustomResource {
     /// type.
     pub fn read(definition: &Value, version: &str, metadata: Option<TypeRef<'_>>) -> Option<Self> {
         let spec = &definition["spec"];
-        let found = spec["versions"].items().iter().find(|found| found["name"] == *version)?;
+        let entry = spec["versions"].items().iter().find(|entry| entry["name"] == *version)?;
         let names = &definition["status"]["acceptedNames"];
         if !is_served(definition, version) {
             return None;
         }
+
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let texts = |value: &Value| value.items().iter().map(text).collect::<Vec<Text>>();
         let group = text(&spec["group"]);
         let kind = text(&names["kind"]);
-        let part = |name: &str, group: &str, version: &str, kind: &str| Subresource {
+
+        let subresource = |name: &str, group: &str, version: &str, kind: &str| Subresource {
             name: name.into(),
             group: group.into(),
             version: version.into(),
@@ -78,13 +80,14 @@ impl CustomResource {
             verbs: [Verb::Get, Verb::Patch, Verb::Update].into_iter().collect(),
         };
         let mut subresources = Vec::new();
-        if !found["subresources"]["status"].is_null() {
-            subresources.push(part("status", &group, version, &kind));
+        if !entry["subresources"]["status"].is_null() {
+            subresources.push(subresource("status", &group, version, &kind));
         }
-        if !found["subresources"]["scale"].is_null() {
-            subresources.push(part("scale", "autoscaling", "v1", "Scale"));
+        if !entry["subresources"]["scale"].is_null() {
+            subresources.push(subresource("scale", "autoscaling", "v1", "Scale"));
         }
-        let schema = &found["schema"]["openAPIV3Schema"];
+
+        let schema = &entry["schema"]["openAPIV3Schema"];
         let read = Schema::read(schema);
         let resource = Resource {
             group: group.clone(),
@@ -98,20 +101,21 @@ impl CustomResource {
             verbs: Verbs::ALL,
             subresources,
         };
+
         let others = spec["versions"].items().iter().map(|other| other["name"].str());
         let others = others.filter(|other| *other != version && is_served(definition, other));
         Some(Self {
-            deprecation: deprecation(found, &group, &kind, spec["versions"].items()),
+            deprecation: deprecation(entry, &group, &kind, spec["versions"].items()),
             established: definition.condition("Established")["lastTransitionTime"].as_time(),
-            selectable: found["selectableFields"]
+            selectable: entry["selectableFields"]
                 .items()
                 .iter()
                 .map(|field| text(&field["jsonPath"]))
                 .collect(),
-            printer: Printer::custom(&found["additionalPrinterColumns"]),
+            printer: Printer::custom(&entry["additionalPrinterColumns"]),
             ty: CustomType::read(&kind, schema, metadata),
             rules: Rules::of(&read, true),
-            scale: Scale::read(&found["subresources"]["scale"]),
+            scale: Scale::read(&entry["subresources"]["scale"]),
             stored: spec["versions"]
                 .items()
                 .iter()

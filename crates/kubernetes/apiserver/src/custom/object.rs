@@ -123,9 +123,9 @@ fn finalizer_warnings(new: &Value, old: Option<&Value>) -> Vec<String> {
     finalizers.sort_unstable();
     let mut warnings = Vec::new();
     for name in finalizers {
-        let mut warn = |why: &str| warnings.push(format!("metadata.finalizers: {name:?}: {why}"));
-        for why in names::qualified_name_errors(name) {
-            warn(&why);
+        let mut warn = |message: &str| warnings.push(format!("metadata.finalizers: {name:?}: {message}"));
+        for message in names::qualified_name_errors(name) {
+            warn(&message);
         }
         let standard = matches!(name, "orphan" | "foregroundDeletion" | "kubernetes");
         if !name.contains('/') && !standard {

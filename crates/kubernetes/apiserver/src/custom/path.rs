@@ -32,6 +32,7 @@ pub(crate) fn resolve<'a>(
     let mut words = words(path).into_iter();
     let mut shown = String::new();
     let mut at = schema;
+
     while let Some(word) = words.next() {
         let name = match &*word {
             "." => words.next().ok_or(PathError::UnexpectedEnd)?,
@@ -50,6 +51,7 @@ pub(crate) fn resolve<'a>(
             }
             other => return Err(PathError::ExpectedSeparator { found: other.to_owned() }),
         };
+
         if !at.properties.is_empty() {
             shown = if shown.is_empty() { name.clone() } else { format!("{shown}.{name}") };
             at = at.property(&name).ok_or(PathError::UnknownField)?;
@@ -62,6 +64,7 @@ pub(crate) fn resolve<'a>(
                 .ok_or(PathError::UnknownField)?;
         }
     }
+
     Ok((shown, at))
 }
 
@@ -121,12 +124,12 @@ mod tests {
     use object::value;
 
     #[test]
-    fn paths_lead_to_fields() {
+    fn paths_resolve_to_fields() {
         let schema = Schema::read(&value!({"properties": {
             "spec": {"properties": {"a.b": {"type": "string"}}}, "map": {"additionalProperties": {"type": "integer"}}}}));
         let check = |path: &str, expected: Result<(&str, &str), &str>| {
             let found = resolve(path, &schema, true).map_err(|error| error.to_string());
-            let found = found.as_ref().map(|(path, at)| (&**path, &*at.ty)).map_err(|why| &**why);
+            let found = found.as_ref().map(|(path, at)| (&**path, &*at.ty)).map_err(|cause| &**cause);
             assert_eq!(found, expected, "{path}");
         };
         check(".spec['a.b']", Ok(("spec.a.b", "string")));

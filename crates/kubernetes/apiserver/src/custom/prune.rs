@@ -6,7 +6,7 @@
 use super::metadata;
 use super::schema::Schema;
 use crate::decode::error::DecodeError;
-use object::{Key, Value};
+use object::{Key, List, Map, Value};
 use schema::TypeRef;
 
 /// The fields that are never pruned from an object.
@@ -57,10 +57,10 @@ pub(crate) fn prune(
     metadata: Option<TypeRef<'_>>,
     dropped: &mut Vec<String>,
 ) -> Result<Value, DecodeError> {
-    let mut pruner = Pruner { dropped, metadata, path: String::new(), fault: None };
+    let mut pruner = Pruner { dropped, metadata, path: String::new(), error: None };
     let pruned = pruner.value(value, Some(schema), true);
-    if let Some(fault) = pruner.fault {
-        return Err(fault);
+    if let Some(error) = pruner.error {
+        return Err(error);
     }
     dropped.sort();
     Ok(pruned.unwrap_or_else(|| value.clone()))
@@ -69,7 +69,7 @@ pub(crate) fn prune(
 /// Lists the paths of a value's unknown fields.
 pub(crate) fn unknown(value: &Value, schema: &Schema) -> Vec<String> {
     let mut dropped = Vec::new();
-    let mut pruner = Pruner { dropped: &mut dropped, metadata: None, path: String::new(), fault: None };
+    let mut pruner = Pruner { dropped: &mut dropped, metadata: None, path: String::new(), error: None };
     pruner.value(value, Some(schema), false);
     dropped.sort();
     dropped
@@ -79,7 +79,7 @@ struct Pruner<'a> {
     dropped: &'a mut Vec<String>,
     metadata: Option<TypeRef<'a>>,
     path: String,
-    fault: Option<DecodeError>,
+    error: Option<DecodeError>,
 }
 
 impl Pruner<'_> {
@@ -89,8 +89,8 @@ impl Pruner<'_> {
         let path = format!("{}{dot}metadata", self.path);
         match metadata::typed(value, self.metadata?, &path, self.dropped) {
             Ok(typed) => (typed != *value).then_some(typed),
-            Err(why) => {
-                self.fault.get_or_insert(why);
+            Err(error) => {
+                self.error.get_or_insert(error);
                 None
             }
         }
@@ -98,64 +98,75 @@ impl Pruner<'_> {
 
     /// Returns the pruned value, or `None` in the common case that it is unchanged.
     fn value(&mut self, value: &Value, schema: Option<&Schema>, root: bool) -> Option<Value> {
-        let length = self.path.len();
         match value {
-            Value::Map(map) => {
-                let mut changed = false;
-                let mut kept: Vec<(Key, Value)> = Vec::with_capacity(map.len());
-                for (key, field) in map.iter() {
-                    let name = key.as_str();
-                    if (root || schema.is_some_and(|schema| schema.embedded)) && META.contains(&name) {
-                        let typed = if name == "metadata" { self.metadata(field) } else { None };
-                        changed |= typed.is_some();
-                        kept.push((key.clone(), typed.unwrap_or_else(|| field.clone())));
-                        continue;
-                    }
-                    let known = schema.and_then(|schema| {
-                        schema.property(name).map(Some).or_else(|| {
-                            schema.additional.as_ref().map(|additional| additional.schema.as_deref())
-                        })
-                    });
-                    let keeps_all = schema.is_some_and(|schema| schema.preserve);
-                    self.path.push_str(if length == 0 { "" } else { "." });
-                    self.path.push_str(name);
-                    match known {
-                        Some(known) => {
-                            let new = self.value(field, known, false);
-                            changed |= new.is_some();
-                            kept.push((key.clone(), new.unwrap_or_else(|| field.clone())));
-                        }
-                        None if keeps_all => kept.push((key.clone(), field.clone())),
-                        None => {
-                            self.dropped.push(self.path.clone());
-                            changed = true;
-                        }
-                    }
-                    self.path.truncate(length);
-                }
-                changed.then(|| kept.into_iter().collect())
-            }
-            Value::List(list) => {
-                if schema.is_some_and(|schema| schema.preserve && schema.items.is_none()) {
-                    return None;
-                }
-                let items = schema.and_then(|schema| schema.items.as_deref());
-                let mut changed = false;
-                let new: Vec<Value> = list
-                    .iter()
-                    .enumerate()
-                    .map(|(at, item)| {
-                        self.path.push_str(&format!("[{at}]"));
-                        let new = self.value(item, items, false);
-                        self.path.truncate(length);
-                        changed |= new.is_some();
-                        new.unwrap_or_else(|| item.clone())
-                    })
-                    .collect();
-                changed.then(|| new.into_iter().collect())
-            }
+            Value::Map(map) => self.map(map, schema, root),
+            Value::List(list) => self.list(list, schema),
             _ => None,
         }
+    }
+
+    fn map(&mut self, map: &Map, schema: Option<&Schema>, root: bool) -> Option<Value> {
+        let length = self.path.len();
+        let mut changed = false;
+        let mut kept: Vec<(Key, Value)> = Vec::with_capacity(map.len());
+        for (key, field) in map.iter() {
+            let name = key.as_str();
+            // The schema does not govern the type and object metadata of a resource.
+            if (root || schema.is_some_and(|schema| schema.embedded)) && META.contains(&name) {
+                let typed = if name == "metadata" { self.metadata(field) } else { None };
+                changed |= typed.is_some();
+                kept.push((key.clone(), typed.unwrap_or_else(|| field.clone())));
+                continue;
+            }
+
+            let known = schema.and_then(|schema| {
+                schema
+                    .property(name)
+                    .map(Some)
+                    .or_else(|| schema.additional.as_ref().map(|additional| additional.schema.as_deref()))
+            });
+            let keeps_all = schema.is_some_and(|schema| schema.preserve);
+
+            self.path.push_str(if length == 0 { "" } else { "." });
+            self.path.push_str(name);
+            match known {
+                Some(known) => {
+                    let new = self.value(field, known, false);
+                    changed |= new.is_some();
+                    kept.push((key.clone(), new.unwrap_or_else(|| field.clone())));
+                }
+                None if keeps_all => kept.push((key.clone(), field.clone())),
+                None => {
+                    self.dropped.push(self.path.clone());
+                    changed = true;
+                }
+            }
+            self.path.truncate(length);
+        }
+
+        changed.then(|| kept.into_iter().collect())
+    }
+
+    fn list(&mut self, list: &List, schema: Option<&Schema>) -> Option<Value> {
+        if schema.is_some_and(|schema| schema.preserve && schema.items.is_none()) {
+            return None;
+        }
+
+        let length = self.path.len();
+        let items = schema.and_then(|schema| schema.items.as_deref());
+        let mut changed = false;
+        let new: Vec<Value> = list
+            .iter()
+            .enumerate()
+            .map(|(at, item)| {
+                self.path.push_str(&format!("[{at}]"));
+                let new = self.value(item, items, false);
+                self.path.truncate(length);
+                changed |= new.is_some();
+                new.unwrap_or_else(|| item.clone())
+            })
+            .collect();
+        changed.then(|| new.into_iter().collect())
     }
 }
 

@@ -154,11 +154,13 @@ impl RuleEvaluator {
         if value.is_null() || self.budget.is_none() {
             return;
         }
+
         let old = old.filter(|old| !old.is_null());
         let same = match old {
             Some(old) => old == value,
             None => same,
         };
+
         self.rules(rules, value, old, path, same);
         match value {
             Value::Map(map) => {
@@ -195,66 +197,75 @@ impl RuleEvaluator {
         if rules.rules.is_empty() {
             return;
         }
+
         let self_ = Val::bind(value, &rules.shape);
         let old_self = old.map(|old| Val::bind(old, &rules.shape)).transpose();
         let (self_, old_self) = match (self_, old_self) {
             (Ok(self_), Ok(old_self)) => (self_, old_self),
-            (Err(fault), _) | (_, Err(fault)) => {
+            (Err(error), _) | (_, Err(error)) => {
                 self.errors
-                    .push(invalid(&format!("{fault} evaluating rule: {}", rules.rules[0].rule.shown())));
+                    .push(invalid(&format!("{error} evaluating rule: {}", rules.rules[0].rule.shown())));
                 return;
             }
         };
+
         let plain = [Some(self_.clone()), old_self.clone()];
         let optional = [Some(self_), Some(old_self.map_or(Val::Optional(None), Val::some))];
+
         for compiled in &rules.rules {
             let rule = &compiled.rule;
             let program = match &compiled.program {
                 Ok(program) => program,
-                Err(why) => {
-                    self.errors.push(invalid(&format!("rule compile error: {why}")));
+                Err(cause) => {
+                    self.errors.push(invalid(&format!("rule compile error: {cause}")));
                     continue;
                 }
             };
-            let takes_none = rule.optional_old_self == Some(true);
-            if compiled.uses_old_self && old.is_none() && !takes_none {
+
+            let is_old_optional = rule.optional_old_self == Some(true);
+            // A transition rule needs an old value, unless it sets `optionalOldSelf`.
+            if compiled.uses_old_self && old.is_none() && !is_old_optional {
                 continue;
             }
-            let inputs = if takes_none { &optional } else { &plain };
+
+            let inputs = if is_old_optional { &optional } else { &plain };
             let outcome = program.evaluate(inputs, COST_MAX);
             if !self.spend(outcome.cost) {
                 self.errors.push(invalid(OUT_OF_BUDGET));
                 return;
             }
+
             match outcome.value {
                 Ok(Val::Bool(true)) => continue,
                 Ok(_) => {}
-                Err(fault) => {
+                Err(error) => {
                     let shown = rule.shown();
-                    let detail = match &fault {
+                    let detail = match &error {
                         EvalError::CostLimitExceeded => format!(
-                            "'{fault}': no further validation rules will be run due to call cost exceeds limit for rule: {shown}"
+                            "'{error}': no further validation rules will be run due to call cost exceeds limit for rule: {shown}"
                         ),
                         EvalError::NoSuchOverload(_) => format!(
-                            "'{fault}': call arguments did not match a supported operator, function or macro \
+                            "'{error}': call arguments did not match a supported operator, function or macro \
                              signature for rule: {shown}"
                         ),
-                        EvalError::Message(_) => format!("{fault} evaluating rule: {shown}"),
+                        EvalError::Message(_) => format!("{error} evaluating rule: {shown}"),
                     };
                     self.errors.push(invalid(&detail));
-                    if fault == EvalError::CostLimitExceeded {
+                    if error == EvalError::CostLimitExceeded {
                         self.budget = None;
                         return;
                     }
                     continue;
                 }
             }
+
             let detail = self.message(compiled, &plain);
             let at = match &compiled.field {
                 Some(field) => path.child(field),
                 None => path.or_nil(),
             };
             let error = error_for(rule, &rules.ty, &at, value, &detail);
+            // Ratcheting: an unchanged value that fails a rule gets only a warning.
             if same && !compiled.uses_old_self {
                 self.warnings.push(error.to_string());
             } else {

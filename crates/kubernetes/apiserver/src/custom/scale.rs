@@ -33,8 +33,8 @@ impl Scale {
     pub fn show(&self, object: &Value) -> Result<Value, StatusError> {
         let wanted = number(object, &self.spec)?;
         let Some(wanted) = wanted else {
-            let why = format!("the spec replicas field {:?} does not exist", &*self.spec);
-            return Err(StatusError::internal_error(why));
+            let message = format!("the spec replicas field {:?} does not exist", &*self.spec);
+            return Err(StatusError::internal_error(message));
         };
         let found = number(object, &self.status)?.unwrap_or(0);
         let mut metadata = value!({});
@@ -66,8 +66,9 @@ impl Scale {
         let paths = [(&self.spec, !status), (&self.status, true)];
         for (path, _) in paths.into_iter().filter(|(_, counts)| *counts) {
             let field = FieldPath::new(path);
-            let mut invalid =
-                |found: i64, why: &str| errors.push(FieldError::invalid(&field, &Value::from(found), why));
+            let mut invalid = |found: i64, cause: &str| {
+                errors.push(FieldError::invalid(&field, &Value::from(found), cause))
+            };
             match number(object, path) {
                 Err(error) => invalid(0, &error.to_string()),
                 Ok(Some(found)) if found < 0 => invalid(found, "should be a non-negative integer"),
@@ -78,9 +79,9 @@ impl Scale {
             }
         }
         if let Some(path) = &self.selector
-            && let Err(why) = text(object, path)
+            && let Err(cause) = text(object, path)
         {
-            errors.push(FieldError::invalid(&FieldPath::new(path), &Value::from(""), &why.to_string()));
+            errors.push(FieldError::invalid(&FieldPath::new(path), &Value::from(""), &cause.to_string()));
         }
     }
 }

@@ -11,8 +11,10 @@ use std::sync::Arc;
 /// `name` is the type name.
 pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
     let limits = &schema.limits;
+    // The largest possible request, less the enclosing quotes or brackets.
     let text_max = REQUEST_BYTES_MAX - 2;
     let declared = |max: Option<i64>| max.map(|max| u64::try_from(max).unwrap_or(0));
+
     let mut shape = if schema.int_or_string {
         let elements_max = declared(limits.length_max).map_or(text_max, |max| max.saturating_mul(4));
         Shape { elements_max, ..Shape::new(ShapeKind::IntOrString) }
@@ -51,6 +53,7 @@ pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
                 let texts = limits.enumeration.iter().filter_map(|value| value.as_str());
                 let elements_max = match (&form, declared(limits.length_max)) {
                     (ShapeKind::Bytes, Some(max)) => max,
+                    // `maxLength` counts characters, each of which takes up to four bytes.
                     (ShapeKind::String, Some(max)) => max.saturating_mul(4),
                     (ShapeKind::String, None) if !limits.enumeration.is_empty() => {
                         texts.map(str::len).max().unwrap_or(0) as u64
@@ -65,6 +68,7 @@ pub(crate) fn shape(schema: &Schema, root: bool, name: &str) -> Option<Shape> {
             _ => return None,
         }
     };
+
     shape.nullable = schema.nullable;
     Some(shape)
 }
@@ -116,14 +120,16 @@ mod tests {
     /// Replays upstream's type errors, cost estimates and results for rules on a schema that uses every
     /// feature.
     #[test]
-    fn rules_are_typed_and_priced_by_the_schema() {
+    fn schema_determines_rule_types_and_costs() {
         let mut lines = include_str!("../../tests/fixtures/rules.jsonl").lines();
         let read = |line: &str| json::parse(line.as_bytes()).expect("a recorded line is JSON");
         let frame = read(lines.next().expect("the first line has the schema"));
         let declared = shape(&Schema::read(&frame["schema"]), false, "selfType").expect("a type");
         let environment = Environment::new().with("self", declared.clone()).with("oldSelf", declared.clone());
+
         let mut differences = String::new();
         let mut equal = 0;
+
         for row in lines.map(read) {
             let source = row["expr"].str();
             let (expected, actual) = match environment.compile(source) {
@@ -134,15 +140,16 @@ mod tests {
                     let outcome = program.evaluate(&inputs, COST_MAX);
                     let value = match &outcome.value {
                         Ok(value) => value.as_bool().map_or_else(|| "…".to_owned(), |flag| flag.to_string()),
-                        Err(fault) => format!("fault {fault}"),
+                        Err(detail) => format!("fault {detail}"),
                     };
                     let (min, max) = program.cost();
                     let actual = format!("{} {min} {max} {value}", program.output());
+
                     let estimate = row["estimate"].items();
-                    let fault = row["evalError"].str();
+                    let detail = row["evalError"].str();
                     let value = row["value"].str();
                     let value = match value {
-                        "" => format!("fault {fault}"),
+                        "" => format!("fault {detail}"),
                         "true" | "false" => value.to_owned(),
                         _ => "…".to_owned(),
                     };
@@ -151,12 +158,14 @@ mod tests {
                     (format!("{head} {} {} {value}", of(0), of(1)), actual)
                 }
             };
+
             if expected == actual {
                 equal += 1;
             } else {
                 writeln!(differences, "{source}\n  expected {expected}\n  actual   {actual}").expect("text");
             }
         }
+
         assert!(differences.is_empty(), "{equal} are equal, but:\n{differences}");
     }
 }

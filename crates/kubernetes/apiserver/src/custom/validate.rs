@@ -24,6 +24,13 @@ struct Violation {
 }
 
 impl ValidationResult {
+    /// Keeps the failed alternative with the most checks.
+    fn keep_if_best(self, best: &mut Option<Self>) {
+        if best.as_ref().is_none_or(|best| self.checks > best.checks) {
+            *best = Some(self);
+        }
+    }
+
     fn merge(&mut self, other: Self) {
         self.checks += other.checks;
         for problem in other.problems {
@@ -194,9 +201,9 @@ impl Validator<'_> {
             (written, Ok(pattern)) => {
                 (!pattern.is_match(text)).then(|| self.invalid(value, &format!("should match '{written}'")))
             }
-            (written, Err(why)) => {
-                Some(self.invalid(value, &format!("should match '{written}, but pattern is invalid: {why}'")))
-            }
+            (written, Err(cause)) => Some(
+                self.invalid(value, &format!("should match '{written}, but pattern is invalid: {cause}'")),
+            ),
         }
     }
 
@@ -204,6 +211,7 @@ impl Validator<'_> {
         found.checks += 2;
         let limits = &schema.limits;
         let number = value.as_f64().unwrap_or_default();
+
         let integer = &*schema.ty == "integer";
         let range = match &*schema.format {
             "int32" => f64::from(i32::MIN)..=f64::from(i32::MAX),
@@ -217,9 +225,11 @@ impl Validator<'_> {
             let text = format!("Checked value must be of type integer {format} in {}", self.path);
             found.add(self.general(text));
         }
+
         let is_whole = value.as_i64().is_some();
         // The limits of an integer are printed as integers.
         let shown = |limit: f64| if is_whole { (limit as i64).to_string() } else { number_text(limit) };
+
         if let Some(factor) = limits.multiple_of {
             let factor = if is_whole { factor.trunc() } else { factor };
             if factor <= 0.0 {
@@ -235,6 +245,7 @@ impl Validator<'_> {
                 found.add(self.invalid(value, &format!("should be a multiple of {}", shown(factor))));
             }
         }
+
         if let Some(min) = limits.minimum {
             let limit = if is_whole { min.trunc() } else { min };
             let (holds, rule) = if limits.exclusive_minimum {
@@ -246,6 +257,7 @@ impl Validator<'_> {
                 found.add(self.invalid(value, &format!("should be {rule} {}", shown(min))));
             }
         }
+
         if let Some(max) = limits.maximum {
             let limit = if is_whole { max.trunc() } else { max };
             let (holds, rule) = if limits.exclusive_maximum {
@@ -303,6 +315,7 @@ impl Validator<'_> {
             let text = format!("{} in body should have at most {max} properties", self.path);
             found.add(Violation { error: FieldError::too_many(&self.field(), count, max), text });
         }
+
         match &schema.additional {
             Some(additional) if !additional.allowed => {
                 for (name, _) in value.entries().filter(|(name, _)| schema.property(name.as_str()).is_none())
@@ -323,11 +336,13 @@ impl Validator<'_> {
             }
             None => {}
         }
+
         for (name, inner) in &schema.properties {
             if let Some(field) = value.get(name.as_str()) {
                 found.merge(self.member(name.as_str(), field, old, inner));
             }
         }
+
         for name in limits.required.iter().filter(|name| value.get(name).is_none()) {
             let path = self.below(name);
             let error = FieldError::required(&self.place.child(&path), "");
@@ -338,69 +353,83 @@ impl Validator<'_> {
     fn junctors(&self, value: &Value, old: Option<&Value>, schema: &Schema) -> ValidationResult {
         let mut found = ValidationResult::default();
         let path = self.path;
-        let mut best: Option<ValidationResult> = None;
-        let better = |next: ValidationResult, best: &mut Option<ValidationResult>| {
-            if best.as_ref().is_none_or(|best| next.checks > best.checks) {
-                *best = Some(next);
-            }
-        };
+
         if !schema.any_of.is_empty() {
-            let mut good = None;
-            for one in &schema.any_of {
-                let next = self.value(value, old, one);
-                if next.problems.is_empty() {
-                    good = Some(next);
-                    break;
-                }
-                better(next, &mut best);
-            }
-            if good.is_none() {
-                found.add(self.general(format!("{path:?} must validate at least one schema (anyOf)")));
-            }
-            found.merge(good.or(best.take()).unwrap_or_default());
+            self.any_of(value, old, schema, &mut found);
         }
         if !schema.one_of.is_empty() {
-            let mut count = 0;
-            let mut first = None;
-            for one in &schema.one_of {
-                let next = self.value(value, old, one);
-                if next.problems.is_empty() {
-                    count += 1;
-                    first = first.or(Some(next));
-                } else if count == 0 {
-                    better(next, &mut best);
-                }
-            }
-            if count == 1 {
-                found.merge(first.unwrap_or_default());
-            } else {
-                let what = match count {
-                    0 => "Found none valid".to_owned(),
-                    count => format!("Found {count} valid alternatives"),
-                };
-                let rule = format!("{path:?} must validate one and only one schema (oneOf). {what}");
-                found.add(self.general(rule));
-                found.merge(best.take().filter(|_| count == 0).unwrap_or_default());
-            }
+            self.one_of(value, old, schema, &mut found);
         }
         if !schema.all_of.is_empty() {
-            let mut good = 0;
-            for one in &schema.all_of {
-                let next = self.value(value, old, one);
-                good += usize::from(next.problems.is_empty());
-                found.merge(next);
-            }
-            if good != schema.all_of.len() {
-                let none = if good == 0 { ". None validated" } else { "" };
-                found.add(self.general(format!("{path:?} must validate all the schemas (allOf){none}")));
-            }
+            self.all_of(value, old, schema, &mut found);
         }
+
         if let Some(not) = &schema.not
             && self.value(value, old, not).problems.is_empty()
         {
             found.add(self.general(format!("{path:?} must not validate the schema (not)")));
         }
+
         found.checks += 1;
         found
+    }
+
+    fn any_of(&self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut ValidationResult) {
+        let path = self.path;
+        let mut best = None;
+        let mut good = None;
+        for one in &schema.any_of {
+            let next = self.value(value, old, one);
+            if next.problems.is_empty() {
+                good = Some(next);
+                break;
+            }
+            next.keep_if_best(&mut best);
+        }
+        if good.is_none() {
+            found.add(self.general(format!("{path:?} must validate at least one schema (anyOf)")));
+        }
+        found.merge(good.or(best).unwrap_or_default());
+    }
+
+    fn one_of(&self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut ValidationResult) {
+        let path = self.path;
+        let mut best = None;
+        let mut count = 0;
+        let mut first = None;
+        for one in &schema.one_of {
+            let next = self.value(value, old, one);
+            if next.problems.is_empty() {
+                count += 1;
+                first = first.or(Some(next));
+            } else if count == 0 {
+                next.keep_if_best(&mut best);
+            }
+        }
+        if count == 1 {
+            found.merge(first.unwrap_or_default());
+        } else {
+            let what = match count {
+                0 => "Found none valid".to_owned(),
+                count => format!("Found {count} valid alternatives"),
+            };
+            let rule = format!("{path:?} must validate one and only one schema (oneOf). {what}");
+            found.add(self.general(rule));
+            found.merge(best.filter(|_| count == 0).unwrap_or_default());
+        }
+    }
+
+    fn all_of(&self, value: &Value, old: Option<&Value>, schema: &Schema, found: &mut ValidationResult) {
+        let path = self.path;
+        let mut good = 0;
+        for one in &schema.all_of {
+            let next = self.value(value, old, one);
+            good += usize::from(next.problems.is_empty());
+            found.merge(next);
+        }
+        if good != schema.all_of.len() {
+            let none = if good == 0 { ". None validated" } else { "" };
+            found.add(self.general(format!("{path:?} must validate all the schemas (allOf){none}")));
+        }
     }
 }

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_survive_and_faults_have_the_place_that_go_names() {
+    fn bytes_round_trip_and_error_offsets_match_go() {
         for bytes in [&b""[..], b"a", b"ab", b"abc", b"\xff\x00\xfe\x01"] {
             assert_eq!(decode(&encode(bytes)).as_deref(), Ok(bytes));
             assert_eq!(length(&encode(bytes)), bytes.len());

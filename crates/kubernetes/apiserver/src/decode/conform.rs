@@ -106,17 +106,21 @@ impl Normalizer {
         let completes_status = std::mem::take(&mut self.completes_status);
         let completes = self.completes;
         let mut written = ty.always_written_fields().take_while(|_| completes).peekable();
+
         for (key, value) in map.iter() {
+            // Both sequences are sorted, so absent fields that Go always writes are inserted on the way.
             while let Some(field) = written.next_if(|field| field.key() <= key) {
                 if field.key() != key {
                     form.insert(field.key(), field.zero());
                 }
             }
+
             let Some(field) = ty.field(key.as_str()) else {
                 self.has_unknown = true;
                 form.drop_next();
                 continue;
             };
+
             let outcome = if completes_status && key.as_str() == "status" {
                 self.completes = true;
                 let outcome = self.field(value, field, known);
@@ -125,6 +129,7 @@ impl Normalizer {
             } else {
                 self.field(value, field, known)?
             };
+
             let new = match &outcome {
                 Normalized::Same => Some(value),
                 Normalized::New(new) => Some(new),
@@ -141,6 +146,7 @@ impl Normalizer {
                 (None, _) => form.drop_next(),
             }
         }
+
         written.for_each(|absent| form.insert(absent.key(), absent.zero()));
         Ok(form.finish())
     }

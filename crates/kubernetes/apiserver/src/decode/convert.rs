@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_worded_as_the_converter_words_them() {
+    fn errors_match_the_upstream_converter() {
         check(value!({"spec": {"replicas": 3.0}}), Ok(&[]));
         check(value!({"spec": {"replicas": "3"}}), Err("unrecognized type: int32"));
         check(value!({"spec": {"replicas": 1.5}}), Err("cannot convert float64 to int32"));

@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_read_in_their_order_or_refused_in_gos_words() {
+    fn parsing_keeps_order_and_errors_match_go() {
         check(
             r#" {"b": 1, "a": [true, null, "x\u00e9\n"], "b": -1.50e+3} "#,
             Ok("{\"b\":1,\"a\":[true,null,\"xé\\n\"],\"b\":-1.50e+3}"),

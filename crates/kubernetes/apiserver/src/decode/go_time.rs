@@ -42,6 +42,7 @@ pub fn error(text: &str, layout: &str) -> String {
         elements.push(Element::Fraction(".000000"));
     }
     elements.push(Element::Zone);
+
     let mut rest = text;
     for element in elements {
         let (taken, shown, range) = match element {
@@ -62,6 +63,7 @@ pub fn error(text: &str, layout: &str) -> String {
             }
             Element::Zone => (zone(rest), "Z07:00", None),
         };
+
         if let Some(what) = range {
             return format!("parsing time {}: {what} out of range", quoted(text));
         }
@@ -74,15 +76,19 @@ pub fn error(text: &str, layout: &str) -> String {
                 quoted(shown)
             );
         };
+
         rest = &rest[taken..];
+        // Go accepts a fraction after the seconds even if the layout has none.
         if shown == "05" && !has_fraction && rest.starts_with(['.', ',']) {
             let count = rest.bytes().skip(1).take_while(u8::is_ascii_digit).count();
             rest = &rest[if count > 0 { count + 1 } else { 0 }..];
         }
     }
+
     if !rest.is_empty() {
         return format!("parsing time {}: extra text: {}", quoted(text), quoted(rest));
     }
+    // Every element is valid on its own, so the day does not exist in this month.
     format!("parsing time {}: day out of range", quoted(text))
 }
 
@@ -104,7 +110,7 @@ mod tests {
     use super::{error, has_micros};
 
     #[test]
-    fn faults_are_worded_as_go_words_them() {
+    fn time_errors_match_go() {
         // The expected messages are from Go 1.26.
         let check = |text: &str, expected: &str| {
             assert_eq!(error(text, "2006-01-02T15:04:05Z07:00"), format!("parsing time {text:?}{expected}"));

@@ -48,7 +48,7 @@ mod tests {
     use super::message;
 
     #[test]
-    fn faults_are_worded_as_upstream_words_them() {
+    fn yaml_errors_match_upstream() {
         // Recorded from kube-apiserver 1.36.3.
         for (text, expected) in [
             ("metadata:\n  name: a\n data:\n", "yaml: line 2: did not find expected key"),

@@ -53,7 +53,7 @@ impl<D: Driver> Call<'_, D> {
         let host = self.kubelet_of(&pod).await?;
         if self.driver.reaches_kubelet(pod.node_name()).await {
             let log = log_options(&pod, container, options, self.driver.now())?;
-            return Ok(asked(&pod, container, ContainerStream::Log(log)));
+            return Ok(stream_response(&pod, container, ContainerStream::Log(log)));
         }
         let path = format!("/containerLogs/{}/{}/{container}", pod.namespace(), pod.name());
         let refused = refused(&host);
@@ -88,12 +88,12 @@ impl<D: Driver> Call<'_, D> {
                     Err(StatusError::internal_error(format_args!("container not found ({container:?})")))
                 }
                 Upgrade::Channels(_) if subresource == "attach" => {
-                    Ok(asked(&pod, container, ContainerStream::Output))
+                    Ok(stream_response(&pod, container, ContainerStream::Output))
                 }
                 Upgrade::Channels(_) => {
                     let words = options.others.iter().filter(|(name, _)| &**name == "command");
                     let words = words.map(|(_, word)| word.clone()).collect();
-                    Ok(asked(&pod, container, ContainerStream::Command(words)))
+                    Ok(stream_response(&pod, container, ContainerStream::Command(words)))
                 }
             };
         }
@@ -137,8 +137,8 @@ impl<D: Driver> Call<'_, D> {
             Err(_) => port.unwrap_or(""),
             Ok(number) => {
                 let found = service["spec"]["ports"].items().iter().find(|port| port["port"] == number);
-                let why = || format!("no service port {number} found for service {name:?}");
-                found.ok_or_else(|| StatusError::unavailable(&why()))?["name"].str()
+                let message = || format!("no service port {number} found for service {name:?}");
+                found.ok_or_else(|| StatusError::unavailable(&message()))?["name"].str()
             }
         };
         let resource = GroupResource::new("discovery.k8s.io", "endpointslices");
@@ -160,7 +160,7 @@ impl<D: Driver> Call<'_, D> {
 }
 
 /// Returns the response that starts a container stream.
-fn asked(pod: &Value, container: &str, wants: ContainerStream) -> Response {
+fn stream_response(pod: &Value, container: &str, wants: ContainerStream) -> Response {
     let code = if matches!(wants, ContainerStream::Log(_)) { 200 } else { 101 };
     let call = ContainerRequest { pod: pod.clone(), container: container.into(), wants };
     Response { body: Body::Container(Box::new(call)), ..Response::text(code, "") }
@@ -216,15 +216,15 @@ fn kubelet_address(node: &Value) -> Result<(&str, i64), StatusError> {
 
 /// Returns the query of the log request to the kubelet.
 fn log_query(options: &Options) -> String {
-    let told = LOG_OPTIONS.iter().filter_map(|(name, is_switch)| {
+    let parameters = LOG_OPTIONS.iter().filter_map(|(name, is_switch)| {
         let text = options.other(name)?;
         match is_switch {
             true => boolean(text).then(|| format!("{name}=true")),
             false => Some(format!("{name}={}", text.replace(':', "%3A"))),
         }
     });
-    let told: Vec<String> = told.collect();
-    if told.is_empty() { String::new() } else { format!("?{}", told.join("&")) }
+    let parameters: Vec<String> = parameters.collect();
+    if parameters.is_empty() { String::new() } else { format!("?{}", parameters.join("&")) }
 }
 
 /// Upstream: `ValidatePodLogOptions`.
@@ -234,8 +234,8 @@ fn check_log_options(pod: &str, options: &Options) -> Result<(), StatusError> {
     for (name, least, or_equal) in rules {
         let number = options.other(name).and_then(|text| text.parse::<i64>().ok());
         if let Some(number) = number.filter(|number| *number < least) {
-            let fault = format!("must be greater than {or_equal}0");
-            errors.push(FieldError::invalid(&FieldPath::new(name), number, &fault));
+            let detail = format!("must be greater than {or_equal}0");
+            errors.push(FieldError::invalid(&FieldPath::new(name), number, &detail));
         }
     }
     if errors.is_empty() {
@@ -246,18 +246,18 @@ fn check_log_options(pod: &str, options: &Options) -> Result<(), StatusError> {
 }
 
 /// Returns the requested container or the default one.
-fn container<'a>(pod: &'a Value, asked: &'a str) -> Result<&'a str, StatusError> {
+fn container<'a>(pod: &'a Value, requested: &'a str) -> Result<&'a str, StatusError> {
     let lists = ["initContainers", "containers", "ephemeralContainers"];
     let all = lists.iter().flat_map(|list| pod["spec"][*list].items());
     let names: Vec<&str> = all.map(|container| container["name"].str()).collect();
     let name = pod.name();
-    match (asked, pod["spec"]["containers"].items()) {
+    match (requested, pod["spec"]["containers"].items()) {
         ("", [only]) => Ok(only["name"].str()),
         ("", _) => Err(StatusError::bad_request(format!(
             "a container name must be specified for pod {name}, choose one of: [{}]",
             names.join(" ")
         ))),
-        _ if names.contains(&asked) => Ok(asked),
-        _ => Err(StatusError::bad_request(format!("container {asked} is not valid for pod {name}"))),
+        _ if names.contains(&requested) => Ok(requested),
+        _ => Err(StatusError::bad_request(format!("container {requested} is not valid for pod {name}"))),
     }
 }

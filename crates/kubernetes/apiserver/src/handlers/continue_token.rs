@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn garbage_is_refused_in_the_words_of_the_real_server() {
+    fn invalid_token_errors_match_the_real_server() {
         let check = |token: &str, expected: &str| {
             assert_eq!(ContinueToken::decode(token).expect_err("an invalid token").to_string(), expected)
         };

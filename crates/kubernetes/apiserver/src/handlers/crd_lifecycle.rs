@@ -140,14 +140,14 @@ fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
         set_condition(&mut new, "Terminating", true, reason, message, now);
         return Some(CrdAction::Write(new));
     }
-    if let Some((state, why)) = approval(definition) {
+    if let Some((state, message)) = approval(definition) {
         let (status, reason) = match state {
             Approval::Missing => (false, "MissingAnnotation"),
             Approval::Invalid => (false, "InvalidAnnotation"),
             Approval::Bypassed => (false, "UnapprovedAnnotation"),
             Approval::Approved => (true, "ApprovedAnnotation"),
         };
-        set_condition(&mut new, "KubernetesAPIApprovalPolicyConformant", status, reason, &why, now);
+        set_condition(&mut new, "KubernetesAPIApprovalPolicyConformant", status, reason, &message, now);
         if new != *definition {
             return Some(CrdAction::Write(new));
         }
@@ -172,6 +172,7 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
     if wanted == accepted {
         return;
     }
+
     let group = definition["spec"]["group"].clone();
     let mut resources = BTreeSet::new();
     let mut kinds = BTreeSet::new();
@@ -181,6 +182,7 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
         resources.extend(names["shortNames"].items().iter().map(Value::str));
         kinds.extend([names["kind"].str(), names["listKind"].str()]);
     }
+
     let mut conflict: Option<(&str, String)> = None;
     for (field, reason, used) in [
         ("plural", "PluralConflict", &resources),
@@ -207,6 +209,7 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
         }
     }
     accepted.set_or_omit(&["categories"], wanted["categories"].clone());
+
     let is_accepted = conflict.is_none();
     let (reason, message) = conflict.unwrap_or(("NoConflicts", "no conflicts found".to_owned()));
     let condition = definition.condition("NamesAccepted");
@@ -214,8 +217,10 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
     if is_known && accepted == definition["status"]["acceptedNames"] {
         return;
     }
+
     definition.set(&["status", "acceptedNames"], accepted);
     set_condition(definition, "NamesAccepted", is_accepted, reason, &message, now);
+
     let established = definition.condition("Established").clone();
     if established["status"] != "True" && is_accepted {
         let message = "the initial names have been accepted";

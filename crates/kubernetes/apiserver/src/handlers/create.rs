@@ -87,6 +87,7 @@ impl<D: Driver> Call<'_, D> {
     async fn create_named(&self, mut object: Value) -> Result<Option<Value>, StatusError> {
         let decoded = object.clone();
         let traits = self.traits;
+        // A kubelet registers its Node together with its status.
         if traits.splits_status && &*self.resource.plural != "nodes" {
             object.remove(&["status"]);
         }
@@ -97,13 +98,16 @@ impl<D: Driver> Call<'_, D> {
         if &*self.resource.kind == "CertificateSigningRequest" {
             crate::kinds::set_certificate_requester(&self.request.user, &mut object);
         }
+
         self.strategy
             .normalize_status(&mut object)
             .map_err(|error| StatusError::bad_request(error.to_string()))?;
+
         let ranges = self.ranges().await?;
         self.allocate(ranges.as_ref(), &mut object, None)?;
         self.check_sent_type(&object)?;
         let object = self.completed(object, &decoded);
+
         let mut errors = Vec::new();
         object_meta::validate(&object, traits.name, &mut errors);
         if self.custom.is_some() {
@@ -112,12 +116,15 @@ impl<D: Driver> Call<'_, D> {
         self.strategy.validate(&object, &mut errors);
         self.reject_if_invalid(errors, object.name())?;
         self.add_warnings(&object, None);
+
         self.run_validating_admission(AdmissionRequest::CREATE, &object).await?;
         let object = self.custom.map(|custom| custom.stored(&object)).unwrap_or(object);
+
         if self.request.options.is_dry_run() {
             let taken = self.read_named(object.name(), crate::driver::ReadAt::Latest).await?.is_some();
             return Ok((!taken).then_some(object));
         }
+
         match self.commit(self.put(object, Precondition::absent())).await? {
             Ok(committed) => Ok(Some(committed.object)),
             Err(CommitError::Conflict(conflict)) if conflict.unmet == ConflictReason::Exists => Ok(None),

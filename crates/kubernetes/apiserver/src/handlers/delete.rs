@@ -112,13 +112,16 @@ impl<D: Driver> Call<'_, D> {
         let mut read = self.read_other(&self.storage, namespace, name, ReadAt::Latest).await?;
         self.convert(read.as_mut_slice()).await?;
         let mut object = read.ok_or_else(absent)?;
+
         let admission = AdmissionRequest::delete(&object);
         self.run_mutating_admission(admission, &mut Value::Null).await?;
         self.run_validating_admission(admission, &Value::Null).await?;
+
         let mut preconditions = options.preconditions.clone();
         if self.has_custom_deletion() && preconditions.uid.is_none() {
             preconditions.uid = object["metadata"]["uid"].as_text().cloned();
         }
+
         for _ in 0..ATTEMPTS_MAX {
             self.check_preconditions(&object, &preconditions)?;
             let mut step = self.deletion_step(&object, options);
@@ -127,6 +130,7 @@ impl<D: Driver> Call<'_, D> {
             {
                 set_pod_condition(marked, condition.clone(), self.driver.now());
             }
+
             if options.is_dry_run() {
                 return Ok(match step {
                     DeleteAction::Mark(marked) => Deleted { object: marked, gone: false },
@@ -135,6 +139,7 @@ impl<D: Driver> Call<'_, D> {
                     DeleteAction::Pending => Deleted { object, gone: false },
                 });
             }
+
             let outcome = match step {
                 DeleteAction::Pending => return Ok(Deleted { object, gone: false }),
                 DeleteAction::Remove => return self.remove(object, &preconditions, false).await,
@@ -154,6 +159,7 @@ impl<D: Driver> Call<'_, D> {
                     self.mark(&object, marked).await?.map(|object| (object, true))
                 }
             };
+
             match outcome {
                 Ok((marked, false)) => return Ok(Deleted { object: marked, gone: false }),
                 Ok((marked, true)) => {
@@ -164,9 +170,11 @@ impl<D: Driver> Call<'_, D> {
                     }
                     return self.remove(marked, &preconditions, true).await;
                 }
+                // Another write came first, so decide again on the current object.
                 Err(current) => object = current.ok_or_else(absent)?,
             }
         }
+
         Err(StatusError::conflict(&self.storage, name, OPTIMISTIC_LOCK))
     }
 
@@ -196,35 +204,37 @@ impl<D: Driver> Call<'_, D> {
         let kind =
             || GroupResource { group: self.storage.group.clone(), resource: self.resource.kind.clone() };
         if let Some(uid) = preconditions.uid.as_ref().filter(|uid| ***uid != *object.uid()) {
-            let why = format!(
+            let message = format!(
                 "the UID in the precondition ({uid}) does not match the UID in record ({}). The object might have been \
                  deleted and then recreated",
                 object.uid()
             );
-            return Err(StatusError::conflict(&kind(), object.name(), &why));
+            return Err(StatusError::conflict(&kind(), object.name(), &message));
         }
         let recorded = object["metadata"]["resourceVersion"].str();
-        if let Some(asked) = preconditions.resource_version.as_ref().filter(|asked| ***asked != *recorded) {
-            let why = format!(
-                "the ResourceVersion in the precondition ({asked}) does not match the ResourceVersion in record \
+        if let Some(expected) =
+            preconditions.resource_version.as_ref().filter(|expected| ***expected != *recorded)
+        {
+            let message = format!(
+                "the ResourceVersion in the precondition ({expected}) does not match the ResourceVersion in record \
                  ({recorded}). The object might have been modified"
             );
-            return Err(StatusError::conflict(&kind(), object.name(), &why));
+            return Err(StatusError::conflict(&kind(), object.name(), &message));
         }
         Ok(())
     }
 
     /// Checks preconditions for Namespaces and CRDs, which have their own delete logic and messages.
-    fn check_own_preconditions(&self, object: &Value, asked: &Preconditions) -> Result<(), StatusError> {
+    fn check_own_preconditions(&self, object: &Value, expected: &Preconditions) -> Result<(), StatusError> {
         let recorded = object["metadata"]["resourceVersion"].str();
-        for (name, asked, found) in
-            [("UID", &asked.uid, object.uid()), ("ResourceVersion", &asked.resource_version, recorded)]
+        for (name, expected, found) in
+            [("UID", &expected.uid, object.uid()), ("ResourceVersion", &expected.resource_version, recorded)]
         {
-            if let Some(asked) = asked.as_ref().filter(|asked| ***asked != *found) {
-                let why = format!(
-                    "Precondition failed: {name} in precondition: {asked}, {name} in object meta: {found}"
+            if let Some(expected) = expected.as_ref().filter(|expected| ***expected != *found) {
+                let message = format!(
+                    "Precondition failed: {name} in precondition: {expected}, {name} in object meta: {found}"
                 );
-                return Err(StatusError::conflict(&self.storage, object.name(), &why));
+                return Err(StatusError::conflict(&self.storage, object.name(), &message));
             }
         }
         Ok(())
@@ -402,13 +412,15 @@ enum GracePeriod {
 impl GracePeriod {
     /// Computes a pod's grace period. A later request can only shorten it.
     fn of(pod: &Value, options: &Options, now: Time) -> Self {
-        let asked = options.grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
+        let requested = options.grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
         if pod.is_deleting() {
             let running = pod["metadata"]["deletionGracePeriodSeconds"].int();
             if running == 0 {
                 return Self::Unknown;
             }
-            let Some(seconds) = asked.filter(|asked| *asked < running) else { return Self::Pending };
+            let Some(seconds) = requested.filter(|requested| *requested < running) else {
+                return Self::Pending;
+            };
             let Ok(deadline) = Time::parse(pod["metadata"]["deletionTimestamp"].str()) else {
                 return Self::Unknown;
             };
@@ -419,7 +431,7 @@ impl GracePeriod {
         let seconds = if pod.node_name().is_empty() || pod.is_finished() {
             0
         } else {
-            match asked.unwrap_or(own) {
+            match requested.unwrap_or(own) {
                 negative if negative < 0 => 1,
                 seconds => seconds,
             }
@@ -438,14 +450,14 @@ mod tests {
 
     const NOW: i64 = 1_000;
 
-    fn check(pod: Value, asked: Option<i64>, expected: Option<(i64, i64)>) {
-        let options = Options { grace_period_seconds: asked, ..Options::default() };
+    fn check(pod: Value, requested: Option<i64>, expected: Option<(i64, i64)>) {
+        let options = Options { grace_period_seconds: requested, ..Options::default() };
         let found = GracePeriod::of(&pod, &options, Time::from_unix_seconds(NOW));
         let expected = expected.map_or(GracePeriod::Pending, |(seconds, deadline)| GracePeriod::Set {
             seconds,
             deadline: Time::from_unix_seconds(deadline),
         });
-        assert_eq!(found, expected, "{pod:?} asked {asked:?}");
+        assert_eq!(found, expected, "{pod:?} asked {requested:?}");
     }
 
     fn pod(node: &str, phase: &str, own: i64) -> Value {
@@ -462,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn the_grace_of_a_pod() {
+    fn pod_grace_period_is_computed() {
         check(pod("n", "Running", 30), None, Some((30, NOW + 30)));
         check(pod("n", "Running", 30), Some(5), Some((5, NOW + 5)));
         check(pod("n", "Running", 30), Some(90), Some((90, NOW + 90)));
@@ -475,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deletion_under_way_is_only_hastened() {
+    fn repeated_deletion_only_shortens_the_grace_period() {
         check(deleting(30, NOW + 20), None, None);
         check(deleting(30, NOW + 20), Some(30), None);
         check(deleting(30, NOW + 20), Some(60), None);

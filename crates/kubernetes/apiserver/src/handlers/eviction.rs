@@ -47,8 +47,8 @@ impl<D: Driver> Call<'_, D> {
         let mut options = Options::default();
         options.read_delete_body(&eviction["deleteOptions"]);
         options.dry_run.extend(self.request.options.dry_run.iter().cloned());
-        let asked_revision = options.preconditions.resource_version.is_some();
-        let Some(pod) = self.evict_uncounted(name, &options, asked_revision).await? else {
+        let has_revision = options.preconditions.resource_version.is_some();
+        let Some(pod) = self.evict_uncounted(name, &options, has_revision).await? else {
             return Ok(Response::success(201));
         };
         let budgets = self.budgets_of(&pod).await?;
@@ -61,11 +61,11 @@ impl<D: Driver> Call<'_, D> {
             }
         };
         let mut pinned_options = options.clone();
-        if pinned && !asked_revision {
+        if pinned && !has_revision {
             pinned_options.preconditions.resource_version = revision_of(&pod);
         }
         match self.delete_evicted(name, &pinned_options).await {
-            Err(refusal) if refusal.is_conflict() && pinned && !asked_revision => {
+            Err(refusal) if refusal.is_conflict() && pinned && !has_revision => {
                 Err(being_processed(budgets.first().map_or("", |budget| budget.name())))
             }
             Err(refusal) => Err(refusal),
@@ -78,7 +78,7 @@ impl<D: Driver> Call<'_, D> {
         &self,
         name: &str,
         options: &Options,
-        asked_revision: bool,
+        has_revision: bool,
     ) -> Result<Option<Value>, StatusError> {
         for attempt in 1..=ATTEMPTS_MAX {
             let pod = self.read_present(ReadAt::Latest).await?;
@@ -88,12 +88,12 @@ impl<D: Driver> Call<'_, D> {
             let mut options = options.clone();
             // A pending pod may become ready in the meantime, and would then be protected.
             let may_become_ready = !pod.is_finished() && !pod.is_deleting();
-            if may_become_ready && !asked_revision {
+            if may_become_ready && !has_revision {
                 options.preconditions.resource_version = revision_of(&pod);
             }
             match self.delete_evicted(name, &options).await {
                 Ok(()) => return Ok(None),
-                Err(refusal) if refusal.is_conflict() && !asked_revision && attempt < ATTEMPTS_MAX => {
+                Err(refusal) if refusal.is_conflict() && !has_revision && attempt < ATTEMPTS_MAX => {
                     self.driver.sleep(RETRY_AFTER).await;
                 }
                 Err(refusal) => return Err(refusal),
@@ -211,11 +211,11 @@ pub(crate) fn verdict(pod: &Value, budget: &Value) -> EvictionDecision {
     if status["observedGeneration"].int() < budget.generation() {
         return EvictionDecision::Refuse(being_processed(budget.name()));
     }
-    let forbidden = |why: &str| {
+    let forbidden = |message: &str| {
         EvictionDecision::Refuse(StatusError::forbidden(
             &GroupResource::new("policy", "poddisruptionbudget"),
             budget.name(),
-            why,
+            message,
         ))
     };
     let allowed = status["disruptionsAllowed"].int();
@@ -228,16 +228,16 @@ pub(crate) fn verdict(pod: &Value, budget: &Value) -> EvictionDecision {
     if allowed > 0 {
         return EvictionDecision::Charge;
     }
-    EvictionDecision::Refuse(StatusError::budget_exhausted(&why_exhausted(budget, healthy, desired), 0))
+    EvictionDecision::Refuse(StatusError::budget_exhausted(&exhausted_message(budget, healthy, desired), 0))
 }
 
-fn why_exhausted(budget: &Value, healthy: i64, desired: i64) -> String {
+fn exhausted_message(budget: &Value, healthy: i64, desired: i64) -> String {
     let name = budget.name();
     let condition = budget.condition("DisruptionAllowed");
     if condition["status"] == "False" && condition["reason"] == "SyncFailed" {
-        let why = condition["message"].str();
+        let message = condition["message"].str();
         return format!(
-            "The disruption budget {name} does not allow evicting pods currently because it failed sync: {why}"
+            "The disruption budget {name} does not allow evicting pods currently because it failed sync: {message}"
         );
     }
     if healthy <= desired {
@@ -311,13 +311,14 @@ mod tests {
     }
 
     #[test]
-    fn budgets_judge_evictions() {
+    fn pdb_status_decides_evictions() {
         let seen = |healthy: i64, desired: i64, allowed: i64| {
             budget(value!({
                 "observedGeneration": 2, "currentHealthy": healthy, "desiredHealthy": desired,
                 "disruptionsAllowed": allowed,
             }))
         };
+
         check(pod(true), seen(3, 2, 1), "charge");
         check(
             pod(true),
@@ -339,6 +340,7 @@ mod tests {
             seen(3, 2, -1),
             "403 after 0: poddisruptionbudget.policy \"b\" is forbidden: pdb disruptions allowed is negative",
         );
+
         // An unready pod is evicted without counting while enough others are healthy.
         check(pod(false), seen(2, 2, 0), "free");
         check(
@@ -352,6 +354,7 @@ mod tests {
             "429 after 0: The disruption budget b needs 2 healthy pods and has 1 currently",
         );
         check(pod(false), seen(1, 2, 1), "charge");
+
         let always = seen(1, 2, 0).with(&["spec", "unhealthyPodEvictionPolicy"], "AlwaysAllow");
         check(pod(false), always.clone(), "free");
         check(
@@ -359,18 +362,21 @@ mod tests {
             always,
             "429 after 0: The disruption budget b needs 2 healthy pods and has 1 currently",
         );
+
         let unseen = seen(3, 2, 1).with(&["status", "observedGeneration"], 1);
         check(
             pod(true),
             unseen,
             "429 after 10: The disruption budget b is still being processed by the server.",
         );
+
         let failed = value!([{"type": "DisruptionAllowed", "status": "False", "reason": "SyncFailed", "message": "x"}]);
         check(
             pod(true),
             seen(3, 2, 0).with(&["status", "conditions"], failed),
             "429 after 0: The disruption budget b does not allow evicting pods currently because it failed sync: x",
         );
+
         let mut full = seen(9, 2, 7);
         for at in 0..=DISRUPTED_PODS_MAX {
             full.set(&["status", "disruptedPods", &format!("p{at}")], "2026-01-01T00:00:00Z");

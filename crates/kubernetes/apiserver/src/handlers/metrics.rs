@@ -59,20 +59,22 @@ pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Re
     if !matches!(request.verb, Verb::Get | Verb::List) || !request.subresource.is_empty() {
         return Some(Err(StatusError::method_not_allowed()));
     }
+
     let api_version = format!("{GROUP}/{VERSION}");
-    let shown = |of: &Value, name: &str, value: &Value| {
-        let mut metadata = value!({"name": of.name(), "creationTimestamp": driver.now()});
-        metadata.set_or_omit(&["namespace"], of.namespace());
-        metadata.set_or_omit(&["labels"], of.labels());
+    let shown = |source: &Value, name: &str, value: &Value| {
+        let mut metadata = value!({"name": source.name(), "creationTimestamp": driver.now()});
+        metadata.set_or_omit(&["namespace"], source.namespace());
+        metadata.set_or_omit(&["labels"], source.labels());
         let mut shown = value!({
             "kind": kind, "apiVersion": &api_version, "metadata": metadata, "timestamp": driver.now(), "window": WINDOW,
         });
         shown.set(&[name], value);
         shown
     };
+
     let mut items: Vec<Value> = if kind == "PodMetrics" {
-        let here = |pod: &Value| request.namespace.is_empty() || pod.namespace() == &*request.namespace;
-        let pods = measured.iter().filter(|(pod, _)| here(pod));
+        let in_scope = |pod: &Value| request.namespace.is_empty() || pod.namespace() == &*request.namespace;
+        let pods = measured.iter().filter(|(pod, _)| in_scope(pod));
         pods.map(|(pod, containers)| shown(pod, "containers", containers)).collect()
     } else {
         let resource = GroupResource::new("", "nodes");
@@ -83,16 +85,19 @@ pub(crate) async fn answer(driver: &impl Driver, request: &Request) -> Option<Re
         let uses = by_node(&measured);
         nodes.iter().map(|node| shown(node, "usage", &usage(uses.get(node.name()).copied()))).collect()
     };
+
     if request.verb == Verb::Get {
         let found = items.into_iter().find(|item| item.name() == &*request.name);
         let missing = || StatusError::not_found(&GroupResource::new(GROUP, &request.resource), &request.name);
         return Some(found.ok_or_else(missing).map(|item| Response::object(200, item)));
     }
+
     let selector = match Selector::parse(&request.options.label_selector) {
         Ok(selector) => selector,
         Err(error) => return Some(Err(StatusError::bad_request(error.to_string()))),
     };
     items.retain(|item| selector.matches(item.labels()));
+
     let list = List {
         kind: format!("{kind}List").into(),
         api_version: api_version.into(),

@@ -11,11 +11,11 @@ use object::{Value, value};
 use patch::{JsonPatchError, StrategicError};
 
 impl<D: Driver> Call<'_, D> {
-    pub async fn patch(&self, half: UpdateScope) -> Result<Response, StatusError> {
+    pub async fn patch(&self, scope: UpdateScope) -> Result<Response, StatusError> {
         if self.request.patch_type == Some(PatchType::Apply) {
-            return Box::pin(self.apply(half)).await;
+            return Box::pin(self.apply(scope)).await;
         }
-        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
+        let ranges = if scope == UpdateScope::Main { self.ranges().await? } else { None };
         let patched = self.change(None, async |old| {
             let object = self.apply_patch(&self.shown(old.clone()))?;
             let mut new = self.decoded_patch(&object, old)?;
@@ -23,7 +23,7 @@ impl<D: Driver> Call<'_, D> {
             self.check_name(&new)?;
             self.track(&mut new, Some(old), &object["metadata"]["managedFields"]);
             self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
-            let new = self.prepared(new, old, half, ranges.as_ref())?;
+            let new = self.prepared(new, old, scope, ranges.as_ref())?;
             self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
@@ -34,14 +34,14 @@ impl<D: Driver> Call<'_, D> {
     pub fn apply_patch(&self, object: &Value) -> Result<Value, StatusError> {
         let patch_type = self.request.patch_type;
         let source = &self.request.source;
-        if let Some(why) = &source.parse_error {
+        if let Some(message) = &source.parse_error {
             let is_judged_first = FieldValidation::of(&self.request.options) != FieldValidation::Ignore;
             return Err(StatusError::bad_request(match patch_type {
                 Some(PatchType::Json | PatchType::Merge) if is_judged_first => {
-                    format!("error decoding patch: {why}")
+                    format!("error decoding patch: {message}")
                 }
                 Some(PatchType::Merge) => "Invalid JSON Patch".to_owned(),
-                _ => why.clone(),
+                _ => message.clone(),
             }));
         }
         let body = self.request.body.as_ref().unwrap_or(&Value::Null);

@@ -27,20 +27,23 @@ impl<D: Driver> Call<'_, D> {
     pub fn watch(&self) -> Result<Response, StatusError> {
         let options = &self.request.options;
         let (labels, fields) = self.selectors()?;
-        let asked = match &*options.resource_version {
+
+        let requested = match &*options.resource_version {
             "" => None,
             text => Some(revision(text).map_err(|error| StatusError::internal(error.to_string()))?),
         };
-        let initial = match asked {
+        let initial = match requested {
             None => WatchFrom::Initial(ReadAt::Latest),
             Some(0) => WatchFrom::Initial(ReadAt::Any),
             Some(revision) => WatchFrom::Initial(ReadAt::NotOlderThan(revision)),
         };
-        let from = match (options.send_initial_events, asked) {
+        // Without `sendInitialEvents`, an empty or zero resourceVersion starts with the current state.
+        let from = match (options.send_initial_events, requested) {
             (Some(true), _) | (None, None | Some(0)) => initial,
             (_, Some(revision)) if revision > 0 => WatchFrom::After(revision),
             _ => WatchFrom::Now,
         };
+
         let wants_list = options.send_initial_events == Some(true);
         let start = WatchStart {
             resource: self.storage.clone(),
@@ -58,6 +61,7 @@ impl<D: Driver> Call<'_, D> {
             initial_events_end: wants_list && options.allow_watch_bookmarks,
             timeout_s: options.timeout_s.filter(|seconds| *seconds > 0),
         };
+
         Ok(Response {
             code: 200,
             body: Body::Watch(Box::new(start)),
@@ -121,6 +125,7 @@ impl<D: Driver> Call<'_, D> {
             list.items.extend(found.filter(|object| pass(object)).cloned());
             return;
         }
+
         let limit = if plan.limit > 0 { plan.limit } else { usize::MAX };
         let passes = |object: &&Value| pass(object);
         match field_selectors::only_node(&self.storage, fields).filter(|_| plan.token.is_none()) {
@@ -135,13 +140,17 @@ impl<D: Driver> Call<'_, D> {
                 list.items.extend(objects.filter(passes).take(limit).cloned());
             }
         }
+
+        // Only a full page that is followed by more objects needs a continue token.
         let Some(last) = list.items.last().filter(|_| list.items.len() == limit) else { return };
         let key = ObjectKey::new(last.namespace(), last.name());
         let mut rest = snapshot.entries_after(&self.storage, namespace, key.as_str());
         if rest.next().is_none() {
             return;
         }
+
         list.continue_token = ContinueToken::new(snapshot.revision(), key.as_str()).encode();
+        // Like upstream, count the remaining items only for a list without selectors.
         list.remaining = everything.then(|| match (&plan.token, namespace) {
             (None, Some(namespace)) => snapshot.count_in(&self.storage, namespace) - limit,
             (None, None) => snapshot.count(&self.storage) - limit,
@@ -167,7 +176,7 @@ impl<D: Driver> Call<'_, D> {
         let options = &self.request.options;
         if !options.continue_token.is_empty() {
             let token = ContinueToken::decode(&options.continue_token)
-                .map_err(|why| StatusError::bad_request(format!("invalid continue token: {why}")))?;
+                .map_err(|error| StatusError::bad_request(format!("invalid continue token: {error}")))?;
             if !matches!(&*options.resource_version, "" | "0") {
                 let message = "specifying resource version is not allowed when using continue";
                 return Err(StatusError::bad_request(message));
@@ -179,19 +188,19 @@ impl<D: Driver> Call<'_, D> {
         if text.is_empty() {
             return Ok(ListPlan { at: ReadAt::Latest, limit: options.limit, token: None });
         }
-        let bad = |why| StatusError::bad_request(format!("invalid resource version: {why}"));
-        let asked = revision(text).map_err(bad)?;
+        let bad = |error| StatusError::bad_request(format!("invalid resource version: {error}"));
+        let requested = revision(text).map_err(bad)?;
         let exact = match &*options.resource_version_match {
             "Exact" => true,
             "NotOlderThan" => false,
             // The legacy rule: a limit makes a revision exact.
-            _ => options.limit > 0 && asked > 0,
+            _ => options.limit > 0 && requested > 0,
         };
-        Ok(match asked {
+        Ok(match requested {
             // A read from the cache ignores the limit.
             0 => ListPlan { at: ReadAt::Any, limit: 0, token: None },
-            _ if exact => ListPlan { at: ReadAt::Exact(asked), limit: options.limit, token: None },
-            _ => ListPlan { at: ReadAt::NotOlderThan(asked), limit: options.limit, token: None },
+            _ if exact => ListPlan { at: ReadAt::Exact(requested), limit: options.limit, token: None },
+            _ => ListPlan { at: ReadAt::NotOlderThan(requested), limit: options.limit, token: None },
         })
     }
 

@@ -94,10 +94,10 @@ impl<D: Driver> Call<'_, D> {
                 service.set(&["spec", "clusterIPs"], value!([&text]));
                 service.set(&["spec", "clusterIP"], text);
             }
-            asked => {
-                if let Some(fault) = ranges.address_error(asked, self.request.options.is_dry_run()) {
+            requested => {
+                if let Some(reason) = ranges.address_error(requested, self.request.options.is_dry_run()) {
                     let path = FieldPath::new("spec").child("clusterIPs");
-                    let detail = format!("failed to allocate IP {asked}: {fault}");
+                    let detail = format!("failed to allocate IP {requested}: {reason}");
                     errors.push(FieldError::invalid(&path, &service["spec"]["clusterIPs"], &detail));
                 }
             }
@@ -114,46 +114,51 @@ impl<D: Driver> Call<'_, D> {
         errors: &mut Vec<FieldError>,
     ) -> Result<(), StatusError> {
         // Some load balancers reach pods without node ports.
-        let is_asked_only = service["spec"]["type"] == "LoadBalancer"
+        let skips_allocation = service["spec"]["type"] == "LoadBalancer"
             && service["spec"]["allocateLoadBalancerNodePorts"].as_bool() == Some(false);
         let kept: BTreeSet<u16> = own.clone();
         // Ports with the same number and different protocols share one node port.
         let mut shared: Vec<(i64, u16)> = Vec::new();
+
         for at in 0..service["spec"]["ports"].items().len() {
             let port = &service["spec"]["ports"][at];
-            let number_inside = port["port"].int();
-            let asked = port["nodePort"].int();
-            if asked != 0 {
-                let asked = u16::try_from(asked).unwrap_or(0);
-                let is_again = own.contains(&asked) && !shared.contains(&(number_inside, asked));
-                let fault = ranges.port_error(asked, self.request.options.is_dry_run());
-                let fault = fault.or_else(|| is_again.then(|| ALLOCATED.to_owned()));
-                if let Some(fault) = fault.filter(|_| !kept.contains(&asked)) {
+            let service_port = port["port"].int();
+            let requested = port["nodePort"].int();
+            if requested != 0 {
+                let requested = u16::try_from(requested).unwrap_or(0);
+                let is_duplicate = own.contains(&requested) && !shared.contains(&(service_port, requested));
+                let detail = ranges.port_error(requested, self.request.options.is_dry_run());
+                let detail = detail.or_else(|| is_duplicate.then(|| ALLOCATED.to_owned()));
+                if let Some(detail) = detail.filter(|_| !kept.contains(&requested)) {
                     let path = FieldPath::new("spec").child("ports").index(at).child("nodePort");
-                    errors.push(FieldError::invalid(&path, i64::from(asked), &fault));
+                    errors.push(FieldError::invalid(&path, i64::from(requested), &detail));
                     return Ok(());
                 }
-                own.insert(asked);
-                shared.push((number_inside, asked));
+                own.insert(requested);
+                shared.push((service_port, requested));
                 continue;
             }
-            if is_asked_only {
+
+            if skips_allocation {
                 continue;
             }
+
             let known =
-                shared.iter().find(|(inside, _)| *inside == number_inside).map(|(_, outside)| *outside);
+                shared.iter().find(|(inside, _)| *inside == service_port).map(|(_, outside)| *outside);
             let chosen = match known {
                 Some(port) => port,
                 None => self.free_port(ranges, own, "failed to allocate a nodePort")?,
             };
+
             own.insert(chosen);
-            shared.push((number_inside, chosen));
+            shared.push((service_port, chosen));
             if let Some(port) =
                 service.slot(&["spec", "ports"]).items_mut().and_then(|ports| ports.get_mut(at))
             {
                 port.set(&["nodePort"], u32::from(chosen));
             }
         }
+
         Ok(())
     }
 
@@ -169,17 +174,17 @@ impl<D: Driver> Call<'_, D> {
         service: &mut Value,
         own: &BTreeSet<u16>,
     ) -> Result<(), StatusError> {
-        let asked = service["spec"]["healthCheckNodePort"].int();
-        if asked == 0 {
+        let requested = service["spec"]["healthCheckNodePort"].int();
+        if requested == 0 {
             let free = self.free_port(ranges, own, "failed to allocate a HealthCheck NodePort 0")?;
             service.set(&["spec", "healthCheckNodePort"], u32::from(free));
             return Ok(());
         }
-        let port = u16::try_from(asked).unwrap_or(0);
+        let port = u16::try_from(requested).unwrap_or(0);
         match ranges.port_error(port, self.request.options.is_dry_run()) {
             None => Ok(()),
-            Some(fault) => Err(StatusError::internal_error(format!(
-                "failed to allocate requested HealthCheck NodePort {asked}: {fault}"
+            Some(detail) => Err(StatusError::internal_error(format!(
+                "failed to allocate requested HealthCheck NodePort {requested}: {detail}"
             ))),
         }
     }
@@ -279,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_come_from_the_upper_part_and_are_never_given_twice() {
+    fn cluster_ips_are_unique_and_from_the_upper_band() {
         let options = ServerOptions {
             service_range_start: [10, 0, 0, 0],
             service_range_prefix: 29,
@@ -299,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_for_must_be_free_and_in_range() {
+    fn requested_ips_and_ports_must_be_free_and_in_range() {
         let options = ServerOptions::default();
         let ranges = ranges(&options, &["10.96.0.1"], &[30_001]);
         assert_eq!(
@@ -307,11 +312,11 @@ mod tests {
             Some("provided IP is already allocated")
         );
         assert!(
-            ranges.address_error("10.95.0.1", false).is_some_and(|fault| fault.contains("current range"))
+            ranges.address_error("10.95.0.1", false).is_some_and(|reason| reason.contains("current range"))
         );
         assert_eq!(ranges.address_error("10.96.0.2", false), None);
         assert_eq!(ranges.port_error(30_001, false).as_deref(), Some("provided port is already allocated"));
-        assert!(ranges.port_error(80, false).is_some_and(|fault| fault.ends_with("30000-32767")));
+        assert!(ranges.port_error(80, false).is_some_and(|reason| reason.ends_with("30000-32767")));
         assert_eq!(ranges.free_port(1, |port| ranges.ports.contains(port)), Some(30_002));
     }
 }

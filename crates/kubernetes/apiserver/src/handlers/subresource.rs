@@ -79,9 +79,9 @@ impl<D: Driver> Call<'_, D> {
         if !uid.is_empty() && uid != old.uid() {
             let resource =
                 GroupResource::new(&self.storage.group, &format!("{}/scale", self.storage.resource));
-            let why =
+            let detail =
                 format!("Precondition failed: UID in precondition: {uid}, UID in object meta: {}", old.uid());
-            return Err(StatusError::conflict(&resource, old.name(), &why));
+            return Err(StatusError::conflict(&resource, old.name(), &detail));
         }
         Ok(())
     }
@@ -92,16 +92,18 @@ impl<D: Driver> Call<'_, D> {
         if binding.name() != &*self.request.name {
             return Err(StatusError::bad_request("name in URL does not match name in Binding object"));
         }
+
         let mut binding = binding.clone();
         self.run_mutating_admission(AdmissionRequest::CREATE, &mut binding).await?;
         check_target(&binding)?;
         self.run_validating_admission(AdmissionRequest::CREATE, &binding).await?;
+
         let node = &binding["target"]["name"];
         let uid = binding["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty());
         let now = self.driver.now();
         let bound = self.change(uid, async |old| {
             let bindings = || GroupResource::new("", "pods/binding");
-            let refuse = |why: String| Err(StatusError::conflict(&bindings(), old.name(), &why));
+            let refuse = |message: String| Err(StatusError::conflict(&bindings(), old.name(), &message));
             let name = old.name();
             if old.is_deleting() {
                 return refuse(format!("pod {name} is being deleted, cannot be assigned to a host"));
@@ -113,6 +115,7 @@ impl<D: Driver> Call<'_, D> {
             if !old["spec"]["schedulingGates"].is_empty() {
                 return refuse(format!("pod {name} has non-empty .spec.schedulingGates"));
             }
+
             let mut new = old.clone();
             new.set(&["spec", "nodeName"], node);
             for (key, text) in binding["metadata"]["annotations"].entries() {
@@ -127,6 +130,7 @@ impl<D: Driver> Call<'_, D> {
             set_pod_condition(&mut new, value!({"type": "PodScheduled", "status": "True"}), now);
             Ok(new)
         });
+
         bound.await?;
         Ok(Response::success(201))
     }

@@ -34,7 +34,7 @@ pub(crate) enum UpdateScope {
 }
 
 impl<D: Driver> Call<'_, D> {
-    pub async fn update(&self, half: UpdateScope) -> Result<Response, StatusError> {
+    pub async fn update(&self, scope: UpdateScope) -> Result<Response, StatusError> {
         let body = self.body()?;
         if self.request.source.text.is_some() && self.custom.is_none() {
             // The body is decoded first, so that its errors take precedence over NotFound.
@@ -43,11 +43,13 @@ impl<D: Driver> Call<'_, D> {
                 None => self.typed(body, &Value::Null)?,
             };
         }
+
         self.check_name(body)?;
         let mut probe = body.clone();
         self.ensure_namespace(&mut probe)?;
         let uid = body["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty()).cloned();
-        if half == UpdateScope::Main
+
+        if scope == UpdateScope::Main
             && self.traits.create_on_update
             && self.read(ReadAt::Latest).await?.is_none()
         {
@@ -62,13 +64,14 @@ impl<D: Driver> Call<'_, D> {
                 Err(refusal) => return Err(refusal),
             }
         }
-        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
+
+        let ranges = if scope == UpdateScope::Main { self.ranges().await? } else { None };
         let updated = self.change(uid.as_ref(), async |old| {
             let mut new = self.decoded(body, Some(old))?;
             self.ensure_namespace(&mut new)?;
             self.track(&mut new, Some(old), &body["metadata"]["managedFields"]);
             self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
-            let new = self.prepared(new, old, half, ranges.as_ref())?;
+            let new = self.prepared(new, old, scope, ranges.as_ref())?;
             self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
@@ -79,17 +82,17 @@ impl<D: Driver> Call<'_, D> {
     /// Checks that the name in the body matches the name in the path.
     pub fn check_name(&self, body: &Value) -> Result<(), StatusError> {
         let found = body.name();
-        let asked = &self.request.name;
+        let requested = &self.request.name;
         if found.is_empty() {
             return Err(StatusError::bad_request(format!(
-                "the name of the object ({asked} based on URL) was undeterminable: name must be provided"
+                "the name of the object ({requested} based on URL) was undeterminable: name must be provided"
             )));
         }
-        if found == &**asked {
+        if found == &**requested {
             return Ok(());
         }
         Err(StatusError::bad_request(format!(
-            "the name of the object ({found}) does not match the name on the URL ({asked})"
+            "the name of the object ({found}) does not match the name on the URL ({requested})"
         )))
     }
 
@@ -99,14 +102,15 @@ impl<D: Driver> Call<'_, D> {
         &self,
         mut new: Value,
         old: &Value,
-        half: UpdateScope,
+        scope: UpdateScope,
         ranges: Option<&Ranges<'_>>,
     ) -> Result<Value, StatusError> {
         self.check_revision(&mut new, old)?;
         self.check_sent_type(&new)?;
         object_meta::keep_system_fields(&mut new, old);
+
         let now = self.driver.now();
-        match half {
+        match scope {
             UpdateScope::Main => {
                 if self.traits.splits_status {
                     crate::edit::keep(&mut new, old, &["status"]);
@@ -124,20 +128,21 @@ impl<D: Driver> Call<'_, D> {
             }
             UpdateScope::Finalize => crate::edit::keep(&mut new, old, &["status"]),
             UpdateScope::Debug | UpdateScope::Resize => {
-                new = crate::kinds::part_of_pod(&new, old, half == UpdateScope::Resize);
+                new = crate::kinds::part_of_pod(&new, old, scope == UpdateScope::Resize);
                 if new["spec"] != old["spec"] {
                     new.set(&["metadata", "generation"], old.generation() + 1);
                 }
             }
         }
+
         let mut errors = Vec::new();
         object_meta::validate_update(&new, old, self.traits.metadata_checks, &mut errors);
         if self.custom.is_some() {
             object_meta::drop_errors_exempt_for_custom_resources(&mut errors);
         }
-        match half {
+        match scope {
             _ if self.custom.is_some() => {
-                self.validate_custom_update(&new, old, half == UpdateScope::Status, &mut errors)
+                self.validate_custom_update(&new, old, scope == UpdateScope::Status, &mut errors)
             }
             UpdateScope::Main => self.strategy.validate_update(&new, old, &mut errors),
             UpdateScope::Status => self.strategy.validate_status(&new, old, &mut errors),
@@ -146,8 +151,9 @@ impl<D: Driver> Call<'_, D> {
             UpdateScope::Debug => crate::kinds::validate_ephemeral_containers(&new, old, &mut errors),
             UpdateScope::Resize => crate::kinds::validate_resize(&new, old, &mut errors),
         }
+
         self.reject_if_invalid(errors, old.name())?;
-        if half == UpdateScope::Main {
+        if scope == UpdateScope::Main {
             self.add_warnings(&new, Some(old));
         }
         Ok(self.custom.map(|custom| custom.stored(&new)).unwrap_or(new))
@@ -209,11 +215,12 @@ impl<D: Driver> Call<'_, D> {
         mut make: impl AsyncFnMut(&Value) -> Result<Value, StatusError>,
     ) -> Result<Value, StatusError> {
         let absent = || StatusError::not_found(&self.storage, name);
-        let (held, mut is_present) = match self.read_named(name, ReadAt::Any).await? {
-            Some(held) => (Some(held), false),
+        let (current, mut is_latest) = match self.read_named(name, ReadAt::Any).await? {
+            Some(current) => (Some(current), false),
             None => (self.read_named(name, ReadAt::Latest).await?, true),
         };
-        let mut old = held.ok_or_else(absent)?;
+        let mut old = current.ok_or_else(absent)?;
+
         for _ in 0..ATTEMPTS_MAX {
             let outcome = match self.check_uid(&old, uid) {
                 Ok(()) => make(&old).await,
@@ -224,12 +231,13 @@ impl<D: Driver> Call<'_, D> {
                 Err(_) => true,
                 Ok(new) => *new == old,
             };
-            if unfinished && !is_present {
+            if unfinished && !is_latest {
                 // The cached object may be stale, so neither an error nor a no-op may be based on it.
                 old = self.read_named(name, ReadAt::Latest).await?.ok_or_else(absent)?;
-                is_present = true;
+                is_latest = true;
                 continue;
             }
+
             let new = outcome?;
             if unfinished || self.request.options.is_dry_run() {
                 return Ok(new);
@@ -237,28 +245,30 @@ impl<D: Driver> Call<'_, D> {
             if self.is_end(&new, &old) {
                 return self.remove_changed(new, uid).await;
             }
+
             let transaction = self.put(new, Precondition::revision(old.revision()));
             match self.commit(transaction).await? {
                 Ok(committed) => return Ok(committed.object),
                 Err(CommitError::Conflict(conflict)) => {
                     old = conflict.current.ok_or_else(absent)?;
-                    is_present = true;
+                    is_latest = true;
                 }
                 Err(error) => return Err(commit_error_status(error)),
             }
         }
+
         Err(StatusError::conflict(&self.storage, name, OPTIMISTIC_LOCK))
     }
 
     fn check_uid(&self, old: &Value, uid: Option<&Text>) -> Result<(), StatusError> {
         let Some(uid) = uid.filter(|uid| ***uid != *old.uid()) else { return Ok(()) };
         let key = crate::call::etcd_key(&self.storage, old.namespace(), old.name());
-        let why = format!(
+        let message = format!(
             "StorageError: invalid object, Code: 4, Key: {key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition \
              failed: UID in precondition: {uid}, UID in object meta: {}",
             old.uid()
         );
-        Err(StatusError::conflict(&self.storage, old.name(), &why))
+        Err(StatusError::conflict(&self.storage, old.name(), &message))
     }
 
     /// Returns whether an update removes the last finalizer of a terminating object.

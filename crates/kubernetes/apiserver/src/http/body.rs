@@ -53,10 +53,12 @@ impl Server {
         if reads || connects || (deletes && bytes.is_empty()) {
             return Ok(request);
         }
+
         if bytes.len() > BODY_BYTES_MAX {
             let message = format!("Request entity too large: limit is {BODY_BYTES_MAX}");
             return Err(StatusError::new(413, "RequestEntityTooLarge", message).with_details(value!({})));
         }
+
         let media_type = content_type.split(';').next().unwrap_or("").trim();
         let form = if request.verb == Verb::Patch {
             request.patch_type = PatchType::from_media_type(media_type);
@@ -65,6 +67,7 @@ impl Server {
         } else {
             BodyFormat::of(media_type)?
         };
+
         let mut source = BodySource {
             text: Some(bytes.into()),
             is_json: form == BodyFormat::Json,
@@ -76,23 +79,27 @@ impl Server {
             BodyFormat::Protobuf => protobuf::decode(bytes, self.schema(), &self.default_kind(&request))
                 .map_err(ParseError::Protobuf),
         };
+
         match body {
+            // The body of a delete request holds its options, not an object.
             Ok(body) if deletes => {
                 check_delete_options(&body, &source, self.schema())
                     .map_err(|error| StatusError::bad_request(error.to_string()))?;
                 request.options.read_delete_body(&body);
             }
             Ok(body) => request.body = Some(body),
-            Err(why) if deletes => {
-                let frame = if form == BodyFormat::Json {
+            Err(cause) if deletes => {
+                let prefix = if form == BodyFormat::Json {
                     "couldn't get version/kind; json parse error: "
                 } else {
                     ""
                 };
-                return Err(StatusError::bad_request(format!("{frame}{why}")));
+                return Err(StatusError::bad_request(format!("{prefix}{cause}")));
             }
-            Err(why) => source.parse_error = Some(why.to_string()),
+            // The handler reports the error, because the message depends on the verb and the kind.
+            Err(cause) => source.parse_error = Some(cause.to_string()),
         }
+
         request.source = source;
         Ok(request)
     }
@@ -179,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn bodies_are_read_or_refused() {
+    fn bodies_are_parsed_or_rejected() {
         check("", b"{\"a\": 1}", Ok(value!({"a": 1})));
         check("application/json; charset=utf-8", b"{\"a\": 1}", Ok(value!({"a": 1})));
         check("application/yaml", b"a: 1\n", Ok(value!({"a": 1})));

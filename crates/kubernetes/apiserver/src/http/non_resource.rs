@@ -28,13 +28,15 @@ impl Server {
         let query: Vec<(String, String)> =
             query.split('&').filter(|pair| !pair.is_empty()).map(pair).collect();
         let pretty = query.iter().find(|(name, _)| name == "pretty").map(|(_, value)| &**value);
+
         // Health endpoints must not depend on storage.
         let mut custom = Vec::new();
         if !path.ends_with('z') {
             custom = custom_versions(driver).await;
             custom.extend(metrics::versions(driver).await);
         }
-        let question = NonResourceRequest {
+
+        let request = NonResourceRequest {
             method: &http.method,
             path: &percent_decode(path, false),
             query: &query,
@@ -44,8 +46,9 @@ impl Server {
             server_address: http.header("host").unwrap_or(ADDRESS),
             now: driver.now(),
         };
+
         let served = ServedApis { schema: self.schema(), custom: &custom };
-        let document = match api_formats::answer(&served, &question) {
+        let document = match api_formats::answer(&served, &request) {
             NonResourceResponse::Document(document) => document,
             NonResourceResponse::NoSuchPath => return Err(Response::text(404, "404 page not found\n")),
             NonResourceResponse::NoSuchResource => return Err(StatusError::no_such_resource().into()),
@@ -54,6 +57,7 @@ impl Server {
                 return Err(Response::object(refusal.code(), refusal.status()));
             }
         };
+
         let mut headers = document.headers;
         if headers.iter().all(|(name, _)| *name != "cache-control") {
             headers.push(("cache-control", "no-cache, private".to_owned()));

@@ -155,6 +155,7 @@ impl ResponseEncoder {
         let code = response.code;
         let warnings = response.warnings;
         let retry_after_s = response.retry_after_s;
+
         let written = match response.body {
             Body::Text(text) => EncodedBody {
                 code,
@@ -191,17 +192,20 @@ impl ResponseEncoder {
                 EncodedBody { code, content_type: "text/plain", body: HttpBody::Container(call, form) }
             }
         };
+
         let mut headers = vec![
             ("cache-control", "no-cache, private".to_owned()),
             ("content-type", written.content_type.to_owned()),
         ];
         // A response without content has no content type.
         headers.retain(|(name, _)| !matches!(code, 101 | 204) || *name != "content-type");
+
         if let (101, Some(Upgrade::Channels(protocol))) = (code, http.upgrade()) {
             let answers =
                 [("connection", "Upgrade"), ("upgrade", "websocket"), ("sec-websocket-protocol", protocol)];
             headers.extend(answers.map(|(name, value)| (name, value.to_owned())));
         }
+
         headers.extend(warnings.iter().map(|text| ("warning", format!("299 - {text:?}"))));
         headers.extend(retry_after_s.map(|seconds| ("retry-after", seconds.to_string())));
         HttpResponse { code: written.code, headers, body: written.body }
@@ -321,14 +325,14 @@ mod tests {
     }
 
     #[test]
-    fn whoever_prefers_protobuf_gets_json() {
+    fn clients_that_prefer_protobuf_get_json() {
         let response = get("application/vnd.kubernetes.protobuf,application/json", "/api/v1/pods");
         assert_eq!((response.code, content_type(&response)), (200, "application/json"));
         assert!(response.body.into_bytes().starts_with(b"{"));
     }
 
     #[test]
-    fn whoever_accepts_nothing_but_protobuf_gets_it() {
+    fn protobuf_only_clients_get_protobuf() {
         for (target, kind) in [("/api/v1/pods", "PodList"), ("/api/v1/namespaces/x", "Status")] {
             let response = get("application/vnd.kubernetes.protobuf", target);
             let content_type = content_type(&response).to_owned();
@@ -342,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_event_of_a_watch_tells_the_columns() {
+    fn only_the_first_watch_event_has_column_definitions() {
         let response = get("application/json;as=Table;v=v1;g=meta.k8s.io", "/api/v1/pods?watch=1");
         let HttpBody::Watch(_, mut form) = response.body else { panic!("it is a watch") };
         let pod = value!({"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "a"}});

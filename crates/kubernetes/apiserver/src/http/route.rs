@@ -26,9 +26,11 @@ pub fn parse_request(
     if path_and_query.len() > PATH_BYTES_MAX {
         return Err(Response::text(414, "request URI too long\n"));
     }
+
     let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
     let resource_path =
         ResourcePath::parse(path).ok_or_else(|| Response::text(404, "404 page not found\n"))?;
+
     let mut options = Options::default();
     let mut is_watch = false;
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
@@ -40,6 +42,7 @@ pub fn parse_request(
             _ => set_query(&mut options, &name, &text)?,
         }
     }
+
     let verb = match (method, resource_path.name.is_empty()) {
         ("GET" | "HEAD", false) => Verb::Get,
         ("GET" | "HEAD", true) if is_watch => Verb::Watch,
@@ -52,9 +55,11 @@ pub fn parse_request(
         ("DELETE", true) => Verb::DeleteCollection,
         _ => return Err(StatusError::method_not_allowed().into()),
     };
+
     if let (Verb::Delete | Verb::DeleteCollection, Some(body)) = (verb, &body) {
         options.read_delete_body(body);
     }
+
     let media_type = content_type.split(';').next().unwrap_or("").trim();
     Ok(Request {
         verb,
@@ -161,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_names_no_resource_is_refused() {
+    fn paths_without_a_resource_are_rejected() {
         for path in ["/", "/healthz", "/api", "/api/v1", "/apis/apps/v1", "/api/v1/pods/"] {
             check("GET", path, "404");
         }

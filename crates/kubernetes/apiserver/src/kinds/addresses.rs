@@ -103,7 +103,7 @@ fn messages(text: &str) -> Vec<String> {
         (found.padded, "must not have leading 0s"),
         (found.mapped, "must not be an IPv4-mapped IPv6 address"),
     ];
-    rules.iter().filter(|(broken, _)| *broken).map(|(_, fault)| (*fault).to_owned()).collect()
+    rules.iter().filter(|(broken, _)| *broken).map(|(_, detail)| (*detail).to_owned()).collect()
 }
 
 /// Returns the errors of an IP address that must be canonical.
@@ -164,8 +164,8 @@ pub fn endpoint(text: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
         (local, "may not be in the link-local range (169.254.0.0/16, fe80::/10)".to_owned()),
         (group, "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)".to_owned()),
     ];
-    for (_, fault) in rules.iter().filter(|(broken, _)| *broken) {
-        at.invalid(errors, text, fault);
+    for (_, detail) in rules.iter().filter(|(broken, _)| *broken) {
+        at.invalid(errors, text, detail);
     }
 }
 
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_know_their_beginning() {
+    fn cidrs_are_masked_to_their_network_address() {
         for (text, expected) in [
             ("10.1.2.3/8", Some("10.0.0.0/8")),
             ("0.0.0.0/0", Some("0.0.0.0/0")),

@@ -85,10 +85,11 @@ fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     let min = &spec["minReplicas"];
     let max = spec["maxReplicas"].int();
     let max_at = SPEC.field("maxReplicas");
+    // An HPA that already scales to zero may keep doing so.
     let lowest = i64::from(old["minReplicas"] != 0);
     if !min.is_null() && min.int() < lowest {
-        let fault = format!("must be greater than or equal to {lowest}");
-        SPEC.field("minReplicas").invalid(errors, min.int(), &fault);
+        let detail = format!("must be greater than or equal to {lowest}");
+        SPEC.field("minReplicas").invalid(errors, min.int(), &detail);
     }
     match max {
         0 => max_at.required(errors, "must be set and greater than 0"),
@@ -98,22 +99,26 @@ fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if !min.is_null() && max < min.int() {
         max_at.invalid(errors, max, "must be greater than or equal to `minReplicas`");
     }
+
     let target = &spec["scaleTargetRef"];
     let before = &old["scaleTargetRef"];
-    let is_known =
+    let is_unchanged =
         !before.is_null() && ["apiVersion", "kind"].iter().all(|field| target[*field] == before[*field]);
     let needs_group = target["kind"] != "ReplicationController";
-    let version = if is_known { None } else { Some(needs_group) };
+    let version = if is_unchanged { None } else { Some(needs_group) };
     metrics::reference(target, version, &SPEC.field("scaleTargetRef"), errors);
+
     let at = SPEC.field("metrics");
-    for (place, metric) in spec["metrics"].items().iter().enumerate() {
-        metrics::validate(metric, &at.index(place), errors);
+    for (index, metric) in spec["metrics"].items().iter().enumerate() {
+        metrics::validate(metric, &at.index(index), errors);
     }
-    let from_outside = |metric: &Value| matches!(metric["type"].str(), "Object" | "External");
-    if *min == 0 && !spec["metrics"].items().iter().any(from_outside) {
-        let fault = "must specify at least one Object or External metric to support scaling to zero replicas";
-        at.forbidden(errors, fault);
+    let works_without_pods = |metric: &Value| matches!(metric["type"].str(), "Object" | "External");
+    if *min == 0 && !spec["metrics"].items().iter().any(works_without_pods) {
+        let detail =
+            "must specify at least one Object or External metric to support scaling to zero replicas";
+        at.forbidden(errors, detail);
     }
+
     let at = SPEC.field("behavior");
     for direction in ["scaleUp", "scaleDown"] {
         let found = &spec["behavior"][direction];
@@ -134,12 +139,13 @@ fn scaling(scaling: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     let choices = ["Disabled", "Max", "Min"];
     rules::any_one_of(&scaling["selectPolicy"], &choices, &at.field("selectPolicy"), errors);
-    let (policies, policies_at) = (scaling["policies"].items(), at.field("policies"));
+    let policies = scaling["policies"].items();
+    let policies_at = at.field("policies");
     if policies.is_empty() {
         policies_at.required(errors, "must specify at least one Policy");
     }
-    for (place, policy) in policies.iter().enumerate() {
-        let at = policies_at.index(place);
+    for (index, policy) in policies.iter().enumerate() {
+        let at = policies_at.index(index);
         rules::one_of(&policy["type"], &["Percent", "Pods"], &at.field("type"), errors);
         for field in ["value", "periodSeconds"] {
             if policy[field].int() <= 0 {
@@ -148,8 +154,8 @@ fn scaling(scaling: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         }
         let period = policy["periodSeconds"].int();
         if period > PERIOD_S_MAX {
-            let fault = format!("must be less than or equal to {PERIOD_S_MAX}");
-            at.field("periodSeconds").invalid(errors, period, &fault);
+            let detail = format!("must be less than or equal to {PERIOD_S_MAX}");
+            at.field("periodSeconds").invalid(errors, period, &detail);
         }
     }
     let tolerance = resource_lists::read(&scaling["tolerance"]);

@@ -89,8 +89,8 @@ impl Strategy for Job {
         if spec["completionMode"] == "Indexed" && count > 0 {
             let host = format!("{name}-{}", count - 1);
             if !names::dns1123_label_errors(&host).is_empty() {
-                let fault = format!("will not able to create pod with invalid DNS label: {host}");
-                PathRef::root("metadata").field("name").invalid(errors, name, &fault);
+                let detail = format!("will not able to create pod with invalid DNS label: {host}");
+                PathRef::root("metadata").field("name").invalid(errors, name, &detail);
             }
         }
     }
@@ -177,10 +177,10 @@ fn generated_selector(object: &Value, errors: &mut ErrorList) {
     let at = at.field("metadata");
     let at = at.field("labels");
     for (key, text) in expected {
-        let fault = format!("must be '{text}'");
+        let detail = format!("must be '{text}'");
         match labels.get(key) {
-            None => at.key(key).required(errors, &fault),
-            Some(found) if found != text => at.key(key).invalid(errors, labels, &fault),
+            None => at.key(key).required(errors, &detail),
+            Some(found) if found != text => at.key(key).invalid(errors, labels, &detail),
             Some(_) => {}
         }
     }
@@ -196,7 +196,8 @@ fn generated_selector(object: &Value, errors: &mut ErrorList) {
 fn whole(object: &Value, errors: &mut ErrorList) {
     let spec = &object["spec"];
     validate_spec(spec, &SPEC, errors);
-    let (selector, at) = (&spec["selector"], SPEC.field("selector"));
+    let selector = &spec["selector"];
+    let at = SPEC.field("selector");
     if selector.is_null() {
         at.required(errors, "");
     } else {
@@ -222,6 +223,7 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !spec["maxFailedIndexes"].is_null() && spec["backoffLimitPerIndex"].is_null() {
         at.field("backoffLimitPerIndex").required(errors, "when maxFailedIndexes is specified");
     }
+
     let manager = &spec["managedBy"];
     let manager_at = at.field("managedBy");
     if !manager.is_null() {
@@ -230,6 +232,7 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             errors.push(FieldError::too_long(&manager_at, MANAGER_LENGTH_MAX));
         }
     }
+
     let modes = ["NonIndexed", "Indexed"];
     rules::any_one_of(&spec["completionMode"], &modes, &at.field("completionMode"), errors);
     if spec["completionMode"] == "Indexed" {
@@ -241,8 +244,11 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             }
         }
     }
+
     policies::validate(spec, at, errors);
-    let (template, template_at) = (&spec["template"], at.field("template"));
+
+    let template = &spec["template"];
+    let template_at = at.field("template");
     template::validate(template, &template_at, errors);
     let policy = template["spec"]["restartPolicy"].str();
     let policy_at = template_at.field("spec");
@@ -250,8 +256,8 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match policy {
         "Always" | "" => policy_at.required(errors, "valid values: \"OnFailure\", \"Never\""),
         "OnFailure" if !spec["podFailurePolicy"].is_null() => {
-            let fault = "only \"Never\" is supported when podFailurePolicy is specified";
-            policy_at.invalid(errors, policy, fault);
+            let detail = "only \"Never\" is supported when podFailurePolicy is specified";
+            policy_at.invalid(errors, policy, detail);
         }
         "OnFailure" | "Never" => {}
         _ => policy_at.unsupported(errors, policy, &["OnFailure", "Never"]),
@@ -279,8 +285,8 @@ fn indexed(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     above(failed, PARALLELISM_MAX, &failed_at, "", errors);
     if count.int() > COMPLETIONS_SOFT_MAX && !spec["backoffLimitPerIndex"].is_null() {
         if failed.is_null() {
-            let fault = format!("must be specified when completions is above {COMPLETIONS_SOFT_MAX}");
-            failed_at.required(errors, &fault);
+            let detail = format!("must be specified when completions is above {COMPLETIONS_SOFT_MAX}");
+            failed_at.required(errors, &detail);
         }
         let more = format!(
             " when completions are above {COMPLETIONS_SOFT_MAX} and used with backoff limit per index"
@@ -322,11 +328,14 @@ fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     if now == before {
         return;
     }
+
     let suspended = old["spec"]["suspend"].bool();
-    let is_so = |condition: &Value| condition["type"] == "Suspended" && condition["status"] == "True";
-    let rests = suspended && (old["status"]["startTime"].is_null() || old.conditions().iter().any(is_so));
+    let is_suspended = |condition: &Value| condition["type"] == "Suspended" && condition["status"] == "True";
+    let can_reschedule =
+        suspended && (old["status"]["startTime"].is_null() || old.conditions().iter().any(is_suspended));
+    // Copy every permitted change into the old template. Any remaining difference is an error.
     let mut expected = before.clone();
-    if rests {
+    if can_reschedule {
         for path in [
             &["metadata", "labels"][..],
             &["metadata", "annotations"],
@@ -341,6 +350,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
             keep(&mut expected, now, &["spec", "affinity"]);
         }
     }
+
     if !suspended {
         if expected != *now {
             let shown = go_format::shown("core.PodTemplateSpec", now);
@@ -348,6 +358,8 @@ fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
         }
         return;
     }
+
+    // The container resources of a suspended Job may change as well.
     for list in ["containers", "initContainers"] {
         let mut sizes = now["spec"][list].items().iter();
         each(&mut expected, &["spec", list], |item| {
@@ -356,6 +368,7 @@ fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
             }
         });
     }
+
     if expected["spec"] != now["spec"] {
         let shown = go_format::shown("core.PodSpec", &now["spec"]);
         errors.push(FieldError::invalid_shown(&SPEC.field("template.spec"), &shown, rules::IMMUTABLE));
@@ -428,8 +441,8 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if text.is_empty() {
         at.required(errors, "");
     } else {
-        if let Err(fault) = Schedule::parse(text) {
-            at.invalid(errors, text, &fault.to_string());
+        if let Err(detail) = Schedule::parse(text) {
+            at.invalid(errors, text, &detail.to_string());
         }
         if text.contains("TZ") {
             // A schedule that already had a `TZ` prefix may keep it.
@@ -437,28 +450,32 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
             if had && !zone.is_null() {
                 at.invalid(errors, text, "cannot use both timeZone field and TZ or CRON_TZ in schedule");
             } else if !had {
-                let fault = "cannot use TZ or CRON_TZ in schedule, use timeZone field instead";
-                at.invalid(errors, text, fault);
+                let detail = "cannot use TZ or CRON_TZ in schedule, use timeZone field instead";
+                at.invalid(errors, text, detail);
             }
         }
     }
+
     rules::none_negative(spec, &["startingDeadlineSeconds"], &SPEC, errors);
     if !zone.is_null() && (old.is_null() || old["timeZone"] != *zone) {
         zone_at.messages(errors, zone.str(), schedule::zone_errors(zone.str()));
     }
+
     let policies = ["Allow", "Forbid", "Replace"];
     rules::given_one_of(&spec["concurrencyPolicy"], &policies, &SPEC.field("concurrencyPolicy"), errors);
+
     let job = &spec["jobTemplate"]["spec"];
     let job_at = SPEC.field("jobTemplate");
     let job_at = job_at.field("spec");
     validate_spec(job, &job_at, errors);
     if !job["selector"].is_null() {
         let shown = go_format::shown("meta.LabelSelector", &job["selector"]);
-        let fault = "`selector` will be auto-generated";
-        errors.push(FieldError::invalid_shown(&job_at.field("selector"), &shown, fault));
+        let detail = "`selector` will be auto-generated";
+        errors.push(FieldError::invalid_shown(&job_at.field("selector"), &shown, detail));
     }
     if job["manualSelector"].bool() {
         job_at.field("manualSelector").unsupported(errors, &job["manualSelector"], &["nil", "false"]);
     }
+
     rules::none_negative(spec, &["successfulJobsHistoryLimit", "failedJobsHistoryLimit"], &SPEC, errors);
 }

@@ -75,17 +75,18 @@ impl Strategy for SigningRequest {
             let at = SPEC.field("request");
             at.invalid(errors, &spec["request"], "PEM block type must be CERTIFICATE REQUEST");
         }
-        let (usages, at) = (spec["usages"].items(), SPEC.field("usages"));
+        let usages = spec["usages"].items();
+        let at = SPEC.field("usages");
         if usages.is_empty() {
             at.required(errors, "");
         }
-        for (place, usage) in usages.iter().enumerate() {
-            rules::one_of(usage, &USAGES, &at.index(place), errors);
+        for (index, usage) in usages.iter().enumerate() {
+            rules::one_of(usage, &USAGES, &at.index(index), errors);
         }
-        for (place, usage) in
-            usages.iter().enumerate().filter(|(place, usage)| usages[..*place].contains(usage))
+        for (index, usage) in
+            usages.iter().enumerate().filter(|(index, usage)| usages[..*index].contains(usage))
         {
-            at.index(place).duplicate(errors, usage.str());
+            at.index(index).duplicate(errors, usage.str());
         }
         let signer = spec["signerName"].str();
         let at = SPEC.field("signerName");
@@ -96,8 +97,8 @@ impl Strategy for SigningRequest {
         }
         let seconds = &spec["expirationSeconds"];
         if !seconds.is_null() && seconds.int() < 600 {
-            let fault = "may not specify a duration less than 600 seconds (10 minutes)";
-            SPEC.field("expirationSeconds").invalid(errors, seconds.int(), fault);
+            let detail = "may not specify a duration less than 600 seconds (10 minutes)";
+            SPEC.field("expirationSeconds").invalid(errors, seconds.int(), detail);
         }
         conditions(&object["status"]["conditions"], errors);
     }
@@ -113,8 +114,8 @@ impl Strategy for SigningRequest {
         let now = &new["status"]["certificate"];
         let before = &old["status"]["certificate"];
         if now != before && !before.is_empty() {
-            let fault = "updates may not modify existing certificate content";
-            STATUS.field("certificate").forbidden(errors, fault);
+            let detail = "updates may not modify existing certificate content";
+            STATUS.field("certificate").forbidden(errors, detail);
         }
     }
 }
@@ -130,8 +131,8 @@ pub(crate) fn validate_approval(new: &Value, old: &Value, errors: &mut ErrorList
     for kind in
         ["Approved", "Denied", "Failed"].into_iter().filter(|kind| count(new, kind) < count(old, kind))
     {
-        let fault = format!("updates may not remove a condition of type {kind:?}");
-        STATUS.field("conditions").forbidden(errors, &fault);
+        let detail = format!("updates may not remove a condition of type {kind:?}");
+        STATUS.field("conditions").forbidden(errors, &detail);
     }
 }
 
@@ -154,16 +155,16 @@ pub(crate) fn set_requester(user: &User, request: &mut Value) {
 fn conditions(list: &Value, errors: &mut ErrorList) {
     let list = list.items();
     let root = STATUS.field("conditions");
-    for (place, condition) in list.iter().enumerate() {
+    for (index, condition) in list.iter().enumerate() {
         let kind = condition["type"].str();
-        let at = root.index(place);
+        let at = root.index(index);
         if kind.is_empty() {
             at.field("type").required(errors, "");
         }
         let only_true = matches!(kind, "Approved" | "Denied" | "Failed");
         let allowed: &[&str] = if only_true { &["True"] } else { &["False", "True", "Unknown"] };
         rules::given_one_of(&condition["status"], allowed, &at.field("status"), errors);
-        let before = &list[..place];
+        let before = &list[..index];
         let has = |wanted: &str| before.iter().any(|other| other["type"] == wanted);
         if DECISIONS.contains(&kind) && DECISIONS.iter().any(|other| *other != kind && has(other)) {
             root.invalid(errors, kind, "Approved and Denied conditions are mutually exclusive");
@@ -179,15 +180,15 @@ fn signer_name(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
         return at.required(errors, "");
     }
     let Some((domain, path)) = name.split_once('/').filter(|(_, path)| !path.contains('/')) else {
-        let fault = "must be a fully qualified domain and path of the form 'example.com/signer-name'";
-        return at.invalid(errors, name, fault);
+        let detail = "must be a fully qualified domain and path of the form 'example.com/signer-name'";
+        return at.invalid(errors, name, detail);
     };
     let mut labels = |part: &str, messages: fn(&str) -> Vec<String>| {
         let wrong =
             part.split('.').map(|label| (label, messages(label))).find(|(_, messages)| !messages.is_empty());
         if let Some((label, messages)) = wrong {
-            for fault in messages {
-                at.invalid(errors, part, &format!("validating label {label:?}: {fault}"));
+            for detail in messages {
+                at.invalid(errors, part, &format!("validating label {label:?}: {detail}"));
             }
         }
         if part == domain && !part.contains('.') {
@@ -232,26 +233,30 @@ impl Strategy for ApiService {
         let version = spec["version"].str();
         let expected = format!("{version}.{group}");
         if object.name() != expected {
-            let fault = format!("must be `spec.version+\".\"+spec.group`: {expected:?}");
-            PathRef::root("metadata").field("name").invalid(errors, object.name(), &fault);
+            let detail = format!("must be `spec.version+\".\"+spec.group`: {expected:?}");
+            PathRef::root("metadata").field("name").invalid(errors, object.name(), &detail);
         }
+
         if group.is_empty() && version != "v1" {
             let detail = "only v1 may have an empty group and it better be legacy kube";
             SPEC.field("group").required(errors, detail);
         }
         rules::any_subdomain(group, &SPEC.field("group"), errors);
         SPEC.field("version").messages(errors, version, names::dns1035_label_errors(version));
+
         for (field, most) in [("groupPriorityMinimum", 20_000), ("versionPriority", 1_000)] {
             let number = spec[field].int();
             if !(1..=most).contains(&number) {
-                let fault = format!("must be positive and less than {most}");
-                SPEC.field(field).invalid(errors, number, &fault);
+                let detail = format!("must be positive and less than {most}");
+                SPEC.field(field).invalid(errors, number, &detail);
             }
         }
+
         let service = &spec["service"];
         let bundle = spec["caBundle"].str();
         let skips = &spec["insecureSkipTLSVerify"];
         let skips_at = SPEC.field("insecureSkipTLSVerify");
+        // An APIService without a service is local: the API server itself serves it.
         if service.is_null() {
             if !bundle.is_empty() {
                 let shown = format!("{} bytes", base64::length(bundle));
@@ -262,14 +267,15 @@ impl Strategy for ApiService {
             }
             return;
         }
+
         let at = SPEC.field("service");
         for field in ["namespace", "name"].into_iter().filter(|field| service[*field].is_empty()) {
             at.field(field).required(errors, "");
         }
         let port = service["port"].int();
         if !(1..=65_535).contains(&port) {
-            let fault = "port is not valid: must be between 1 and 65535, inclusive";
-            at.field("port").invalid(errors, port, fault);
+            let detail = "port is not valid: must be between 1 and 65535, inclusive";
+            at.field("port").invalid(errors, port, detail);
         }
         if skips.bool() && !bundle.is_empty() {
             skips_at.invalid(errors, skips, "may not be true if caBundle is present");
@@ -284,11 +290,11 @@ impl Strategy for ApiService {
 
     fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         let at = STATUS.field("conditions");
-        for (place, condition) in new.conditions().iter().enumerate() {
+        for (index, condition) in new.conditions().iter().enumerate() {
             let status = &condition["status"];
             let allowed = ["True", "False", "Unknown"];
             if !allowed.contains(&status.str()) {
-                let at = at.index(place);
+                let at = at.index(index);
                 errors.push(FieldError::not_supported(&at.field("status"), status.str(), &allowed));
             }
         }

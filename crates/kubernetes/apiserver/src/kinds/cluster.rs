@@ -89,23 +89,23 @@ impl Strategy for Node {
         resources(object, errors);
         let ranges = object["spec"]["podCIDRs"].items();
         let at = SPEC.field("podCIDRs");
-        for (place, range) in ranges.iter().enumerate() {
-            addresses::range(range.str(), &at.index(place), errors);
+        for (index, range) in ranges.iter().enumerate() {
+            addresses::range(range.str(), &at.index(index), errors);
         }
         if ranges.len() > 1 {
-            if let Some(place) = ranges.iter().position(|range| Range::parse(range.str()).is_none()) {
-                let text = ranges[place].str();
-                let fault = format!(
-                    "invalid PodCIDRs. failed to check with dual stack with error:invalid CIDR[{place}]: <nil> (invalid \
+            if let Some(index) = ranges.iter().position(|range| Range::parse(range.str()).is_none()) {
+                let text = ranges[index].str();
+                let detail = format!(
+                    "invalid PodCIDRs. failed to check with dual stack with error:invalid CIDR[{index}]: <nil> (invalid \
                      CIDR address: {text})"
                 );
-                errors.push(FieldError::internal(&at, &fault));
+                errors.push(FieldError::internal(&at, &detail));
             }
             let families: Vec<bool> =
                 ranges.iter().filter_map(|range| Range::parse(range.str())).map(Range::is_v6).collect();
             if ranges.len() > 2 || families.len() != 2 || families[0] == families[1] {
-                let fault = "may specify no more than one CIDR for each IP family";
-                at.invalid(errors, &object["spec"]["podCIDRs"], fault);
+                let detail = "may specify no more than one CIDR for each IP family";
+                at.invalid(errors, &object["spec"]["podCIDRs"], detail);
             }
         }
     }
@@ -129,8 +129,8 @@ impl Strategy for Node {
                 .push("spec.externalID: this field is deprecated, and is unused by Kubernetes".to_owned());
         }
         let at = SPEC.field("podCIDRs");
-        for (place, range) in new["spec"]["podCIDRs"].items().iter().enumerate() {
-            addresses::warn_range(range.str(), &at.index(place), warnings);
+        for (index, range) in new["spec"]["podCIDRs"].items().iter().enumerate() {
+            addresses::warn_range(range.str(), &at.index(index), warnings);
         }
     }
 }
@@ -148,11 +148,11 @@ fn node_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     resources(new, errors);
     let list = new["status"]["addresses"].items();
     let at = STATUS.field("addresses");
-    for (place, address) in
-        list.iter().enumerate().filter(|(place, address)| list[..*place].contains(address))
+    for (index, address) in
+        list.iter().enumerate().filter(|(index, address)| list[..*index].contains(address))
     {
         let shown = go_format::shown("core.NodeAddress", address);
-        errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
+        errors.push(FieldError::duplicate_shown(&at.index(index), &shown));
     }
     let now = &new["spec"];
     let before = &old["spec"];
@@ -165,13 +165,13 @@ fn node_change(new: &Value, old: &Value, errors: &mut ErrorList) {
             1
         };
         for _ in 0..changed {
-            let fault = "node updates may not change podCIDR except from \"\" to valid";
-            SPEC.field("podCIDRs").forbidden(errors, fault);
+            let detail = "node updates may not change podCIDR except from \"\" to valid";
+            SPEC.field("podCIDRs").forbidden(errors, detail);
         }
     }
     if !before["providerID"].is_empty() && now["providerID"] != before["providerID"] {
-        let fault = "node updates may not change providerID except from \"\" to valid";
-        SPEC.field("providerID").forbidden(errors, fault);
+        let detail = "node updates may not change providerID except from \"\" to valid";
+        SPEC.field("providerID").forbidden(errors, detail);
     }
     scheduling::taints(&now["taints"], &METADATA.field("taints"), errors);
     if now["externalID"] != before["externalID"] {
@@ -216,8 +216,8 @@ impl Strategy for Namespace {
         let phase = new.phase();
         let (expected, is) = if new.is_deleting() { ("Terminating", "is not") } else { ("Active", "is") };
         if phase != expected {
-            let fault = format!("may only be '{expected}' if `deletionTimestamp` {is} empty");
-            STATUS.field("Phase").invalid(errors, phase, &fault);
+            let detail = format!("may only be '{expected}' if `deletionTimestamp` {is} empty");
+            STATUS.field("Phase").invalid(errors, phase, &detail);
         }
     }
 }
@@ -225,16 +225,16 @@ impl Strategy for Namespace {
 /// Validates a Namespace's `spec.finalizers`.
 pub(crate) fn validate_finalizers(namespace: &Value, errors: &mut ErrorList) {
     let at = SPEC.field("finalizers");
-    for (place, finalizer) in namespace["spec"]["finalizers"].items().iter().enumerate() {
-        validate_finalizer(finalizer.str(), &at.index(place), errors);
+    for (index, finalizer) in namespace["spec"]["finalizers"].items().iter().enumerate() {
+        validate_finalizer(finalizer.str(), &at.index(index), errors);
     }
 }
 
 fn validate_finalizer(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     at.messages(errors, name, names::qualified_name_errors(name));
     if !name.contains('/') && !matches!(name, "kubernetes" | "orphan" | "foregroundDeletion") {
-        let fault = "name is neither a standard finalizer name nor is it fully qualified";
-        at.invalid(errors, name, fault);
+        let detail = "name is neither a standard finalizer name nor is it fully qualified";
+        at.invalid(errors, name, detail);
     }
 }
 
@@ -288,20 +288,21 @@ impl Strategy for RuntimeClass {
                 errors,
             );
         }
-        let (scheduling, at) = (&object["scheduling"], PathRef::root("scheduling"));
+        let scheduling = &object["scheduling"];
+        let at = PathRef::root("scheduling");
         rules::labels(&scheduling["nodeSelector"], &at.field("nodeSelector"), errors);
         let list = &scheduling["tolerations"];
         let at = at.field("tolerations");
         scheduling::tolerations(list, &at, errors);
         let list = list.items();
-        for (place, toleration) in list.iter().enumerate() {
+        for (index, toleration) in list.iter().enumerate() {
             let same = |other: &Value| {
                 let fields = ["key", "operator", "value", "effect"];
                 fields.iter().all(|field| other[*field].str() == toleration[*field].str())
             };
-            if list[..place].iter().any(same) {
+            if list[..index].iter().any(same) {
                 let shown = go_format::shown("core.Toleration", toleration);
-                errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
+                errors.push(FieldError::duplicate_shown(&at.index(index), &shown));
             }
         }
     }

@@ -139,8 +139,8 @@ fn docker(data: &Value, key: &str, errors: &mut ErrorList) {
     match data[key].as_str() {
         None => at.required(errors, ""),
         Some(text) => {
-            if let Some(fault) = json_error(&base64::decode(text).unwrap_or_default()) {
-                at.invalid(errors, "<secret contents redacted>", &fault);
+            if let Some(detail) = json_error(&base64::decode(text).unwrap_or_default()) {
+                at.invalid(errors, "<secret contents redacted>", &detail);
             }
         }
     }
@@ -184,7 +184,7 @@ fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
     let keys = blocks(key);
     let listed = |labels: &[String]| format!("[{}]", labels.join(" "));
     let has_certificate = certificates.iter().any(|label| label == "CERTIFICATE");
-    let fault = if certificates.is_empty() {
+    let detail = if certificates.is_empty() {
         "failed to find any PEM data in certificate input".to_owned()
     } else if !has_certificate && certificates.len() == 1 && is_key(&certificates[0]) {
         "failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs may have been \
@@ -209,7 +209,7 @@ fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
              the following types: {found}"
         )
     };
-    Some(format!("tls: {fault}"))
+    Some(format!("tls: {detail}"))
 }
 
 pub(super) struct ServiceAccount;
@@ -248,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificates_and_keys_are_told_apart() {
+    fn certificates_and_keys_are_distinguished() {
         let frame = |label: &str| format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
         let check = |certificate: &str, key: &str, expected: Option<&str>| {
             let found = key_pair_error(certificate.as_bytes(), key.as_bytes());
@@ -257,12 +257,12 @@ mod tests {
         check("x", "y", Some("tls: failed to find any PEM data in certificate input"));
         check(&frame("CERTIFICATE"), "y", Some("tls: failed to find any PEM data in key input"));
         check(&frame("CERTIFICATE"), &frame("EC PRIVATE KEY"), None);
-        let fault = "tls: found a certificate rather than a key in the PEM for the private key";
-        check(&frame("CERTIFICATE"), &frame("CERTIFICATE"), Some(fault));
+        let detail = "tls: found a certificate rather than a key in the PEM for the private key";
+        check(&frame("CERTIFICATE"), &frame("CERTIFICATE"), Some(detail));
     }
 
     #[test]
-    fn what_is_no_object_is_told_as_go_does() {
+    fn errors_for_non_object_json_match_go() {
         assert_eq!(json_error(b"{\"auths\": {}}"), None);
         let check = |text: &str, expected: &str| {
             assert_eq!(json_error(text.as_bytes()).as_deref(), Some(expected), "{text}");

@@ -29,20 +29,21 @@ impl Strategy for Endpoints {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let root = PathRef::root("subsets");
-        for (place, subset) in object["subsets"].items().iter().enumerate() {
-            let at = root.index(place);
+        for (index, subset) in object["subsets"].items().iter().enumerate() {
+            let at = root.index(index);
             if subset["addresses"].is_empty() && subset["notReadyAddresses"].is_empty() {
                 at.required(errors, "must specify `addresses` or `notReadyAddresses`");
             }
             for field in ["addresses", "notReadyAddresses"] {
                 let at = at.field(field);
-                for (place, address) in subset[field].items().iter().enumerate() {
-                    subset_address(address, &at.index(place), errors);
+                for (index, address) in subset[field].items().iter().enumerate() {
+                    subset_address(address, &at.index(index), errors);
                 }
             }
-            let (ports, at) = (subset["ports"].items(), at.field("ports"));
-            for (place, port) in ports.iter().enumerate() {
-                subset_port(port, ports.len() > 1, &at.index(place), errors);
+            let ports = subset["ports"].items();
+            let at = at.field("ports");
+            for (index, port) in ports.iter().enumerate() {
+                subset_port(port, ports.len() > 1, &at.index(index), errors);
             }
         }
     }
@@ -52,12 +53,12 @@ impl Strategy for Endpoints {
             return;
         }
         let root = PathRef::root("subsets");
-        for (place, subset) in new["subsets"].items().iter().enumerate() {
-            let at = root.index(place);
+        for (index, subset) in new["subsets"].items().iter().enumerate() {
+            let at = root.index(index);
             for field in ["addresses", "notReadyAddresses"] {
                 let at = at.field(field);
-                for (place, address) in subset[field].items().iter().enumerate() {
-                    warn_address(address["ip"].str(), &at.index(place).field("ip"), warnings);
+                for (index, address) in subset[field].items().iter().enumerate() {
+                    warn_address(address["ip"].str(), &at.index(index).field("ip"), warnings);
                 }
             }
         }
@@ -65,7 +66,9 @@ impl Strategy for Endpoints {
 }
 
 fn subset_address(address: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (ip, host, ip_at) = (address["ip"].str(), address["hostname"].str(), at.field("ip"));
+    let ip = address["ip"].str();
+    let host = address["hostname"].str();
+    let ip_at = at.field("ip");
     addresses::address(ip, &ip_at, errors);
     if !host.is_empty() {
         rules::label(host, &at.field("hostname"), errors);
@@ -129,8 +132,8 @@ impl Strategy for EndpointSlice {
         if list.len() > ENDPOINTS_MAX {
             return errors.push(FieldError::too_many(&root, list.len(), ENDPOINTS_MAX));
         }
-        for (place, endpoint) in list.iter().enumerate() {
-            validate_endpoint(endpoint, family.str(), &root.index(place), errors);
+        for (index, endpoint) in list.iter().enumerate() {
+            validate_endpoint(endpoint, family.str(), &root.index(index), errors);
         }
     }
 
@@ -150,11 +153,11 @@ impl Strategy for EndpointSlice {
             return;
         }
         let root = PathRef::root("endpoints");
-        for (place, endpoint) in new["endpoints"].items().iter().enumerate() {
-            let at = root.index(place);
+        for (index, endpoint) in new["endpoints"].items().iter().enumerate() {
+            let at = root.index(index);
             let at = at.field("addresses");
-            for (place, address) in endpoint["addresses"].items().iter().enumerate() {
-                warn_address(address.str(), &at.index(place), warnings);
+            for (index, address) in endpoint["addresses"].items().iter().enumerate() {
+                warn_address(address.str(), &at.index(index), warnings);
             }
         }
     }
@@ -172,13 +175,13 @@ fn ports(ports: &[Value], errors: &mut ErrorList) {
     if ports.len() > PORTS_MAX {
         return errors.push(FieldError::too_many(&root, ports.len(), PORTS_MAX));
     }
-    for (place, port) in ports.iter().enumerate() {
-        let at = root.index(place);
+    for (index, port) in ports.iter().enumerate() {
+        let at = root.index(index);
         let name = port["name"].str();
         if !name.is_empty() {
             rules::label(name, &at.field("name"), errors);
         }
-        if ports[..place].iter().any(|other| other["name"].str() == name) {
+        if ports[..index].iter().any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }
         rules::one_of(&port["protocol"], &PROTOCOLS, &at.field("protocol"), errors);
@@ -196,9 +199,10 @@ fn validate_endpoint(endpoint: &Value, family: &str, at: &PathRef<'_>, errors: &
     } else if list.len() > ADDRESSES_MAX {
         errors.push(FieldError::too_many(&list_at, list.len(), ADDRESSES_MAX));
     }
-    for (place, address) in list.iter().enumerate() {
+
+    for (index, address) in list.iter().enumerate() {
         let text = address.str();
-        let at = list_at.index(place);
+        let at = list_at.index(index);
         match family {
             "IPv4" | "IPv6" => {
                 let before = errors.len();
@@ -219,12 +223,14 @@ fn validate_endpoint(endpoint: &Value, family: &str, at: &PathRef<'_>, errors: &
             _ => {}
         }
     }
+
     if let Some(node) = endpoint["nodeName"].as_str() {
         rules::subdomain(node, &at.field("nodeName"), errors);
     }
     if let Some(host) = endpoint["hostname"].as_str() {
         rules::label(host, &at.field("hostname"), errors);
     }
+
     let at = at.field("hints");
     hints(endpoint["hints"]["forZones"].items(), names::label_value_errors, &at.field("forZones"), errors);
     hints(
@@ -258,10 +264,10 @@ fn hints(list: &[Value], messages: impl Fn(&str) -> Vec<String>, at: &PathRef<'_
     if list.len() > HINTS_MAX {
         return errors.push(FieldError::too_many(at, list.len(), HINTS_MAX));
     }
-    for (place, hint) in list.iter().enumerate() {
-        let at = at.index(place);
+    for (index, hint) in list.iter().enumerate() {
+        let at = at.index(index);
         let name = hint["name"].str();
-        if list[..place].iter().any(|other| other["name"].str() == name) {
+        if list[..index].iter().any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }
         at.field("name").messages(errors, name, messages(name));

@@ -58,13 +58,16 @@ impl Strategy for Event {
         if new.same(old) {
             return;
         }
+
         self.validate_common(new, errors);
         if !self.is_strict {
             return;
         }
+
         if new["series"] != old["series"] {
             series(&new["series"], errors);
         }
+
         // Upstream checks the reason twice.
         for (field, structure) in [
             ("involvedObject", "core.ObjectReference"),
@@ -87,6 +90,7 @@ impl Strategy for Event {
             if now == before || (now.is_empty() && before.is_empty()) {
                 continue;
             }
+
             let shown = match structure {
                 "" if now.is_null() && field == "count" => "0".to_owned(),
                 "" if now.is_null() && !field.ends_with("Time") => "\"\"".to_owned(),
@@ -101,7 +105,8 @@ impl Strategy for Event {
 
 impl Event {
     fn validate_common(&self, object: &Value, errors: &mut ErrorList) {
-        let (namespace, about) = (object.namespace(), object["involvedObject"]["namespace"].str());
+        let namespace = object.namespace();
+        let about = object["involvedObject"]["namespace"].str();
         let about_at = PathRef::root("involvedObject");
         let is_timed = !object["eventTime"].is_null();
         let fits = match (about, is_timed) {
@@ -132,8 +137,8 @@ impl Event {
                 }
             }
             if object["message"].str().len() > NOTE_LENGTH_MAX {
-                let fault = format!("can have at most {NOTE_LENGTH_MAX} characters");
-                PathRef::root("message").invalid(errors, "", &fault);
+                let detail = format!("can have at most {NOTE_LENGTH_MAX} characters");
+                PathRef::root("message").invalid(errors, "", &detail);
             }
         }
     }

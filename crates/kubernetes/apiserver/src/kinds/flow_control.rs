@@ -60,8 +60,8 @@ impl Strategy for FlowSchema {
             rules::subdomain(level, &at.field("name"), errors);
         }
         let rules_at = SPEC.field("rules");
-        for (place, rule) in spec["rules"].items().iter().enumerate() {
-            flow_rule(rule, &rules_at.index(place), errors);
+        for (index, rule) in spec["rules"].items().iter().enumerate() {
+            flow_rule(rule, &rules_at.index(index), errors);
         }
         condition_types(&object["status"], errors);
     }
@@ -81,10 +81,10 @@ fn condition_types(status: &Value, errors: &mut ErrorList) {
     let list = status["conditions"].items();
     let root = PathRef::root("status");
     let root = root.field("conditions");
-    for (place, condition) in list.iter().enumerate() {
+    for (index, condition) in list.iter().enumerate() {
         let kind = condition["type"].str();
-        let at = root.index(place);
-        if list[..place].iter().any(|other| other["type"].str() == kind) {
+        let at = root.index(index);
+        if list[..index].iter().any(|other| other["type"].str() == kind) {
             at.field("type").duplicate(errors, kind);
         }
         if kind.is_empty() {
@@ -95,8 +95,8 @@ fn condition_types(status: &Value, errors: &mut ErrorList) {
 
 fn flow_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let subjects_at = at.field("subjects");
-    for (place, found) in rule["subjects"].items().iter().enumerate() {
-        subject(found, &subjects_at.index(place), errors);
+    for (index, found) in rule["subjects"].items().iter().enumerate() {
+        subject(found, &subjects_at.index(index), errors);
     }
     if rule["subjects"].is_empty() {
         subjects_at.required(errors, "subjects must contain at least one value");
@@ -105,20 +105,20 @@ fn flow_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         at.required(errors, "at least one of resourceRules and nonResourceRules has to be non-empty");
     }
     let rules_at = at.field("resourceRules");
-    for (place, found) in rule["resourceRules"].items().iter().enumerate() {
-        resource_rule(found, &rules_at.index(place), errors);
+    for (index, found) in rule["resourceRules"].items().iter().enumerate() {
+        resource_rule(found, &rules_at.index(index), errors);
     }
     let rules_at = at.field("nonResourceRules");
-    for (place, found) in rule["nonResourceRules"].items().iter().enumerate() {
-        let at = rules_at.index(place);
+    for (index, found) in rule["nonResourceRules"].items().iter().enumerate() {
+        let at = rules_at.index(index);
         verbs(&found["verbs"], &at.field("verbs"), errors);
         let paths = &found["nonResourceURLs"];
         let at = at.field("nonResourceURLs");
         if paths.is_empty() {
             at.required(errors, "nonResourceURLs must contain at least one value");
         } else if !has_star(paths) {
-            for (place, path) in paths.items().iter().enumerate() {
-                non_resource_url(path.str(), &at.index(place), errors);
+            for (index, path) in paths.items().iter().enumerate() {
+                non_resource_url(path.str(), &at.index(index), errors);
             }
         } else if paths.items().len() > 1 {
             at.invalid(errors, paths, "if '*' is present, must not specify other non-resource URLs");
@@ -150,7 +150,8 @@ fn subject(subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         rules::subdomain(name, &own_at.field("name"), errors);
     }
     if own == "serviceAccount" && !found.is_null() {
-        let (namespace, at) = (found["namespace"].str(), own_at.field("namespace"));
+        let namespace = found["namespace"].str();
+        let at = own_at.field("namespace");
         if namespace.is_empty() {
             at.required(errors, "must specify namespace for service account");
         } else {
@@ -194,7 +195,8 @@ fn resource_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             at.invalid(errors, list, &format!("if '*' is present, must not specify other {many}"));
         }
     }
-    let (namespaces, at) = (&rule["namespaces"], at.field("namespaces"));
+    let namespaces = &rule["namespaces"];
+    let at = at.field("namespaces");
     if namespaces.is_empty() && !rule["clusterScope"].bool() {
         let detail = "resource rules that are not cluster scoped must supply at least one namespace";
         at.required(errors, detail);
@@ -203,10 +205,10 @@ fn resource_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             at.invalid(errors, namespaces, "if '*' is present, must not specify other namespaces");
         }
     } else {
-        for (place, name) in namespaces.items().iter().enumerate() {
-            for fault in names::dns1123_label_errors(name.str()) {
-                let fault = format!("each member of this list must be '*' or a DNS-1123 label; {fault}");
-                at.index(place).invalid(errors, name.str(), &fault);
+        for (index, name) in namespaces.items().iter().enumerate() {
+            for detail in names::dns1123_label_errors(name.str()) {
+                let detail = format!("each member of this list must be '*' or a DNS-1123 label; {detail}");
+                at.index(index).invalid(errors, name.str(), &detail);
             }
         }
     }
@@ -223,8 +225,8 @@ fn non_resource_url(path: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
             "wildcard can only do suffix matching",
         ),
     ];
-    if let Some((_, fault)) = rules.iter().find(|(broken, _)| *broken) {
-        at.invalid(errors, path, fault);
+    if let Some((_, detail)) = rules.iter().find(|(broken, _)| *broken) {
+        at.invalid(errors, path, detail);
     }
 }
 
@@ -255,7 +257,9 @@ impl Strategy for PriorityLevel {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (spec, kind, type_at) = (&object["spec"], object["spec"]["type"].str(), SPEC.field("type"));
+        let spec = &object["spec"];
+        let kind = object["spec"]["type"].str();
+        let type_at = SPEC.field("type");
         if (object.name() == "exempt") != (kind == "Exempt") {
             type_at.invalid(errors, kind, "must be 'Exempt' if and only if `name` is 'exempt'");
         }
@@ -314,7 +318,8 @@ fn limits(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     shares(level, at, errors);
     let response = &level["limitResponse"];
     let response_at = at.field("limitResponse");
-    let (queuing, queuing_at) = (&response["queuing"], response_at.field("queuing"));
+    let queuing = &response["queuing"];
+    let queuing_at = response_at.field("queuing");
     match response["type"].str() {
         "Reject" if !queuing.is_null() => {
             queuing_at.forbidden(errors, "must be nil if limited.limitResponse.type is not Limited");
@@ -329,8 +334,8 @@ fn limits(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     lendable(level, at, errors);
     let borrowed = level["borrowingLimitPercent"].int();
     if borrowed < 0 {
-        let fault = "if specified, must be a non-negative integer";
-        at.field("borrowingLimitPercent").invalid(errors, borrowed, fault);
+        let detail = "if specified, must be a non-negative integer";
+        at.field("borrowingLimitPercent").invalid(errors, borrowed, detail);
     }
 }
 
@@ -351,10 +356,10 @@ fn queues(queuing: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     } else if hand > queues {
         hand_at.invalid(errors, hand, &format!("should not be greater than queues ({queues})"));
     } else if needs_more_bits(queues, hand) {
-        let fault = format!(
+        let detail = format!(
             "required entropy bits of deckSize {queues} and handSize {hand} should not be greater than {HASH_BITS}"
         );
-        hand_at.invalid(errors, hand, &fault);
+        hand_at.invalid(errors, hand, &detail);
     }
 }
 
@@ -369,7 +374,7 @@ mod tests {
     use super::needs_more_bits;
 
     #[test]
-    fn hands_fit_into_a_hash() {
+    fn hand_size_is_limited_by_hash_bits() {
         assert!(!needs_more_bits(64, 8));
         assert!(!needs_more_bits(64, 10));
         assert!(needs_more_bits(64, 11));

@@ -196,7 +196,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn structs_are_shown_with_all_that_is_empty() {
+    fn structs_are_printed_with_empty_fields() {
         assert_eq!(
             shown("core.SeccompProfile", &value!({"type": "RuntimeDefault", "localhostProfile": "<x>"})),
             "{\"Type\":\"RuntimeDefault\",\"LocalhostProfile\":\"\\u003cx\\u003e\"}"

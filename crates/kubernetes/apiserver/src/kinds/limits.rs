@@ -75,14 +75,17 @@ impl Strategy for ResourceQuota {
             if hard[request.as_str()].is_null() && matches!(name, "cpu" | "memory") {
                 name.clone_into(&mut request);
             }
-            let asked = &hard[request.as_str()];
+            let requested = &hard[request.as_str()];
             let most = &hard[limit.as_str()];
-            if !asked.is_null() && !most.is_null() && resource_lists::read(asked) > resource_lists::read(most)
+            if !requested.is_null()
+                && !most.is_null()
+                && resource_lists::read(requested) > resource_lists::read(most)
             {
-                let asked = asked.str();
+                let requested = requested.str();
                 let most = most.str();
-                warnings
-                    .push(format!("ResourceQuota {request} ({asked}) should be less than {limit} ({most})"));
+                warnings.push(format!(
+                    "ResourceQuota {request} ({requested}) should be less than {limit} ({most})"
+                ));
             }
         }
     }
@@ -110,7 +113,8 @@ fn misfits(scope: &str, hard: &Value) -> usize {
 }
 
 fn scopes(spec: &Value, errors: &mut ErrorList) {
-    let (scopes, at) = (&spec["scopes"], SPEC.field("scopes"));
+    let scopes = &spec["scopes"];
+    let at = SPEC.field("scopes");
     for scope in scopes.items() {
         if !SCOPES.contains(&scope.str()) {
             at.invalid(errors, scopes, "unsupported scope");
@@ -141,25 +145,30 @@ fn scope_selector(spec: &Value, errors: &mut ErrorList) {
     let at = SPEC.field("scopeSelector");
     let at = at.field("matchExpressions");
     let expressions = selector["matchExpressions"].items();
+
     for rule in expressions {
         let scope = rule["scopeName"].str();
         let operator = rule["operator"].str();
         let values = &rule["values"];
+
         if !SCOPES.contains(&scope) {
             at.field("scopeName").invalid(errors, scope, "unsupported scope");
         }
+        // The error is repeated for each resource that the scope does not apply to.
         for _ in 0..misfits(scope, &spec["hard"]) {
             let shown = super::go_format::shown("core.ScopeSelector", selector);
-            let fault = "unsupported scope applied to resource";
-            errors.push(FieldError::invalid_shown(&at, &shown, fault));
+            let detail = "unsupported scope applied to resource";
+            errors.push(FieldError::invalid_shown(&at, &shown, detail));
         }
+
         let is_plain = SCOPES.contains(&scope) && !matches!(scope, "PriorityClass" | "VolumeAttributesClass");
         if is_plain && operator != "Exists" {
-            let fault = "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, \
+            let detail = "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, \
                          ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, \
                          ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";
-            at.field("operator").invalid(errors, operator, fault);
+            at.field("operator").invalid(errors, operator, detail);
         }
+
         match operator {
             "In" | "NotIn" if values.is_empty() => {
                 let detail =
@@ -167,14 +176,15 @@ fn scope_selector(spec: &Value, errors: &mut ErrorList) {
                 at.field("values").required(errors, detail);
             }
             "Exists" | "DoesNotExist" if !values.is_empty() => {
-                let fault =
+                let detail =
                     "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope selector";
-                at.field("values").invalid(errors, values, fault);
+                at.field("values").invalid(errors, values, detail);
             }
             "In" | "NotIn" | "Exists" | "DoesNotExist" => {}
             _ => at.field("operator").invalid(errors, operator, "not a valid selector operator"),
         }
     }
+
     conflicts(expressions.iter().map(|rule| rule["scopeName"].str()), &spec["scopes"], &at, errors);
 }
 
@@ -213,10 +223,11 @@ impl Strategy for LimitRange {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (limits, at) = (object["spec"]["limits"].items(), SPEC.field("limits"));
-        for (place, limit) in limits.iter().enumerate() {
-            let at = at.index(place);
-            validate_limit(limit, &limits[..place], &at, errors);
+        let limits = object["spec"]["limits"].items();
+        let at = SPEC.field("limits");
+        for (index, limit) in limits.iter().enumerate() {
+            let at = at.index(index);
+            validate_limit(limit, &limits[..index], &at, errors);
         }
     }
 }
@@ -237,6 +248,7 @@ fn validate_limit(limit: &Value, before: &[Value], at: &PathRef<'_>, errors: &mu
     if before.iter().any(|other| other["type"].str() == kind) {
         kind_at.duplicate(errors, kind);
     }
+
     let allowed =
         if matches!(kind, "Pod" | "Container") { AllowedResources::Container } else { AllowedResources::Any };
     let mut keys: Vec<&str> = Vec::new();
@@ -261,6 +273,7 @@ fn validate_limit(limit: &Value, before: &[Value], at: &PathRef<'_>, errors: &mu
             keys.push(key.as_str());
         }
     }
+
     keys.sort_unstable();
     keys.dedup();
     for key in keys {
@@ -277,6 +290,7 @@ fn compare(limit: &Value, key: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
         (!found.is_null() && !ignored).then(|| resource_lists::read(found))
     };
     let [max, min, default, request, ratio] = MAPS.map(amount);
+
     let mut exceeds =
         |low: (Option<Quantity>, &str), high: (Option<Quantity>, &str), map: &str, shown_low: bool| {
             if let (Some(less), Some(more)) = (low.0, high.0)
@@ -293,6 +307,7 @@ fn compare(limit: &Value, key: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     exceeds((request, "default request"), (default, "default limit"), "defaultRequest", true);
     exceeds((min, "min"), (default, "default"), "default", true);
     exceeds((default, "default"), (max, "max"), "default", false);
+
     if let Some(ratio) = ratio {
         let ratio_at = at.field("maxLimitRequestRatio");
         let ratio_at = ratio_at.key(key);
@@ -307,6 +322,7 @@ fn compare(limit: &Value, key: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
             }
         }
     }
+
     if let (Some(default), Some(request)) = (default, request)
         && !resource_lists::can_overcommit(key)
         && default != request

@@ -63,14 +63,16 @@ fn range((start, end): (usize, usize)) -> String {
 /// Cuts the texts into parts that are equal and parts that are not.
 fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
     let mut places: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (place, line) in b.iter().enumerate() {
-        places.entry(line).or_default().push(place);
+    for (index, line) in b.iter().enumerate() {
+        places.entry(line).or_default().push(index);
     }
     if b.len() >= POPULAR_FROM {
         places.retain(|_, found| found.len() <= b.len() / 100 + 1);
     }
+
     let mut runs = Vec::new();
     // An explicit stack of the remaining ranges, so that no input can overflow the call stack.
+    // `Err` is a range that is still to be searched, and `Ok` a run to emit.
     let mut open = vec![Err((0, a.len(), 0, b.len()))];
     while let Some(next) = open.pop() {
         let (a0, a1, b0, b1) = match next {
@@ -80,12 +82,14 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
             }
             Err(area) => area,
         };
+
         let run = longest(a, b, &places, (a0, a1, b0, b1));
         if run.len == 0 {
             continue;
         }
         let a_end = run.a + run.len;
         let b_end = run.b + run.len;
+        // Pushed from right to left, so that the runs come out in order.
         if a_end < a1 && b_end < b1 {
             open.push(Err((a_end, a1, b_end, b1)));
         }
@@ -94,6 +98,7 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
             open.push(Err((a0, run.a, b0, run.b)));
         }
     }
+
     let mut parts: Vec<Part> = Vec::new();
     let mut i = 0;
     let mut j = 0;
@@ -106,6 +111,7 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
             parts.push(Part { is_equal: true, a: (run.a, i), b: (run.b, j) });
         }
     }
+
     parts
 }
 
@@ -186,7 +192,7 @@ mod tests {
     use super::difference;
 
     #[test]
-    fn differences_are_shown_with_three_lines_around() {
+    fn diffs_have_three_lines_of_context() {
         let old = "a\nb\nc\nd\ne\nf\ng\nh\ni\nj\nk\nl\nm";
         let new = "a\nB\nc\nd\ne\nf\ng\nh\ni\nj\nk\nm\nn";
         let expected = "@@ -1,5 +1,5 @@\n a\n-b\n+B\n c\n d\n e\n@@ -9,5 +9,5 @@\n i\n j\n k\n-l\n m\n+n\n";

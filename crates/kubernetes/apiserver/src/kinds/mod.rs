@@ -33,6 +33,7 @@ mod strategy;
 mod template;
 mod workload;
 
+use object::Value;
 use schema::Resource;
 
 pub(crate) use addresses::canonical_address_errors as address_errors;
@@ -44,9 +45,15 @@ pub(crate) use cluster::validate_finalizers as validate_namespace_finalizers;
 pub(crate) use conversion::{from_removed_version, stored_resource, to_stored, to_version};
 pub(crate) use pod::update::{part_of_pod, validate_ephemeral_containers, validate_resize};
 pub(crate) use pod::{is_ready as pod_is_ready, set_condition as set_pod_condition};
-pub(crate) use rules::annotation_key_errors;
+pub(crate) use rules::{annotation_key_errors, path_segment_errors};
 pub(crate) use service::{needs_health_port, settle_families};
 pub(crate) use strategy::Strategy;
+
+/// Returns whether an object has a condition of this type whose status is `True`.
+fn has_condition(object: &Value, kind: &str) -> bool {
+    let conditions = object["status"]["conditions"].items();
+    conditions.iter().any(|condition| condition["type"] == kind && condition["status"] == "True")
+}
 
 /// The strategy of a kind without its own logic.
 struct Plain;

@@ -34,8 +34,8 @@ impl Strategy for Ingress {
         let old = &object["metadata"]["annotations"][CLASS];
         let new = &object["spec"]["ingressClassName"];
         if !old.is_null() && !new.is_null() && old != new {
-            let fault = "must match `ingressClassName` when both are specified";
-            PathRef::root("annotations").field(CLASS).invalid(errors, old.str(), fault);
+            let detail = "must match `ingressClassName` when both are specified";
+            PathRef::root("annotations").field(CLASS).invalid(errors, old.str(), detail);
         }
     }
 
@@ -52,9 +52,9 @@ impl Strategy for Ingress {
         let list = |object: &'_ Value| object["status"]["loadBalancer"]["ingress"].clone();
         let now = list(new);
         let before = list(old);
-        for (place, entry) in now.items().iter().enumerate() {
-            service::balancer_address(entry, &before, &at.index(place), errors);
-            service::balancer_name(entry["hostname"].str(), &at.index(place), errors);
+        for (index, entry) in now.items().iter().enumerate() {
+            service::balancer_address(entry, &before, &at.index(index), errors);
+            service::balancer_name(entry["hostname"].str(), &at.index(index), errors);
         }
     }
 
@@ -78,9 +78,10 @@ fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
     if !default.is_null() {
         backend(default, &SPEC.field("defaultBackend"), errors);
     }
+
     let rules_at = SPEC.field("rules");
-    for (place, rule) in rules.iter().enumerate() {
-        let at = rules_at.index(place);
+    for (index, rule) in rules.iter().enumerate() {
+        let at = rules_at.index(index);
         let name = rule["host"].str();
         if !name.is_empty() {
             if addresses::parse(name).is_some() {
@@ -88,6 +89,7 @@ fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
             }
             host(name, &at.field("host"), errors);
         }
+
         let http = &rule["http"];
         if http.is_null() {
             continue;
@@ -97,19 +99,21 @@ fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
         if http["paths"].is_empty() {
             at.required(errors, "");
         }
-        for (place, entry) in http["paths"].items().iter().enumerate() {
-            path(entry, &at.index(place), errors);
+        for (index, entry) in http["paths"].items().iter().enumerate() {
+            path(entry, &at.index(index), errors);
         }
     }
+
     let tls_at = SPEC.field("tls");
-    for (place, tls) in spec["tls"].items().iter().enumerate() {
-        let at = tls_at.index(place);
+    for (index, tls) in spec["tls"].items().iter().enumerate() {
+        let at = tls_at.index(index);
         let hosts_at = at.field("hosts");
-        for (place, name) in tls["hosts"].items().iter().enumerate() {
-            host(name.str(), &hosts_at.index(place), errors);
+        for (index, name) in tls["hosts"].items().iter().enumerate() {
+            host(name.str(), &hosts_at.index(index), errors);
         }
         super::rules::any_subdomain(tls["secretName"].str(), &at.field("secretName"), errors);
     }
+
     if !spec["ingressClassName"].is_null() {
         super::rules::subdomain(spec["ingressClassName"].str(), &SPEC.field("ingressClassName"), errors);
     }
@@ -122,16 +126,18 @@ fn host(name: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     let good = name.strip_prefix("*.").is_some_and(|rest| names::dns1123_subdomain_errors(rest).is_empty());
     if !good {
-        let fault = "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must \
+        let detail = "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must \
                      consist of lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character \
                      (e.g. '*.example.com', regex used for validation is \
                      '\\*\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')";
-        at.invalid(errors, name, fault);
+        at.invalid(errors, name, detail);
     }
 }
 
 fn path(entry: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (kind, path, path_at) = (&entry["pathType"], entry["path"].str(), at.field("path"));
+    let kind = &entry["pathType"];
+    let path = entry["path"].str();
+    let path_at = at.field("path");
     if kind.is_null() {
         return at.field("pathType").required(errors, "pathType must be specified");
     }
@@ -207,18 +213,21 @@ impl Strategy for IngressClass {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
-        let (controller, at) = (spec["controller"].str(), SPEC.field("controller"));
+        let controller = spec["controller"].str();
+        let at = SPEC.field("controller");
         if controller.len() > CONTROLLER_LENGTH_MAX {
             errors.push(FieldError::too_long(&at, CONTROLLER_LENGTH_MAX));
         }
         rules::domain_path(controller, &at, errors);
-        let (parameters, at) = (&spec["parameters"], SPEC.field("parameters"));
+        let parameters = &spec["parameters"];
+        let at = SPEC.field("parameters");
         if parameters.is_null() {
             return;
         }
         typed_reference(parameters, &at, errors);
-        let (scope, namespace, namespace_at) =
-            (&parameters["scope"], &parameters["namespace"], at.field("namespace"));
+        let scope = &parameters["scope"];
+        let namespace = &parameters["namespace"];
+        let namespace_at = at.field("namespace");
         rules::one_of(scope, &["Cluster", "Namespace"], &at.field("scope"), errors);
         match (scope.str(), namespace.as_str()) {
             ("Namespace", None) => {
@@ -265,15 +274,15 @@ impl Strategy for NetworkPolicy {
         rules::selector(&spec["podSelector"], &SPEC.field("podSelector"), errors);
         for (direction, peers) in [("ingress", "from"), ("egress", "to")] {
             let at = SPEC.field(direction);
-            for (place, rule) in spec[direction].items().iter().enumerate() {
-                let at = at.index(place);
+            for (index, rule) in spec[direction].items().iter().enumerate() {
+                let at = at.index(index);
                 let ports_at = at.field("ports");
-                for (place, port) in rule["ports"].items().iter().enumerate() {
-                    policy_port(port, &ports_at.index(place), errors);
+                for (index, port) in rule["ports"].items().iter().enumerate() {
+                    policy_port(port, &ports_at.index(index), errors);
                 }
                 let peers_at = at.field(peers);
-                for (place, peer) in rule[peers].items().iter().enumerate() {
-                    policy_peer(peer, &peers_at.index(place), errors);
+                for (index, peer) in rule[peers].items().iter().enumerate() {
+                    policy_peer(peer, &peers_at.index(index), errors);
                 }
             }
         }
@@ -282,25 +291,25 @@ impl Strategy for NetworkPolicy {
         if types.items().len() > 2 {
             return at.invalid(errors, types, "may not specify more than two policyTypes");
         }
-        for (place, kind) in types.items().iter().enumerate() {
-            rules::one_of(kind, &["Ingress", "Egress"], &at.index(place), errors);
+        for (index, kind) in types.items().iter().enumerate() {
+            rules::one_of(kind, &["Ingress", "Egress"], &at.index(index), errors);
         }
     }
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
         for (direction, peers) in [("ingress", "from"), ("egress", "to")] {
             let at = SPEC.field(direction);
-            for (place, rule) in new["spec"][direction].items().iter().enumerate() {
-                let at = at.index(place);
+            for (index, rule) in new["spec"][direction].items().iter().enumerate() {
+                let at = at.index(index);
                 let at = at.field(peers);
-                for (place, peer) in rule[peers].items().iter().enumerate() {
+                for (index, peer) in rule[peers].items().iter().enumerate() {
                     let block = &peer["ipBlock"];
-                    let at = at.index(place);
+                    let at = at.index(index);
                     let at = at.field("ipBlock");
                     addresses::warn_range(block["cidr"].str(), &at.field("cidr"), warnings);
                     let except_at = at.field("except");
-                    for (place, except) in block["except"].items().iter().enumerate() {
-                        addresses::warn_range(except.str(), &except_at.index(place), warnings);
+                    for (index, except) in block["except"].items().iter().enumerate() {
+                        addresses::warn_range(except.str(), &except_at.index(index), warnings);
                     }
                 }
             }
@@ -362,8 +371,8 @@ fn ip_block(block: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     addresses::range(text, &at.field("cidr"), errors);
     let Some(range) = Range::parse(text) else { return };
     let except_at = at.field("except");
-    for (place, except) in block["except"].items().iter().enumerate() {
-        let at = except_at.index(place);
+    for (index, except) in block["except"].items().iter().enumerate() {
+        let at = except_at.index(index);
         addresses::range(except.str(), &at, errors);
         if Range::parse(except.str()).is_some_and(|inner| !range.holds(inner)) {
             at.invalid(errors, except.str(), "must be a strict subset of `cidr`");
@@ -425,16 +434,16 @@ impl Strategy for ServiceCidr {
             let shown = go_format::shown("networking.ServiceCIDRSpec", &object["spec"]);
             return errors.push(FieldError::invalid_shown(&at, &shown, "may only hold up to 2 values"));
         }
-        for (place, range) in ranges.iter().enumerate() {
-            addresses::canonical_range(range.str(), &at.index(place), errors);
+        for (index, range) in ranges.iter().enumerate() {
+            addresses::canonical_range(range.str(), &at.index(index), errors);
         }
         let families: Vec<bool> = ranges.iter().map(|range| range.str().contains(':')).collect();
         if let [first, second] = families[..]
             && first == second
         {
-            let fault =
+            let detail =
                 "may specify no more than one IP for each IP family, i.e 192.168.0.0/24 and 2001:db8::/64";
-            at.invalid(errors, &object["spec"]["cidrs"], fault);
+            at.invalid(errors, &object["spec"]["cidrs"], detail);
         }
     }
 
@@ -447,8 +456,8 @@ impl Strategy for ServiceCidr {
         if !grows && now.len() != before.len() {
             return at.invalid(errors, &new["spec"]["cidrs"], rules::IMMUTABLE);
         }
-        for (place, (now, before)) in now.iter().zip(before).enumerate() {
-            rules::unchanged(now, before, &at.index(place), errors);
+        for (index, (now, before)) in now.iter().zip(before).enumerate() {
+            rules::unchanged(now, before, &at.index(index), errors);
         }
         if grows {
             self.validate(new, errors);

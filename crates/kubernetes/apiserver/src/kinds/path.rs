@@ -54,7 +54,7 @@ impl<'a> PathRef<'a> {
 
     /// Adds an invalid-value error for each message.
     pub fn messages(&self, errors: &mut ErrorList, found: &str, messages: Vec<String>) {
-        errors.extend(messages.iter().map(|fault| FieldError::invalid(self, found, fault)));
+        errors.extend(messages.iter().map(|detail| FieldError::invalid(self, found, detail)));
     }
 
     pub fn unsupported(&self, errors: &mut ErrorList, found: impl ErrorValue, supported: &[&str]) {
@@ -86,7 +86,7 @@ mod tests {
     use super::PathRef;
 
     #[test]
-    fn paths_read_as_the_api_server_writes_them() {
+    fn field_paths_match_the_api_server() {
         let object = PathRef::root("");
         let containers = object.field("spec").field("containers").to_string();
         assert_eq!(containers, "spec.containers");

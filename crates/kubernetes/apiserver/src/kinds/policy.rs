@@ -36,8 +36,8 @@ impl Strategy for PodDisruptionBudget {
         let spec = &object["spec"];
         if !spec["minAvailable"].is_null() && !spec["maxUnavailable"].is_null() {
             let shown = go_format::shown("policy.PodDisruptionBudgetSpec", spec);
-            let fault = "minAvailable and maxUnavailable cannot be both set";
-            errors.push(FieldError::invalid_shown(&SPEC, &shown, fault));
+            let detail = "minAvailable and maxUnavailable cannot be both set";
+            errors.push(FieldError::invalid_shown(&SPEC, &shown, detail));
         }
         for field in ["minAvailable", "maxUnavailable"] {
             rules::amount_or_percent(&spec[field], &SPEC.field(field), errors);
@@ -76,7 +76,7 @@ impl Strategy for PriorityClass {
         let name = object.name();
         let priority = object["value"].int();
         if name.starts_with("system-") {
-            let fault = match SYSTEM_CLASSES.iter().find(|(known, _)| *known == name) {
+            let problem = match SYSTEM_CLASSES.iter().find(|(known, _)| *known == name) {
                 None => Some(format!("{name} is not a known system priority class")),
                 Some((_, value)) if *value != priority => {
                     Some(format!("value of {name} PriorityClass must be {value}"))
@@ -86,10 +86,10 @@ impl Strategy for PriorityClass {
                 }
                 Some(_) => None,
             };
-            if let Some(fault) = fault {
+            if let Some(problem) = problem {
                 let at = PathRef::root("metadata");
                 let detail = format!(
-                    "priority class names with 'system-' prefix are reserved for system use only. error: {fault}"
+                    "priority class names with 'system-' prefix are reserved for system use only. error: {problem}"
                 );
                 at.field("name").forbidden(errors, &detail);
             }

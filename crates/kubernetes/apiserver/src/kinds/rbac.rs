@@ -24,8 +24,8 @@ impl Strategy for Role {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let root = PathRef::root("rules");
-        for (place, rule) in object["rules"].items().iter().enumerate() {
-            self.validate_rule(rule, &root.index(place), errors);
+        for (index, rule) in object["rules"].items().iter().enumerate() {
+            self.validate_rule(rule, &root.index(index), errors);
         }
         let aggregation = &object["aggregationRule"];
         let at = PathRef::root("aggregationRule");
@@ -36,10 +36,10 @@ impl Strategy for Role {
         if aggregation["clusterRoleSelectors"].is_empty() {
             at.required(errors, "at least one clusterRoleSelector required if aggregationRule is non-nil");
         }
-        for (place, selector) in aggregation["clusterRoleSelectors"].items().iter().enumerate() {
-            rules::selector(selector, &at.index(place), errors);
+        for (index, selector) in aggregation["clusterRoleSelectors"].items().iter().enumerate() {
+            rules::selector(selector, &at.index(index), errors);
             if Selector::from_label_selector(selector).is_err() {
-                at.index(place).invalid(errors, &Value::Null, "invalid label selector.");
+                at.index(index).invalid(errors, &Value::Null, "invalid label selector.");
             }
         }
     }
@@ -100,8 +100,8 @@ impl Strategy for Binding {
         rules::one_of(&role["kind"], kinds, &at.field("kind"), errors);
         rules::given_segment(role["name"].str(), &at.field("name"), errors);
         let root = PathRef::root("subjects");
-        for (place, subject) in object["subjects"].items().iter().enumerate() {
-            self.validate_subject(subject, &root.index(place), errors);
+        for (index, subject) in object["subjects"].items().iter().enumerate() {
+            self.validate_subject(subject, &root.index(index), errors);
         }
     }
 

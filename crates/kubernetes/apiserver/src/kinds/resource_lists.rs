@@ -140,17 +140,21 @@ pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'
     let requests = &resources["requests"];
     let limits_at = at.field("limits");
     let requests_at = at.field("requests");
+
     for (key, value) in limits.entries() {
         let at = limits_at.key(key.as_str());
         name(key.as_str(), allowed, &at, errors);
         quantity(key.as_str(), value, &at, errors);
         whole_pages(key.as_str(), value, &at, errors);
     }
+
     for (key, value) in requests.entries() {
-        let (key, at) = (key.as_str(), requests_at.key(key.as_str()));
+        let key = key.as_str();
+        let at = requests_at.key(key);
         name(key, allowed, &at, errors);
         quantity(key, value, &at, errors);
-        let asked = read(value);
+
+        let requested = read(value);
         let limit = &limits[key];
         if limit.is_null() {
             if !can_overcommit(key) {
@@ -158,18 +162,19 @@ pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'
             }
         } else {
             let allowed = read(limit);
-            let relation = if !can_overcommit(key) && asked != allowed {
+            let relation = if !can_overcommit(key) && requested != allowed {
                 Some("equal to")
             } else {
-                (asked > allowed).then_some("less than or equal to")
+                (requested > allowed).then_some("less than or equal to")
             };
             if let Some(relation) = relation {
                 let detail = format!("must be {relation} {key} limit of {allowed}");
-                requests_at.invalid(errors, &*asked.to_string(), &detail);
+                requests_at.invalid(errors, &*requested.to_string(), &detail);
             }
         }
         whole_pages(key, value, &at, errors);
     }
+
     let has = |wanted: fn(&str) -> bool| {
         limits.entries().chain(requests.entries()).any(|(key, _)| wanted(key.as_str()))
     };
@@ -191,8 +196,8 @@ fn whole_pages(name: &str, value: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
 /// Validates a container's resource claims against those of the pod, which are `known`.
 pub fn claims(claims: &Value, known: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
-    for (place, claim) in claims.items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, claim) in claims.items().iter().enumerate() {
+        let at = at.index(index);
         let name = claim["name"].str();
         let request = claim["request"].str();
         if name.is_empty() {

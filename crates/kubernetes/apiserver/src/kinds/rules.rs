@@ -12,8 +12,6 @@ const CONFIG_KEY_LENGTH_MAX: usize = 253;
 const REASON_LENGTH_MAX: usize = 1024;
 /// The maximum length of a condition's message.
 const MESSAGE_LENGTH_MAX: usize = 32 * 1024;
-/// The maximum total size of an object's annotations.
-const ANNOTATION_BYTES_MAX: usize = 256 * 1024;
 pub const NEGATIVE: &str = "must be greater than or equal to 0";
 pub const IMMUTABLE: &str = "field is immutable";
 
@@ -129,7 +127,7 @@ pub fn port_name_errors(name: &str) -> Vec<String> {
         (name.contains("--"), "must not contain consecutive hyphens"),
         (name.starts_with('-') || name.ends_with('-'), "must not begin or end with a hyphen"),
     ];
-    rules.iter().filter(|(broken, _)| *broken).map(|(_, fault)| (*fault).to_owned()).collect()
+    rules.iter().filter(|(broken, _)| *broken).map(|(_, detail)| (*detail).to_owned()).collect()
 }
 
 /// Returns the errors of a ConfigMap or Secret key.
@@ -159,9 +157,9 @@ pub fn variable_name_errors(name: &str) -> Vec<String> {
         return vec!["environment variable name must be non-empty".to_owned()];
     }
     let good = name.bytes().all(|b| (b' '..=b'~').contains(&b) && b != b'=');
-    let fault =
+    let detail =
         "a valid environment variable name must consist only of printable ASCII characters other than '='";
-    if good { Vec::new() } else { vec![fault.to_owned()] }
+    if good { Vec::new() } else { vec![detail.to_owned()] }
 }
 
 /// Returns the errors of a name that is used as a URL path segment.
@@ -213,22 +211,11 @@ pub fn annotation_key_errors(key: &str) -> Vec<String> {
     if errors.is_empty() { errors } else { names::qualified_name_errors(&key.to_lowercase()) }
 }
 
-pub fn annotations(annotations: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let mut bytes = 0;
-    for (key, text) in annotations.entries() {
-        bytes += key.as_str().len() + text.str().len();
-        at.messages(errors, key.as_str(), annotation_key_errors(key.as_str()));
-    }
-    if bytes > ANNOTATION_BYTES_MAX {
-        errors.push(FieldError::too_long(at, ANNOTATION_BYTES_MAX));
-    }
-}
-
 pub fn selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     labels(&selector["matchLabels"], &at.field("matchLabels"), errors);
     let expressions = at.field("matchExpressions");
-    for (place, rule) in selector["matchExpressions"].items().iter().enumerate() {
-        let at = expressions.index(place);
+    for (index, rule) in selector["matchExpressions"].items().iter().enumerate() {
+        let at = expressions.index(index);
         let values = at.field("values");
         match rule["operator"].str() {
             "In" | "NotIn" if rule["values"].items().is_empty() => {
@@ -242,8 +229,8 @@ pub fn selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             other => at.field("operator").invalid(errors, other, "not a valid selector operator"),
         }
         qualified(rule["key"].str(), &at.field("key"), errors);
-        for (place, text) in rule["values"].items().iter().enumerate() {
-            values.index(place).messages(errors, text.str(), names::label_value_errors(text.str()));
+        for (index, text) in rule["values"].items().iter().enumerate() {
+            values.index(index).messages(errors, text.str(), names::label_value_errors(text.str()));
         }
     }
 }
@@ -319,14 +306,15 @@ pub fn bare_number(amount: &Value) -> i64 {
 /// Upstream: `ValidateConditions` of `k8s.io/apimachinery/pkg/apis/meta/v1/validation`.
 pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = list.items();
-    for (place, condition) in list.iter().enumerate() {
-        let at = at.index(place);
+    for (index, condition) in list.iter().enumerate() {
+        let at = at.index(index);
         let kind = condition["type"].str();
-        if list[..place].iter().any(|other| other["type"].str() == kind) {
+        if list[..index].iter().any(|other| other["type"].str() == kind) {
             at.field("type").duplicate(errors, kind);
         }
         qualified(kind, &at.field("type"), errors);
         one_of(&condition["status"], &["False", "True", "Unknown"], &at.field("status"), errors);
+
         let generation = condition["observedGeneration"].int();
         if generation < 0 {
             at.field("observedGeneration").invalid(
@@ -338,19 +326,22 @@ pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         if condition["lastTransitionTime"].is_null() {
             at.field("lastTransitionTime").required(errors, "");
         }
-        let (reason, reason_at) = (condition["reason"].str(), at.field("reason"));
+
+        let reason = condition["reason"].str();
+        let reason_at = at.field("reason");
         if reason.is_empty() {
             reason_at.required(errors, "");
         } else if !is_reason(reason) {
-            let fault = "a condition reason must start with alphabetic character, optionally followed by a string of \
+            let detail = "a condition reason must start with alphabetic character, optionally followed by a string of \
                          alphanumeric characters or '_,:', and must end with an alphanumeric character or '_' (e.g. \
                          'my_name',  or 'MY_NAME',  or 'MyName',  or 'ReasonA,ReasonB',  or 'ReasonA:ReasonB', regex \
                          used for validation is '[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?')";
-            reason_at.invalid(errors, reason, fault);
+            reason_at.invalid(errors, reason, detail);
         }
         if reason.len() > REASON_LENGTH_MAX {
             errors.push(FieldError::too_long(&reason_at, REASON_LENGTH_MAX));
         }
+
         if condition["message"].str().len() > MESSAGE_LENGTH_MAX {
             errors.push(FieldError::too_long(&at.field("message"), MESSAGE_LENGTH_MAX));
         }

@@ -17,8 +17,8 @@ pub fn zone_errors(name: &str) -> Vec<String> {
     }
     let mut messages = Vec::new();
     if name.eq_ignore_ascii_case("local") {
-        let fault = "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones";
-        messages.push(fault.to_owned());
+        let detail = "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones";
+        messages.push(detail.to_owned());
     }
     if Zone::named(name).is_none() {
         messages.push(unknown);

@@ -55,9 +55,11 @@ impl Strategy for Service {
         } else if spec["sessionAffinity"] == "ClientIP" {
             default_to(spec, &["sessionAffinityConfig", "clientIP", "timeoutSeconds"], 10_800);
         }
+
         if spec["type"].is_empty() {
             spec.set(&["type"], "ClusterIP");
         }
+
         each(spec, &["ports"], |port| {
             if port["protocol"].is_empty() {
                 port.set(&["protocol"], "TCP");
@@ -69,6 +71,7 @@ impl Strategy for Service {
             default_to(port, &["port"], 0);
             omit_zeros(port, &["nodePort", "name"]);
         });
+
         omit_zeros(
             spec,
             &[
@@ -80,6 +83,7 @@ impl Strategy for Service {
                 "externalTrafficPolicy",
             ],
         );
+
         if is_external(spec) {
             default_to(spec, &["externalTrafficPolicy"], "Cluster");
         }
@@ -153,8 +157,8 @@ impl Strategy for Service {
         if new["spec"]["type"] != "LoadBalancer" && !now.is_empty() {
             return at.forbidden(errors, "may only be used when `spec.type` is 'LoadBalancer'");
         }
-        for (place, entry) in now.items().iter().enumerate() {
-            let at = at.index(place);
+        for (index, entry) in now.items().iter().enumerate() {
+            let at = at.index(index);
             let ip = entry["ip"].str();
             let mode = &entry["ipMode"];
             let mode_at = at.field("ipMode");
@@ -298,22 +302,47 @@ fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {
         && mode != hints
     {
         let at = PathRef::root("metadata");
-        let fault = format!("must match annotations[{OLD_TOPOLOGY}] when both are specified");
-        at.field("annotations").key(TOPOLOGY).invalid(errors, mode.str(), &fault);
+        let detail = format!("must match annotations[{OLD_TOPOLOGY}] when both are specified");
+        at.field("annotations").key(TOPOLOGY).invalid(errors, mode.str(), &detail);
     }
-    let (ports, ports_at, kind) = (spec["ports"].items(), SPEC.field("ports"), spec["type"].str());
+
+    let ports = spec["ports"].items();
+    let ports_at = SPEC.field("ports");
+    let kind = spec["type"].str();
     if ports.is_empty() && !is_headless(spec) && kind != "ExternalName" {
         ports_at.required(errors, "");
     }
     by_type(spec, errors);
-    for (place, port) in ports.iter().enumerate() {
-        let at = ports_at.index(place);
+    validate_ports(ports, &ports_at, errors);
+
+    rules::labels(&spec["selector"], &SPEC.field("selector"), errors);
+    affinity(spec, errors);
+    families::validate(spec, &old["spec"], errors);
+    external_ips(spec, old, errors);
+
+    let kinds = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
+    rules::given_one_of(&spec["type"], &kinds, &SPEC.field("type"), errors);
+    node_ports(spec, &ports_at, errors);
+    source_ranges(service, old, errors);
+
+    let allocates = &spec["allocateLoadBalancerNodePorts"];
+    if !allocates.is_null() && kind != "LoadBalancer" {
+        let detail = "may only be used when `type` is 'LoadBalancer'";
+        SPEC.field("allocateLoadBalancerNodePorts").forbidden(errors, detail);
+    }
+    balancer_class(spec, errors);
+    traffic(service, errors);
+}
+
+fn validate_ports(ports: &[Value], ports_at: &PathRef<'_>, errors: &mut ErrorList) {
+    for (index, port) in ports.iter().enumerate() {
+        let at = ports_at.index(index);
         let name = port["name"].str();
         if name.is_empty() && ports.len() > 1 {
             at.field("name").required(errors, "");
         } else if !name.is_empty() {
             rules::label(name, &at.field("name"), errors);
-            if ports[..place].iter().any(|other| other["name"] == name) {
+            if ports[..index].iter().any(|other| other["name"] == name) {
                 at.field("name").duplicate(errors, name);
             }
         }
@@ -324,13 +353,14 @@ fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {
             rules::qualified(port["appProtocol"].str(), &at.field("appProtocol"), errors);
         }
     }
-    rules::labels(&spec["selector"], &SPEC.field("selector"), errors);
-    affinity(spec, errors);
-    families::validate(spec, &old["spec"], errors);
+}
+
+fn external_ips(spec: &Value, old: &Value, errors: &mut ErrorList) {
     let externals = SPEC.field("externalIPs");
-    for (place, ip) in spec["externalIPs"].items().iter().enumerate() {
-        let at = externals.index(place);
+    for (index, ip) in spec["externalIPs"].items().iter().enumerate() {
+        let at = externals.index(index);
         let before = errors.len();
+        // An address that the Service already has is not held to stricter format rules.
         if !old["spec"]["externalIPs"].items().contains(ip) {
             addresses::address(ip.str(), &at, errors);
         }
@@ -338,24 +368,13 @@ fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {
             addresses::endpoint(ip.str(), &at, errors);
         }
     }
-    let kinds = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
-    rules::given_one_of(&spec["type"], &kinds, &SPEC.field("type"), errors);
-    node_ports(spec, &ports_at, errors);
-    source_ranges(service, old, errors);
-    let allocates = &spec["allocateLoadBalancerNodePorts"];
-    if !allocates.is_null() && kind != "LoadBalancer" {
-        let fault = "may only be used when `type` is 'LoadBalancer'";
-        SPEC.field("allocateLoadBalancerNodePorts").forbidden(errors, fault);
-    }
-    balancer_class(spec, errors);
-    traffic(service, errors);
 }
 
 fn by_type(spec: &Value, errors: &mut ErrorList) {
     match spec["type"].str() {
         kind @ ("LoadBalancer" | "NodePort") if is_headless(spec) => {
-            let fault = format!("may not be set to 'None' for {kind} services");
-            SPEC.field("clusterIPs").index(0).invalid(errors, "None", &fault);
+            let detail = format!("may not be set to 'None' for {kind} services");
+            SPEC.field("clusterIPs").index(0).invalid(errors, "None", &detail);
         }
         "ExternalName" => {
             for field in ["clusterIPs", "ipFamilies", "ipFamilyPolicy"] {
@@ -381,8 +400,8 @@ fn affinity(spec: &Value, errors: &mut ErrorList) {
     } else if *kind == "ClientIP" {
         let seconds = &config["clientIP"]["timeoutSeconds"];
         if !(1..=AFFINITY_SECONDS_MAX).contains(&seconds.int()) {
-            let fault = format!("must be greater than 0 and less than {AFFINITY_SECONDS_MAX}");
-            at.field("clientIP").field("timeoutSeconds").invalid(errors, seconds, &fault);
+            let detail = format!("must be greater than 0 and less than {AFFINITY_SECONDS_MAX}");
+            at.field("clientIP").field("timeoutSeconds").invalid(errors, seconds, &detail);
         }
     }
 }
@@ -391,38 +410,38 @@ fn node_ports(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let ports = spec["ports"].items();
     let given = || ports.iter().enumerate().filter(|(_, port)| port["nodePort"].int() != 0);
     if spec["type"] == "ClusterIP" {
-        for (place, _) in given() {
-            let fault = "may not be used when `type` is 'ClusterIP'";
-            at.index(place).field("nodePort").forbidden(errors, fault);
+        for (index, _) in given() {
+            let detail = "may not be used when `type` is 'ClusterIP'";
+            at.index(index).field("nodePort").forbidden(errors, detail);
         }
     }
     let same = |a: &Value, b: &Value, field: &str| a["protocol"] == b["protocol"] && a[field] == b[field];
-    for (place, port) in given() {
-        if ports[..place].iter().any(|other| same(other, port, "nodePort")) {
-            at.index(place).field("nodePort").duplicate(errors, port["nodePort"].int());
+    for (index, port) in given() {
+        if ports[..index].iter().any(|other| same(other, port, "nodePort")) {
+            at.index(index).field("nodePort").duplicate(errors, port["nodePort"].int());
         }
     }
-    for (place, port) in ports.iter().enumerate() {
-        if ports[..place].iter().any(|other| same(other, port, "port")) {
+    for (index, port) in ports.iter().enumerate() {
+        if ports[..index].iter().any(|other| same(other, port, "port")) {
             let key = value!({"protocol": &port["protocol"], "port": &port["port"]});
             let shown = go_format::shown("core.ServicePort", &key);
-            errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
+            errors.push(FieldError::duplicate_shown(&at.index(index), &shown));
         }
     }
 }
 
 fn source_ranges(service: &Value, old: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
-    let fault = "may only be used when `type` is 'LoadBalancer'";
+    let detail = "may only be used when `type` is 'LoadBalancer'";
     let ranges = &spec["loadBalancerSourceRanges"];
     let at = SPEC.field("LoadBalancerSourceRanges");
     if !ranges.is_empty() {
         if spec["type"] != "LoadBalancer" {
-            at.forbidden(errors, fault);
+            at.forbidden(errors, detail);
         }
         let before = old["spec"]["loadBalancerSourceRanges"].items();
-        for (place, range) in ranges.items().iter().enumerate().filter(|(_, range)| !before.contains(range)) {
-            addresses::range(range.str().trim(), &at.index(place), errors);
+        for (index, range) in ranges.items().iter().enumerate().filter(|(_, range)| !before.contains(range)) {
+            addresses::range(range.str().trim(), &at.index(index), errors);
         }
         return;
     }
@@ -431,7 +450,7 @@ fn source_ranges(service: &Value, old: &Value, errors: &mut ErrorList) {
     let at = at.field("annotations");
     let at = at.key(SOURCE_RANGES);
     if spec["type"] != "LoadBalancer" {
-        at.forbidden(errors, fault);
+        at.forbidden(errors, detail);
     }
     if old["metadata"]["annotations"][SOURCE_RANGES] != *text && !text.str().trim().is_empty() {
         for range in text.str().split(',') {
@@ -459,53 +478,63 @@ fn traffic(service: &Value, errors: &mut ErrorList) {
             rules::port_number(port, &at, errors);
         }
     } else if port.int() != 0 {
-        let fault = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'";
-        at.invalid(errors, port.int(), fault);
+        let detail = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'";
+        at.invalid(errors, port.int(), detail);
     }
     let at = SPEC.field("internalTrafficPolicy");
     rules::any_one_of(&spec["internalTrafficPolicy"], &policies, &at, errors);
-    let ways = ["PreferClose", "PreferSameZone", "PreferSameNode"];
-    rules::any_one_of(&spec["trafficDistribution"], &ways, &SPEC.field("trafficDistribution"), errors);
+    let distributions = ["PreferClose", "PreferSameZone", "PreferSameNode"];
+    rules::any_one_of(
+        &spec["trafficDistribution"],
+        &distributions,
+        &SPEC.field("trafficDistribution"),
+        errors,
+    );
 }
 
 /// Upstream: `GetWarningsForService`.
 fn warn(service: &Value, warnings: &mut Vec<String>) {
     let spec = &service["spec"];
-    let mut say = |applies: bool, text: &str| {
+    let mut warn_if = |applies: bool, text: &str| {
         if applies {
             warnings.push(text.to_owned());
         }
     };
+
     let text = format!("annotation {OLD_TOPOLOGY} is deprecated, please use {TOPOLOGY} instead");
-    say(service["metadata"]["annotations"].get(OLD_TOPOLOGY).is_some(), &text);
+    warn_if(service["metadata"]["annotations"].get(OLD_TOPOLOGY).is_some(), &text);
+
     let headless = spec["type"] == "ClusterIP" && spec["clusterIP"] == "None";
     let is_name = spec["type"] == "ExternalName";
     let externals = !spec["externalIPs"].is_empty();
-    say(
+    warn_if(
         headless && !spec["loadBalancerIP"].is_empty(),
         "spec.loadBalancerIP is ignored for headless services",
     );
-    say(headless && externals, "spec.externalIPs is ignored for headless services");
+    warn_if(headless && externals, "spec.externalIPs is ignored for headless services");
     let affinity = headless && spec["sessionAffinity"] != "None";
-    say(affinity, "spec.SessionAffinity is ignored for headless services");
+    warn_if(affinity, "spec.SessionAffinity is ignored for headless services");
+
     let at = SPEC.field("externalIPs");
-    for (place, ip) in spec["externalIPs"].items().iter().enumerate() {
-        addresses::warn_address(ip.str(), &at.index(place), warnings);
+    for (index, ip) in spec["externalIPs"].items().iter().enumerate() {
+        addresses::warn_address(ip.str(), &at.index(index), warnings);
     }
-    let mut say = |applies: bool, text: &str| {
+    let mut warn_if = |applies: bool, text: &str| {
         if applies {
             warnings.push(text.to_owned());
         }
     };
     let text = "spec.externalIPs is deprecated and may no longer be implemented in some clusters";
-    say(externals && !headless && !is_name, text);
+    warn_if(externals && !headless && !is_name, text);
+
     if !spec["loadBalancerIP"].is_empty() {
         addresses::warn_address(spec["loadBalancerIP"].str(), &SPEC.field("loadBalancerIP"), warnings);
     }
     let at = SPEC.field("loadBalancerSourceRanges");
-    for (place, range) in spec["loadBalancerSourceRanges"].items().iter().enumerate() {
-        addresses::warn_range(range.str(), &at.index(place), warnings);
+    for (index, range) in spec["loadBalancerSourceRanges"].items().iter().enumerate() {
+        addresses::warn_range(range.str(), &at.index(index), warnings);
     }
+
     if is_name && externals {
         warnings.push("spec.externalIPs is ignored when spec.type is \"ExternalName\"".to_owned());
     }

@@ -56,13 +56,13 @@ pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLis
     }
     if !source.is_null() && !reference.is_null() {
         let same = ["apiGroup", "kind", "name"].iter().all(|field| source[*field] == reference[*field]);
-        let fault = if !reference["namespace"].is_empty() {
+        let detail = if !reference["namespace"].is_empty() {
             Some("may not be specified when dataSourceRef.namespace is specified")
         } else {
             (!same).then_some("must match dataSourceRef")
         };
-        if let Some(fault) = fault {
-            errors.push(FieldError::invalid_shown(at, "{}", fault));
+        if let Some(detail) = detail {
+            errors.push(FieldError::invalid_shown(at, "{}", detail));
         }
     }
     let class = spec["volumeAttributesClassName"].str();
@@ -119,8 +119,8 @@ fn data_source(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let group = source["apiGroup"].str();
     let kind = source["kind"].str();
     if group.is_empty() && kind != "PersistentVolumeClaim" {
-        let fault = "must be 'PersistentVolumeClaim' when referencing the default apiGroup";
-        at.invalid(errors, kind, fault);
+        let detail = "must be 'PersistentVolumeClaim' when referencing the default apiGroup";
+        at.invalid(errors, kind, detail);
     }
     rules::any_subdomain(group, &at.field("apiGroup"), errors);
     let namespace = source["namespace"].str();
@@ -204,8 +204,8 @@ impl Strategy for PersistentVolumeClaim {
             for (key, size) in new["status"][field].entries() {
                 let size = resource_lists::read(size);
                 if size.is_negative() {
-                    let fault = "must be a valid resource quantity";
-                    at.key(key.as_str()).invalid(errors, size.value(), fault);
+                    let detail = "must be a valid resource quantity";
+                    at.key(key.as_str()).invalid(errors, size.value(), detail);
                 }
             }
         }
@@ -227,11 +227,15 @@ fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     let before = &old["spec"];
     let class_now = new.annotation(OLD_CLASS);
     let class_before = old.annotation(OLD_CLASS);
+
+    // Remove every permitted change. Any remaining difference is an error.
     let mut kept = now.clone();
     let mut reference = before.clone();
     if before["volumeName"].is_empty() {
         keep(&mut reference, now, &["volumeName"]);
     }
+
+    // The class may move from the beta annotation to the field, or be set for the first time.
     let unnamed = before["storageClassName"].is_null();
     let named = now["storageClassName"].as_str();
     if class_before.is_some()
@@ -250,19 +254,23 @@ fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
             kept.remove(&["storageClassName"]);
         }
     }
+
     let size = ["resources", "requests", "storage"];
     if new.phase() == "Bound" {
         keep(&mut kept, before, &size);
         keep(&mut kept, before, &["volumeAttributesClassName"]);
     }
+
     if kept != reference {
         let difference = go_format::difference("core.PersistentVolumeClaimSpec", &reference, &kept);
-        let fault = format!(
+        let detail = format!(
             "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound \
              claims\n{difference}"
         );
-        SPEC.forbidden(errors, &fault);
+        SPEC.forbidden(errors, &detail);
     }
+
+    // A request may shrink after a failed expansion, but must stay above the current capacity.
     let size_now = resource_lists::read(now.at(&size));
     if size_now < resource_lists::read(before.at(&size))
         && size_now <= resource_lists::read(&old["status"]["capacity"]["storage"])
@@ -271,16 +279,17 @@ fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
         let at = at.field("requests");
         at.field("storage").forbidden(errors, "field can not be less than status.capacity");
     }
+
     rules::unchanged(&now["volumeMode"], &before["volumeMode"], &PathRef::root("volumeMode"), errors);
     let class = "volumeAttributesClassName";
     if now[class] != before[class] && !old["status"]["currentVolumeAttributesClassName"].is_null() {
         let what =
             if now[class].is_null() { Some("nil") } else { now[class].is_empty().then_some("empty string") };
         if let Some(what) = what {
-            let fault = format!(
+            let detail = format!(
                 "update to {what} is forbidden when status.currentVolumeAttributesClassName is not nil"
             );
-            SPEC.field(class).forbidden(errors, &fault);
+            SPEC.field(class).forbidden(errors, &detail);
         }
     }
 }
@@ -307,9 +316,9 @@ impl Strategy for PersistentVolume {
     fn prepare_status(&self, new: &mut Value, old: &Value, now: Time) {
         keep(new, old, &["spec"]);
         let time = "lastPhaseTransitionTime";
-        let untold = new["status"][time].is_null() || new["status"][time] == old["status"][time];
+        let keeps_time = new["status"][time].is_null() || new["status"][time] == old["status"][time];
         if new["status"]["phase"] != old["status"]["phase"] {
-            if untold {
+            if keeps_time {
                 new.set(&["status", time], now);
             }
         } else if new["status"][time].is_null() {
@@ -352,12 +361,12 @@ impl Strategy for PersistentVolume {
     }
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
-        for (key, fault) in [
+        for (key, detail) in [
             (OLD_CLASS, "deprecated since v1.8; use \"storageClassName\" attribute instead"),
             (OLD_OPTIONS, "deprecated since v1.31; use \"mountOptions\" attribute instead"),
         ] {
             if new["metadata"]["annotations"].get(key).is_some() {
-                warnings.push(format!("metadata.annotations[{key}]: {fault}"));
+                warnings.push(format!("metadata.annotations[{key}]: {detail}"));
             }
         }
         let spec = &new["spec"];
@@ -371,9 +380,9 @@ impl Strategy for PersistentVolume {
         let terms_at = SPEC.field("nodeAffinity");
         let terms_at = terms_at.field("required");
         let terms_at = terms_at.field("nodeSelectorTerms");
-        for (place, term) in spec["nodeAffinity"]["required"]["nodeSelectorTerms"].items().iter().enumerate()
+        for (index, term) in spec["nodeAffinity"]["required"]["nodeSelectorTerms"].items().iter().enumerate()
         {
-            pod_warnings::node_term(term, false, &terms_at.index(place), warnings);
+            pod_warnings::node_term(term, false, &terms_at.index(index), warnings);
         }
         for source in ["cephfs", "photonPersistentDisk", "scaleIO", "storageos", "glusterfs", "rbd"] {
             let old = pod_warnings::OLD_VOLUMES.iter().find(|(name, ..)| *name == source);
@@ -396,6 +405,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
             at.field("csi").required(errors, "has to be specified in the context of inline volumes");
         }
     }
+
     if spec["accessModes"].is_empty() {
         at.field("accessModes").required(errors, "");
     }
@@ -403,6 +413,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
     if !is_inline {
         capacity(&spec["capacity"], &at.field("capacity"), errors);
     }
+
     let policy = &spec["persistentVolumeReclaimPolicy"];
     let policy_at = at.field("persistentVolumeReclaimPolicy");
     if !is_inline {
@@ -410,6 +421,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
     } else if !matches!(policy.str(), "" | "Retain") {
         policy_at.forbidden(errors, "may only be Retain in the context of inline volumes");
     }
+
     let affinity = &spec["nodeAffinity"];
     let affinity_at = at.field("nodeAffinity");
     if is_inline && !affinity.is_null() {
@@ -422,6 +434,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
             scheduling::node_selector(&affinity["required"], &at, errors);
         }
     }
+
     volume::sources(spec, VolumeOwner::Persistent, at, errors);
     if !spec["local"].is_null() && affinity.is_null() {
         affinity_at.required(errors, "Local volume requires node affinity");
@@ -430,6 +443,7 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
     if is_root(spec["hostPath"]["path"].str()) && *policy == "Recycle" {
         policy_at.forbidden(errors, "may not be 'recycle' for a hostPath mount of '/'");
     }
+
     let class = spec["storageClassName"].str();
     let mode = &spec["volumeMode"];
     if !is_inline {
@@ -441,8 +455,8 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
         at.field("storageClassName").forbidden(errors, INLINE);
     }
     if !matches!(mode.str(), "" | "Filesystem") {
-        let fault = "may not specify volumeMode other than Filesystem in the context of inline volumes";
-        at.field("volumeMode").forbidden(errors, fault);
+        let detail = "may not specify volumeMode other than Filesystem in the context of inline volumes";
+        at.field("volumeMode").forbidden(errors, detail);
     }
 }
 
@@ -483,16 +497,16 @@ fn volume_change(now: &Value, before: &Value, errors: &mut ErrorList) {
     }
     if volume::PERSISTENT.iter().any(|source| kept[*source] != before[*source]) {
         let difference = go_format::difference("core.PersistentVolumeSource", before, &kept);
-        let fault = format!("spec.persistentvolumesource is immutable after creation\n{difference}");
-        SPEC.field("persistentvolumesource").forbidden(errors, &fault);
+        let detail = format!("spec.persistentvolumesource is immutable after creation\n{difference}");
+        SPEC.field("persistentvolumesource").forbidden(errors, &detail);
     }
     rules::unchanged(&now["volumeMode"], &before["volumeMode"], &PathRef::root("volumeMode"), errors);
     let affinity = &now["nodeAffinity"];
     let old = &before["nodeAffinity"];
     if !old.is_null() && affinity != old && !only_renamed(affinity, old) {
         let shown = go_format::shown_pointer("core.VolumeNodeAffinity", affinity);
-        let fault = "field is immutable, except for updating from beta label to GA";
-        errors.push(FieldError::invalid_shown(&PathRef::root("nodeAffinity"), &shown, fault));
+        let detail = "field is immutable, except for updating from beta label to GA";
+        errors.push(FieldError::invalid_shown(&PathRef::root("nodeAffinity"), &shown, detail));
     }
     let class = "volumeAttributesClassName";
     if !before[class].is_null() && now[class].is_null() {

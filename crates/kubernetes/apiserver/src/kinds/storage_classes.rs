@@ -52,11 +52,11 @@ impl Strategy for StorageClass {
     }
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
-        for (place, term) in new["allowedTopologies"].items().iter().enumerate() {
+        for (index, term) in new["allowedTopologies"].items().iter().enumerate() {
             for (inner, rule) in term["matchLabelExpressions"].items().iter().enumerate() {
                 if let Some(text) = old_label(rule["key"].str()) {
                     warnings.push(format!(
-                        "allowedTopologies[{place}].matchLabelExpressions[{inner}].key: {text}"
+                        "allowedTopologies[{index}].matchLabelExpressions[{inner}].key: {text}"
                     ));
                 }
             }
@@ -92,29 +92,30 @@ fn bytes(texts: &Value) -> usize {
 fn topologies(terms: &Value, errors: &mut ErrorList) {
     let root = PathRef::root("allowedTopologies");
     let terms = terms.items();
-    for (place, term) in terms.iter().enumerate() {
+    for (index, term) in terms.iter().enumerate() {
         let rules = term["matchLabelExpressions"].items();
-        let at = root.index(place);
+        let at = root.index(index);
         let rules_at = at.field("matchLabelExpressions");
-        for (place, rule) in rules.iter().enumerate() {
-            let at = rules_at.index(place);
-            let (values, values_at) = (rule["values"].items(), at.field("values"));
+        for (index, rule) in rules.iter().enumerate() {
+            let at = rules_at.index(index);
+            let values = rule["values"].items();
+            let values_at = at.field("values");
             if values.is_empty() {
                 values_at.required(errors, "");
             }
-            for (place, found) in
-                values.iter().enumerate().filter(|(place, found)| values[..*place].contains(found))
+            for (index, found) in
+                values.iter().enumerate().filter(|(index, found)| values[..*index].contains(found))
             {
-                values_at.index(place).duplicate(errors, found.str());
+                values_at.index(index).duplicate(errors, found.str());
             }
             rules::qualified(rule["key"].str(), &at.field("key"), errors);
-            if rules[..place].iter().any(|other| other["key"] == rule["key"]) {
+            if rules[..index].iter().any(|other| other["key"] == rule["key"]) {
                 at.field("key").duplicate(errors, rule["key"].str());
             }
         }
         // Upstream compares a term with as many empty ones as there are terms, too.
         let empty = if rules.is_empty() { terms.len() } else { 0 };
-        let same = terms[..place].iter().filter(|other| same_choice(other, term)).count();
+        let same = terms[..index].iter().filter(|other| same_choice(other, term)).count();
         for _ in 0..empty + same {
             rules_at.duplicate(errors, "");
         }
@@ -190,10 +191,10 @@ impl Strategy for CsiDriver {
         rules::any_one_of(&spec["fsGroupPolicy"], &policies, &SPEC.field("fsGroupPolicy"), errors);
         let requests = spec["tokenRequests"].items();
         let requests_at = SPEC.field("tokenRequests");
-        for (place, request) in requests.iter().enumerate() {
+        for (index, request) in requests.iter().enumerate() {
             let audience = &request["audience"];
-            let at = requests_at.index(place);
-            if requests[..place].iter().any(|other| other["audience"].str() == audience.str()) {
+            let at = requests_at.index(index);
+            if requests[..index].iter().any(|other| other["audience"].str() == audience.str()) {
                 at.field("audience").duplicate(errors, audience.str());
                 continue;
             }
@@ -212,13 +213,13 @@ impl Strategy for CsiDriver {
         }
         let period = &spec["nodeAllocatableUpdatePeriodSeconds"];
         if !period.is_null() && period.int() < 10 {
-            let fault = "must be greater than or equal to 10 seconds";
-            SPEC.field("nodeAllocatableUpdatePeriodSeconds").invalid(errors, period.int(), fault);
+            let detail = "must be greater than or equal to 10 seconds";
+            SPEC.field("nodeAllocatableUpdatePeriodSeconds").invalid(errors, period.int(), detail);
         }
         let in_secrets = &spec["serviceAccountTokenInSecrets"];
         if !in_secrets.is_null() && requests.is_empty() {
-            let fault = "serviceAccountTokenInSecrets is set but no tokenRequests are specified";
-            SPEC.field("serviceAccountTokenInSecrets").invalid(errors, in_secrets, fault);
+            let detail = "serviceAccountTokenInSecrets is set but no tokenRequests are specified";
+            SPEC.field("serviceAccountTokenInSecrets").invalid(errors, in_secrets, detail);
         }
     }
 
@@ -235,7 +236,8 @@ impl Strategy for CsiDriver {
     }
 
     fn warn(&self, new: &Value, old: Option<&Value>, warnings: &mut Vec<String>) {
-        let (spec, requests) = (&new["spec"], &new["spec"]["tokenRequests"]);
+        let spec = &new["spec"];
+        let requests = &new["spec"]["tokenRequests"];
         let is_new = old.is_none_or(|old| old["spec"]["tokenRequests"] != *requests);
         if is_new && !requests.is_empty() && spec["serviceAccountTokenInSecrets"].is_null() {
             let text = "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to \
@@ -254,29 +256,30 @@ impl Strategy for CsiNode {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (drivers, drivers_at) = (object["spec"]["drivers"].items(), SPEC.field("drivers"));
-        for (place, driver) in drivers.iter().enumerate() {
-            let at = drivers_at.index(place);
+        let drivers = object["spec"]["drivers"].items();
+        let drivers_at = SPEC.field("drivers");
+        for (index, driver) in drivers.iter().enumerate() {
+            let at = drivers_at.index(index);
             let name = driver["name"].str();
             let id = driver["nodeID"].str();
             storage::driver_name(name, &at.field("name"), errors);
             if id.is_empty() {
                 at.field("nodeID").required(errors, "");
             } else if id.len() > NODE_ID_LENGTH_MAX {
-                let fault = format!("must be {NODE_ID_LENGTH_MAX} characters or less");
-                at.field("nodeID").invalid(errors, id, &fault);
+                let detail = format!("must be {NODE_ID_LENGTH_MAX} characters or less");
+                at.field("nodeID").invalid(errors, id, &detail);
             }
             let count_at = at.field("allocatable");
             rules::not_negative(&driver["allocatable"]["count"], &count_at.field("count"), errors);
-            if drivers[..place].iter().any(|other| other["name"].str() == name) {
+            if drivers[..index].iter().any(|other| other["name"].str() == name) {
                 at.field("name").duplicate(errors, name);
             }
             let keys = driver["topologyKeys"].items();
-            for (place, key) in keys.iter().enumerate() {
+            for (index, key) in keys.iter().enumerate() {
                 if key.is_empty() {
                     at.required(errors, "");
                 }
-                if keys[..place].contains(key) {
+                if keys[..index].contains(key) {
                     at.duplicate(errors, key.str());
                 }
                 rules::qualified(key.str(), &at, errors);
@@ -336,10 +339,10 @@ impl Strategy for CsiStorageCapacity {
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
         let topology = &new["nodeTopology"];
-        for (place, rule) in topology["matchExpressions"].items().iter().enumerate() {
+        for (index, rule) in topology["matchExpressions"].items().iter().enumerate() {
             let key = rule["key"].str();
             if let Some(text) = old_label(key) {
-                warnings.push(format!("nodeTopology.matchExpressions[{place}].key: {key} is {text}"));
+                warnings.push(format!("nodeTopology.matchExpressions[{index}].key: {key} is {text}"));
             }
         }
         for (key, _) in topology["matchLabels"].entries() {
@@ -428,8 +431,8 @@ fn status(status: &Value, errors: &mut ErrorList) {
             errors.push(FieldError::too_long(&at.field("message"), PARAMETER_BYTES_MAX));
         }
         if error["errorCode"].int() < 0 {
-            let fault = "must be between 0 and 2147483647, inclusive";
-            at.field("errorCode").invalid(errors, error["errorCode"].int(), fault);
+            let detail = "must be between 0 and 2147483647, inclusive";
+            at.field("errorCode").invalid(errors, error["errorCode"].int(), detail);
         }
     }
 }

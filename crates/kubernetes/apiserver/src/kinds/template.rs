@@ -6,6 +6,7 @@ use super::strategy::Strategy;
 use super::{go_format, rules};
 use crate::edit::default_to;
 use crate::field_error::FieldError;
+use crate::object_meta::validate_annotations;
 use object::{QuantityError, Selector, Value, value};
 
 pub(super) struct PodTemplate;
@@ -40,50 +41,52 @@ pub fn validate(template: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let metadata = &template["metadata"];
     rules::labels(&metadata["labels"], &at.field("labels"), errors);
     let annotations_at = at.field("annotations");
-    rules::annotations(&metadata["annotations"], &annotations_at, errors);
+    validate_annotations(&metadata["annotations"], &annotations_at, errors);
     annotations::validate(&metadata["annotations"], &template["spec"], &annotations_at, errors);
     spec::validate(&template["spec"], "", &at.field("spec"), errors);
     annotations::match_fields(&metadata["annotations"], &template["spec"], &at.field("spec"), errors);
     if !template["spec"]["ephemeralContainers"].is_empty() {
         let at = at.field("spec");
-        let fault = "ephemeral containers not allowed in pod template";
-        at.field("ephemeralContainers").forbidden(errors, fault);
+        let detail = "ephemeral containers not allowed in pod template";
+        at.field("ephemeralContainers").forbidden(errors, detail);
     }
 }
 
 /// Validates the template of a workload whose pods always restart. `kind` is its name in messages.
 pub fn validate_long_running(template: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (spec, at) = (&template["spec"], at.field("spec"));
+    let spec = &template["spec"];
+    let at = at.field("spec");
     if spec["restartPolicy"] != "Always" {
         at.field("restartPolicy").unsupported(errors, spec["restartPolicy"].str(), &["Always"]);
     }
     if !spec["activeDeadlineSeconds"].is_null() {
-        let fault = format!("activeDeadlineSeconds in {kind} is not Supported");
-        at.field("activeDeadlineSeconds").forbidden(errors, &fault);
+        let detail = format!("activeDeadlineSeconds in {kind} is not Supported");
+        at.field("activeDeadlineSeconds").forbidden(errors, &detail);
     }
 }
 
 /// Checks that a selector is not empty, and returns it if it is valid.
 pub fn selector(spec: &Value, kind: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Option<Selector> {
-    let (selector, at) = (&spec["selector"], at.field("selector"));
+    let selector = &spec["selector"];
+    let at = at.field("selector");
     if selector.is_null() {
         at.required(errors, "");
     } else {
         rules::selector(selector, &at, errors);
         if rules::selects_all(selector) {
-            let fault = format!("empty selector is invalid for {kind}");
+            let detail = format!("empty selector is invalid for {kind}");
             errors.push(FieldError::invalid_shown(
                 &at,
                 &go_format::shown("meta.LabelSelector", selector),
-                &fault,
+                &detail,
             ));
         }
     }
     let parsed = Selector::from_label_selector(selector).ok();
     if parsed.is_none() {
         let shown = go_format::shown("meta.LabelSelector", selector);
-        let fault = if kind == "statefulset" { "" } else { "invalid label selector" };
-        errors.push(FieldError::invalid_shown(&at, &shown, fault));
+        let detail = if kind == "statefulset" { "" } else { "invalid label selector" };
+        errors.push(FieldError::invalid_shown(&at, &shown, detail));
     }
     parsed
 }

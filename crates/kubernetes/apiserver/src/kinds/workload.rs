@@ -35,8 +35,8 @@ fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: 
     }
     let available = status["availableReplicas"].int();
     if available > status["readyReplicas"].int() {
-        let fault = format!("cannot be greater than {ready}");
-        STATUS.field("availableReplicas").invalid(errors, available, &fault);
+        let detail = format!("cannot be greater than {ready}");
+        STATUS.field("availableReplicas").invalid(errors, available, &detail);
     }
 }
 
@@ -51,7 +51,8 @@ fn collisions(new: &Value, old: &Value, errors: &mut ErrorList) {
 
 /// Validates a template whose pods always restart, and checks that `selector` matches it.
 fn long_running_template(object: &Value, selector: Option<&Selector>, errors: &mut ErrorList) {
-    let (template, at) = (&object["spec"]["template"], SPEC.field("template"));
+    let template = &object["spec"]["template"];
+    let at = SPEC.field("template");
     let Some(selector) = selector else { return };
     if !selector.is_everything() {
         template::matches(selector, template, &at, errors);
@@ -340,7 +341,8 @@ impl Strategy for ControllerRevision {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         rules::none_negative(object, &["revision"], &PathRef::root(""), errors);
-        let (data, at) = (&object["data"], PathRef::root("data"));
+        let data = &object["data"];
+        let at = PathRef::root("data");
         if data.is_null() {
             at.required(errors, "data is mandatory");
         } else if data.as_map().is_none() {

@@ -32,7 +32,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_again() {
+    fn objects_round_trip_through_protobuf() {
         check(value!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": "a", "creationTimestamp": "2026-01-02T03:04:05Z", "labels": {"a": "b", "c": ""}},
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_messages_are_refused() {
+    fn malformed_messages_are_rejected() {
         let schema = Schema::for_version(KubernetesVersion::V1_36);
         for bytes in [&b""[..], b"{}", b"k8s\0\x0a\xff", b"k8s\0\x0a\x06\x0a\x02v1\x12\x09"] {
             assert!(decode(bytes, schema, "").is_err(), "{bytes:?}");

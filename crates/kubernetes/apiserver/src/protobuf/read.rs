@@ -106,6 +106,7 @@ fn part<'a>(
     let ty = field.ty();
     // Repeated items are usually adjacent, so search from the end.
     let at = parts.iter().rposition(|(key, _)| *key == field.key());
+
     match (ty.form(), content) {
         (Form::List(items), _) => {
             let at = at.unwrap_or_else(|| {
@@ -132,6 +133,7 @@ fn part<'a>(
                     _ => {}
                 }
             }
+
             let at = at.unwrap_or_else(|| {
                 parts.push((field.key(), Part::Entries(Vec::new())));
                 parts.len() - 1
@@ -141,6 +143,7 @@ fn part<'a>(
             }
         }
         _ => {
+            // As in protobuf, a later value of a singular field replaces an earlier one.
             let read = value(content, ty, &field.go_type(), depth)?;
             match at {
                 Some(at) => parts[at].1 = Part::One(read),

@@ -131,13 +131,13 @@ fn add_claim(usage: &mut Usage, claim: &Value) {
         }
     };
     add("persistentvolumeclaims", units(1));
-    let asked = &claim["spec"]["resources"]["requests"]["storage"];
-    if asked.is_null() {
+    let requested = &claim["spec"]["resources"]["requests"]["storage"];
+    if requested.is_null() {
         return;
     }
     // If the volume was expanded beyond the PVC's current request, the allocated size counts.
     let allocated = Quantity::of(&claim["status"]["allocatedResources"]["storage"]).unwrap_or(Quantity::ZERO);
-    let storage = Quantity::of(asked).unwrap_or(Quantity::ZERO).max(allocated);
+    let storage = Quantity::of(requested).unwrap_or(Quantity::ZERO).max(allocated);
     let is_whole = storage.nano_value() % 1_000_000_000 == 0;
     let rounded = if is_whole { storage } else { Quantity::from_units(storage.value(), storage.format()) };
     add("requests.storage", rounded);
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_uses_what_its_containers_need_at_once() {
+    fn pod_usage_is_the_peak_of_its_containers() {
         let needs = |cpu: &str| value!({"name": "c", "resources": {"requests": {"cpu": cpu}}});
         check(value!({"spec": {"containers": [needs("100m"), needs("200m")]}}), "requests", "cpu=300m");
         check(
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn scopes_choose_pods() {
+    fn scopes_select_pods() {
         let quota = |scope: &str| value!({"spec": {"scopes": [scope]}});
         let pod = value!({"spec": {"activeDeadlineSeconds": 5}, "status": {"qosClass": "Burstable"}});
         for (scope, expected) in
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_ended_is_only_counted() {
+    fn finished_pods_use_only_the_object_count() {
         let now = Time::from_unix_seconds(1_000);
         let used = |pod: Value| usage_of(&core("pods"), &pod, now).into_keys().collect::<Vec<_>>().join(",");
         assert_eq!(used(value!({"spec": {}})), "count/pods,pods");

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plugins_are_found_by_the_names_of_the_option() {
+    fn plugins_are_found_by_their_flag_names() {
         assert_eq!(AdmissionPlugin::from_name("LimitRanger"), Some(AdmissionPlugin::LimitRanger));
         assert_eq!(AdmissionPlugin::from_name("limitranger"), None);
         assert!(AdmissionPlugin::ALL.is_sorted(), "the order is that of the declaration");

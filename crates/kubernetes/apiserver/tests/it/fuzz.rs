@@ -24,7 +24,7 @@ fn each_draw(test: impl Fn(&[u8])) {
         test(&bytes);
         Ok(())
     });
-    outcome.unwrap_or_else(|why| panic!("{why}"));
+    outcome.unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// Strings that are meaningful to the server, from which bodies are built.
@@ -149,12 +149,12 @@ fn drawn(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn any_strategic_merge_patch_is_answered() {
+fn any_strategic_merge_patch_gets_a_response() {
     check(("PATCH", POD, "application/strategic-merge-patch+json"), drawn);
 }
 
 #[test]
-fn any_json_patch_is_answered() {
+fn any_json_patch_gets_a_response() {
     check(("PATCH", POD, "application/json-patch+json"), |bytes| {
         let operations = tree(&mut bytes.iter().copied().chain([8]), 4);
         object::json::to_vec(&value!([{"op": "add", "path": "/metadata/labels/x", "value": "y"}, operations]))
@@ -162,18 +162,18 @@ fn any_json_patch_is_answered() {
 }
 
 #[test]
-fn any_merge_patch_is_answered() {
+fn any_merge_patch_gets_a_response() {
     check(("PATCH", POD, "application/merge-patch+json"), drawn);
 }
 
 #[test]
-fn any_json_body_is_answered() {
+fn any_json_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods?fieldValidation=Strict", ""), drawn);
     check(("PUT", POD, ""), <[u8]>::to_vec);
 }
 
 #[test]
-fn any_yaml_body_is_answered() {
+fn any_yaml_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods", "application/yaml"), <[u8]>::to_vec);
     check(("POST", "/api/v1/namespaces/n/pods", "application/yaml"), |bytes| {
         object::yaml::to_string(&tree(&mut bytes.iter().copied(), 6)).into_bytes()
@@ -181,7 +181,7 @@ fn any_yaml_body_is_answered() {
 }
 
 #[test]
-fn any_protobuf_body_is_answered() {
+fn any_protobuf_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods", "application/vnd.kubernetes.protobuf"), |bytes| {
         let length = u8::try_from(bytes.len().min(127)).unwrap_or(0);
         let envelope = *b"k8s\0\x0a\x09\x0a\x02v1\x12\x03Pod\x12";
@@ -190,7 +190,7 @@ fn any_protobuf_body_is_answered() {
 }
 
 #[test]
-fn any_path_is_routed_or_refused() {
+fn any_path_is_routed_or_rejected() {
     let parts =
         ["api", "apis", "v1", "apps", "namespaces", "n", "pods", "status", "%2F", "%", "", "..", "?limit=x"];
     each_draw(|bytes| {
@@ -207,7 +207,7 @@ fn any_path_is_routed_or_refused() {
 }
 
 #[test]
-fn any_selector_is_read_or_refused() {
+fn any_selector_is_parsed_or_rejected() {
     let parts =
         ["a", "b.io/c", "=", "==", "!=", "!", " in ", " notin ", "(", ")", ",", " ", "\\", ">", "<", "1"];
     each_draw(|bytes| {
@@ -226,7 +226,7 @@ fn any_selector_is_read_or_refused() {
 }
 
 #[test]
-fn what_is_too_large_or_too_deep_is_refused() {
+fn oversized_and_deeply_nested_input_is_rejected() {
     let server = Server::new(KubernetesVersion::V1_36);
     let driver = MemoryDriver::new(Time::from_unix_seconds(1_790_000_000));
     let post = |content_type: &str, body: &[u8]| {

@@ -121,7 +121,7 @@ fn outcome(response: &Response) -> (u16, Option<&Response>) {
 }
 
 #[test]
-fn a_write_that_shares_subtrees_has_the_result_of_one_that_shares_none() {
+fn subtree_sharing_does_not_change_write_results() {
     let server = server();
     let samples = samples();
     let values =
@@ -158,7 +158,7 @@ fn a_write_that_shares_subtrees_has_the_result_of_one_that_shares_none() {
         assert_eq!(server.restored_after(next.clone(), &previous, NOW), server.restored(copied(&next), NOW));
         Ok(())
     });
-    result.unwrap_or_else(|why| panic!("{why}"));
+    result.unwrap_or_else(|error| panic!("{error}"));
 }
 
 #[test]

@@ -50,9 +50,9 @@ fn check(resource: &Resource, object: &Value, subresource: &str) -> Result<(), S
 }
 
 #[test]
-fn writing_back_what_a_real_server_stored_changes_nothing() {
+fn writing_back_real_objects_changes_nothing() {
     let mut checked = 0;
-    let mut faults = Vec::new();
+    let mut failures = Vec::new();
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
         // `events.k8s.io` serves the same objects as the core group.
         if !resource.verbs.contains(Verb::Update) || &*resource.group == "events.k8s.io" {
@@ -64,35 +64,39 @@ fn writing_back_what_a_real_server_stored_changes_nothing() {
                     continue;
                 }
                 checked += 1;
-                if let Err(fault) = check(resource, &object, subresource) {
-                    faults.push(format!("{} {} {subresource}: {fault}", resource.plural, object.full_name()));
+                if let Err(error) = check(resource, &object, subresource) {
+                    failures.push(format!(
+                        "{} {} {subresource}: {error}",
+                        resource.plural,
+                        object.full_name()
+                    ));
                 }
             }
         }
     }
-    assert!(faults.is_empty(), "{} of {checked}:\n{}", faults.len(), faults.join("\n"));
+    assert!(failures.is_empty(), "{} of {checked}:\n{}", failures.len(), failures.join("\n"));
     assert!(checked > 700, "only {checked} objects were found");
 }
 
 #[test]
-fn what_a_real_server_stored_is_restored_as_it_was() {
+fn real_objects_are_restored_unchanged() {
     let server = Server::new(KubernetesVersion::V1_36);
     let mut checked = 0;
-    let mut faults = Vec::new();
+    let mut failures = Vec::new();
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
         // Objects without a UID are computed per request and never stored.
         let is_stored = |object: &Value| &*resource.group != "events.k8s.io" && !object.uid().is_empty();
         for object in objects(resource).into_iter().filter(is_stored) {
             checked += 1;
             let restored = server.restored(object.clone(), Time::from_unix_seconds(1_800_000_000));
-            let fault = match &restored {
+            let detail = match &restored {
                 Ok(restored) if *restored == object => continue,
                 Ok(restored) => object::json::to_string(&diff::json_patch(&object, restored)),
                 Err(error) => error.to_string(),
             };
-            faults.push(format!("{} {}: {fault}", resource.plural, object.full_name()));
+            failures.push(format!("{} {}: {detail}", resource.plural, object.full_name()));
         }
     }
-    assert!(faults.is_empty(), "{} of {checked}:\n{}", faults.len(), faults.join("\n"));
+    assert!(failures.is_empty(), "{} of {checked}:\n{}", failures.len(), failures.join("\n"));
     assert!(checked > 500, "only {checked} objects were found");
 }

@@ -10,7 +10,7 @@ use object::{Value, value};
 use std::fmt::Write;
 
 #[test]
-fn answers_are_those_of_the_real_server() {
+fn responses_match_the_real_server() {
     testkit::each_text(env!("CARGO_MANIFEST_DIR"), "tests/recordings", "jsonl", |name, text| {
         let mut player = Player::new();
         let mut rows = 0_u32;

@@ -107,28 +107,31 @@ impl Player {
 
     /// Sends a row's request and returns `{status, headers, body}`.
     pub fn play(&mut self, row: &Row) -> Value {
-        let asked = &row.recorded()["request"];
+        let recorded = &row.recorded()["request"];
         self.play_controllers();
-        let path = self.filled(asked["path"].str());
-        let has_body = !(asked["body"].is_null() && asked["raw"].is_null());
-        let body = match (&asked["body"], &asked["raw"]) {
+
+        let path = self.filled(recorded["path"].str());
+        let has_body = !(recorded["body"].is_null() && recorded["raw"].is_null());
+        let body = match (&recorded["body"], &recorded["raw"]) {
             (Value::Null, Value::Null) => String::new(),
             (Value::Null, raw) => self.filled(raw.str()),
             (body, _) => self.filled(&row.body.clone().unwrap_or_else(|| object::json::to_string(body))),
         };
         let or =
             |text: &Value, default: &str| if text.is_null() { default.to_owned() } else { text.str().into() };
-        let content_type = if has_body { or(&asked["type"], "application/json") } else { String::new() };
-        let user = or(&asked["user"], "admintoken");
-        let mut http = request(asked["method"].str(), &path, &user, &content_type, body.into_bytes());
-        http.headers.push(("accept".into(), or(&asked["accept"], "application/json").into()));
-        for (name, value) in asked["headers"].entries() {
+
+        let content_type = if has_body { or(&recorded["type"], "application/json") } else { String::new() };
+        let user = or(&recorded["user"], "admintoken");
+        let mut http = request(recorded["method"].str(), &path, &user, &content_type, body.into_bytes());
+        http.headers.push(("accept".into(), or(&recorded["accept"], "application/json").into()));
+        for (name, value) in recorded["headers"].entries() {
             let name = name.as_str().to_lowercase();
             http.headers.retain(|(other, _)| **other != *name);
             http.headers.push((name.into(), value.str().into()));
         }
         // The recorder used one connection per request and sent this header first.
         http.headers.insert(0, ("connection".into(), "close".into()));
+
         let response = self.ask(http);
         let mut headers = value!({});
         for name in ["allow", "content-type", "retry-after", "warning"] {
@@ -136,17 +139,19 @@ impl Player {
                 headers.set(&[name], found);
             }
         }
-        let answer = self.answer_of(response.body, asked);
-        for (name, pointer) in asked["save"].entries() {
+
+        let answer = self.answer_of(response.body, recorded);
+        for (name, pointer) in recorded["save"].entries() {
             let found = at_pointer(&answer, pointer.str()).str().to_owned();
             self.saved.insert(name.as_str().to_owned(), found);
         }
-        let answer = if asked["pick"].is_null() {
+        let answer = if recorded["pick"].is_null() {
             answer
         } else {
-            let picks = asked["pick"].items().iter().map(Value::str);
+            let picks = recorded["pick"].items().iter().map(Value::str);
             picks.map(|pick| (pick.into(), at_pointer(&answer, pick).clone())).collect()
         };
+
         value!({"status": u32::from(response.code), "headers": headers, "body": normalised(&answer, "")})
     }
 
@@ -157,11 +162,11 @@ impl Player {
     }
 
     /// Parses a response like the recorder: as JSON if possible, otherwise as text, and a watch as lines.
-    fn answer_of(&self, body: HttpBody, asked: &Value) -> Value {
+    fn answer_of(&self, body: HttpBody, recorded: &Value) -> Value {
         let parsed = |bytes: &[u8]| {
             object::json::parse(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).as_ref().into())
         };
-        let lines = usize::try_from(asked["lines"].int()).unwrap_or(0);
+        let lines = usize::try_from(recorded["lines"].int()).unwrap_or(0);
         match body {
             HttpBody::Watch(start, mut form) => self
                 .watched(&start)
@@ -172,7 +177,7 @@ impl Player {
             body => {
                 let bytes = body.into_bytes();
                 let read = || bytes.split_inclusive(|byte| *byte == b'\n').take(lines).map(parsed).collect();
-                if asked["lines"].is_null() { parsed(&bytes) } else { read() }
+                if recorded["lines"].is_null() { parsed(&bytes) } else { read() }
             }
         }
     }

@@ -38,7 +38,7 @@ impl Script {
     /// Runs a command.
     pub fn run(&mut self, case: &Case) -> String {
         match case.command.as_str() {
-            "ask" => self.asked(case),
+            "ask" => self.run_request(case),
             "watch" => self.watched(case.input.trim()),
             "restore" => case.input.lines().map(|line| self.restored(line) + "\n").collect(),
             "later" => {
@@ -70,7 +70,7 @@ impl Script {
         }
     }
 
-    fn asked(&mut self, case: &Case) -> String {
+    fn run_request(&mut self, case: &Case) -> String {
         let show: Vec<&str> = case.text("show").map(|text| text.split(',').collect()).unwrap_or_default();
         let mut text = String::new();
         let mut race = None;
@@ -80,7 +80,7 @@ impl Script {
                 continue;
             }
             let response = self.ask(line, race.take());
-            writeln!(text, "{}", told(&response, &show)).expect("a String takes everything");
+            writeln!(text, "{}", describe(&response, &show)).expect("a String takes everything");
         }
         text + &self.events()
     }
@@ -126,7 +126,8 @@ impl Script {
 
     fn watched(&self, path: &str) -> String {
         let response = self.ask(&format!("GET {path}"), None);
-        let Body::Watch(start) = &response.body else { return told(&response, &[]) + "\n" };
+        let Body::Watch(start) = &response.body else { return describe(&response, &[]) + "\n" };
+
         let snapshot = self.driver.snapshot();
         let mut events = Vec::new();
         match start.from {
@@ -145,6 +146,7 @@ impl Script {
         if start.initial_events_end {
             events.push(start.filter.initial_events_end(snapshot.revision()));
         }
+
         let mut text =
             format!("from {:?} bookmarks={} timeout={:?}\n", start.from, start.bookmarks, start.timeout_s);
         for event in events {
@@ -187,7 +189,7 @@ fn parse(line: &str) -> Result<Request, Response> {
 }
 
 /// Formats a response on one line.
-fn told(response: &Response, show: &[&str]) -> String {
+fn describe(response: &Response, show: &[&str]) -> String {
     let mut text = response.code.to_string();
     let value = match &response.body {
         Body::Object(object) if object["kind"] == "Status" && object["status"] == "Failure" => {
@@ -219,6 +221,7 @@ fn told(response: &Response, show: &[&str]) -> String {
         Body::Watch(_) => value!("watch"),
         Body::Container(_) => value!("container"),
     };
+
     for pointer in show {
         let found = pointer.split('/').skip(1).fold(&value, |node, part| {
             let part = part.replace("~1", "/");
@@ -230,6 +233,7 @@ fn told(response: &Response, show: &[&str]) -> String {
         let name = pointer.rsplit('/').next().unwrap_or("");
         write!(text, " {name}={}", object::json::to_string(found)).expect("it fits");
     }
+
     for warning in &response.warnings {
         write!(text, " warning={warning:?}").expect("it fits");
     }

@@ -12,7 +12,7 @@
 use crate::scripted::Script;
 
 #[test]
-fn scripts_are_answered_as_written() {
+fn scripts_get_the_expected_responses() {
     testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/scripts", |file| {
         let mut script = Script::new();
         file.check(|case| script.run(case));

@@ -29,13 +29,13 @@ pub(super) struct Check {
 const NEWEST: u32 = 35;
 
 /// Returns the violations of a level by a pod or pod template.
-pub(super) fn run(asked: LevelVersion, server: KubernetesVersion, pod: &Value) -> Vec<Violation> {
-    let minor = asked.version.unwrap_or(NEWEST).min(server.minor().into()).min(NEWEST);
+pub(super) fn run(policy: LevelVersion, server: KubernetesVersion, pod: &Value) -> Vec<Violation> {
+    let minor = policy.version.unwrap_or(NEWEST).min(server.minor().into()).min(NEWEST);
     let made =
         |check: &Check| check.versions.iter().rev().find(|(since, _)| *since <= minor).map(|(_, run)| *run);
-    let strict: &[Check] = if asked.level == Level::Restricted { &restricted::CHECKS } else { &[] };
+    let strict: &[Check] = if policy.level == Level::Restricted { &restricted::CHECKS } else { &[] };
     let is_replaced = |id: &str| strict.iter().any(|check| check.replaces == id && made(check).is_some());
-    let basic: &[Check] = if asked.level == Level::Privileged { &[] } else { &baseline::CHECKS };
+    let basic: &[Check] = if policy.level == Level::Privileged { &[] } else { &baseline::CHECKS };
     let basic = basic.iter().filter(|check| !is_replaced(check.id));
     basic.chain(strict).filter_map(|check| made(check)?(pod)).collect()
 }

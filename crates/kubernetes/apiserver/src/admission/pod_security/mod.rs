@@ -34,8 +34,9 @@ impl<D: Driver> Call<'_, D> {
         if !(admission.creates() || admission.updates()) {
             return Ok(());
         }
-        let of = &*self.storage.resource;
-        let template = match (&*self.storage.group, of) {
+
+        let resource = &*self.storage.resource;
+        let template = match (&*self.storage.group, resource) {
             ("", "namespaces") => return Box::pin(self.validate_namespace_labels(admission, object)).await,
             ("", "pods") => object,
             ("", "podtemplates") => &object["template"],
@@ -45,28 +46,33 @@ impl<D: Driver> Call<'_, D> {
             ("batch", "cronjobs") => &object["spec"]["jobTemplate"]["spec"]["template"],
             _ => return Ok(()),
         };
+
         let subresource = &*self.request.subresource;
-        let is_pod = of == "pods";
+        let is_pod = resource == "pods";
         let is_ignored = if is_pod { IGNORED.contains(&subresource) } else { !subresource.is_empty() };
         if is_ignored || template.is_null() {
             return Ok(());
         }
+
         let namespaces = &*NAMESPACES;
         let name = &*self.request.namespace;
         let namespace = self.read_other(namespaces, "", name, ReadAt::Any).await?.unwrap_or_default();
         let (policy, _) = Policy::of(namespace.labels());
-        let is_free =
+        let is_unrestricted =
             policy.warn.level == Level::Privileged && (!is_pod || policy.enforce.level == Level::Privileged);
-        if is_free || (is_pod && admission.updates() && !changes_images(object, admission.old)) {
+        if is_unrestricted || (is_pod && admission.updates() && !changes_images(object, admission.old)) {
             return Ok(());
         }
-        let found = |level: LevelVersion| checks::run(level, self.server.version(), template);
-        let violations = if is_pod { found(policy.enforce) } else { Vec::new() };
+
+        let check = |level: LevelVersion| checks::run(level, self.server.version(), template);
+        // Only pods are rejected. The template of a workload gets at most a warning.
+        let violations = if is_pod { check(policy.enforce) } else { Vec::new() };
         if !violations.is_empty() {
-            let why = format!("violates PodSecurity \"{}\": {}", policy.enforce, detailed(&violations));
-            return Err(StatusError::forbidden(&self.storage, object.name(), &why));
+            let message = format!("violates PodSecurity \"{}\": {}", policy.enforce, detailed(&violations));
+            return Err(StatusError::forbidden(&self.storage, object.name(), &message));
         }
-        let warnings = if is_pod && policy.warn == policy.enforce { violations } else { found(policy.warn) };
+
+        let warnings = if is_pod && policy.warn == policy.enforce { violations } else { check(policy.warn) };
         if !warnings.is_empty() {
             self.warn(format!("would violate PodSecurity \"{}\": {}", policy.warn, detailed(&warnings)));
         }
@@ -125,7 +131,7 @@ impl<D: Driver> Call<'_, D> {
                 "existing pods in namespace {namespace:?} violate the new PodSecurity enforce level \"{level}\""
             ));
         }
-        let mut told: Vec<String> = found
+        let mut messages: Vec<String> = found
             .into_iter()
             .map(|(reasons, (first, count))| match count {
                 1 => format!("{first}: {reasons}"),
@@ -133,8 +139,8 @@ impl<D: Driver> Call<'_, D> {
                 _ => format!("{first} (and {} other pods): {reasons}", count - 1),
             })
             .collect();
-        told.sort_unstable();
-        warnings.extend(told);
+        messages.sort_unstable();
+        warnings.extend(messages);
         Ok(warnings)
     }
 }

@@ -51,6 +51,7 @@ impl Policy {
         if !labels.entries().any(|(key, _)| key.as_str().starts_with("pod-security.kubernetes.io/")) {
             return (Self { enforce: unlabeled, warn: unlabeled }, errors);
         }
+
         let mut read = |mode: &str, if_wrong: Level| {
             let mut found = unlabeled;
             let label = ["pod-security.kubernetes.io/", mode].concat();
@@ -71,10 +72,13 @@ impl Policy {
             }
             found
         };
+
+        // An invalid enforce label fails closed.
         let enforce = read("enforce", Level::Restricted);
         // The audit level is not evaluated, but an invalid label is still an error.
         read("audit", Level::Privileged);
         let mut warn = read("warn", Level::Privileged);
+
         // The warn level defaults to the enforce level.
         let is_set = parse_level(labels["pod-security.kubernetes.io/enforce"].str()).is_some();
         if is_set && labels["pod-security.kubernetes.io/warn"].is_null() && enforce.level > Level::Privileged
@@ -84,6 +88,7 @@ impl Policy {
                 warn.version = enforce.version;
             }
         }
+
         (Self { enforce, warn }, errors)
     }
 }

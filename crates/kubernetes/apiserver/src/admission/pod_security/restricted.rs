@@ -136,14 +136,14 @@ fn volumes(pod: &Value) -> Option<Violation> {
 }
 
 fn non_root(pod: &Value) -> Option<Violation> {
-    let said = |owner: &Value| owner["securityContext"]["runAsNonRoot"].as_bool();
-    let of_pod = said(&pod["spec"]);
-    let bad = named(pod, |container| said(container) == Some(false));
-    let silent = named(pod, |container| said(container).is_none() && of_pod != Some(true));
+    let run_as_non_root = |owner: &Value| owner["securityContext"]["runAsNonRoot"].as_bool();
+    let of_pod = run_as_non_root(&pod["spec"]);
+    let bad = named(pod, |container| run_as_non_root(container) == Some(false));
+    let unset = named(pod, |container| run_as_non_root(container).is_none() && of_pod != Some(true));
     let detail = if let Some(who) = setters(of_pod == Some(false), &bad) {
         format!("{who} must not set securityContext.runAsNonRoot=false")
-    } else if !silent.is_empty() {
-        format!("pod or {} must set securityContext.runAsNonRoot=true", list("container", &silent))
+    } else if !unset.is_empty() {
+        format!("pod or {} must set securityContext.runAsNonRoot=true", list("container", &unset))
     } else {
         return None;
     };

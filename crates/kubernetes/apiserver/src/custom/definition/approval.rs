@@ -27,17 +27,17 @@ pub(crate) fn approval(definition: &Value) -> Option<(Approval, String)> {
     let found = definition["metadata"]["annotations"][ANNOTATION].str();
     let is_url = found.split_once("://").is_some_and(|(scheme, rest)| !scheme.is_empty() && !rest.is_empty());
     Some(if found.is_empty() {
-        let why = format!("protected groups must have approval annotation {ANNOTATION:?}, {see}");
-        (Approval::Missing, why)
+        let message = format!("protected groups must have approval annotation {ANNOTATION:?}, {see}");
+        (Approval::Missing, message)
     } else if found.starts_with("unapproved") {
         (Approval::Bypassed, format!("not approved: {found:?}"))
     } else if is_url {
         (Approval::Approved, format!("approved in {found}"))
     } else {
-        let why = format!(
+        let message = format!(
             "protected groups must have approval annotation {ANNOTATION:?} with either a URL or a reason starting with \
              \"unapproved\", {see}"
         );
-        (Approval::Invalid, why)
+        (Approval::Invalid, message)
     })
 }

@@ -37,7 +37,7 @@ struct SchemaContext<'a> {
 pub(super) fn validate(schema: &Value, path: &FieldPath, rules: bool) -> Vec<FieldError> {
     let mut checker =
         Checker { about_schema: Vec::new(), about_rules: Vec::new(), budget: CostBudget::default() };
-    let way = SchemaContext {
+    let context = SchemaContext {
         no_default: None,
         in_metadata: false,
         uncorrelated: None,
@@ -45,7 +45,7 @@ pub(super) fn validate(schema: &Value, path: &FieldPath, rules: bool) -> Vec<Fie
         count: Some(1),
         rules,
     };
-    checker.schema(schema, path, way);
+    checker.schema(schema, path, context);
     let mut errors = checker.about_schema;
     errors.extend(checker.about_rules);
     errors.extend(checker.budget.errors(path));
@@ -63,28 +63,28 @@ impl Checker {
         self.about_schema.push(FieldError::forbidden(&path.child(name), rule));
     }
 
-    fn schema(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
+    fn schema(&mut self, schema: &Value, path: &FieldPath, context: SchemaContext<'_>) {
         if schema.as_map().is_none() {
             return;
         }
         let before = self.about_schema.len();
-        self.supported(schema, path, way);
-        self.below(schema, path, way);
+        self.supported(schema, path, context);
+        self.check_children(schema, path, context);
         self.extensions(schema, path);
         if !schema["x-kubernetes-validations"].is_empty() {
-            self.rules(schema, path, way, before);
+            self.rules(schema, path, context, before);
         }
     }
 
     /// Rejects OpenAPI features that CRDs do not support.
-    fn supported(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
+    fn supported(&mut self, schema: &Value, path: &FieldPath, context: SchemaContext<'_>) {
         let ty = schema["type"].str();
         if !ty.is_empty() && !TYPES.contains(&ty) {
             let path = path.child("type");
             self.about_schema.push(FieldError::not_supported(&path, &schema["type"], &TYPES));
         }
-        if let Some(why) = way.no_default.filter(|_| !schema["default"].is_null()) {
-            self.forbid(path, "default", &format!("must not be set {why}"));
+        if let Some(detail) = context.no_default.filter(|_| !schema["default"].is_null()) {
+            self.forbid(path, "default", &format!("must not be set {detail}"));
         }
         for name in ["id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref"] {
             if !schema[name].is_empty() {
@@ -97,7 +97,7 @@ impl Checker {
         if !schema["items"].items().is_empty() {
             self.forbid(path, "items", "items must be a schema object and not an array");
         }
-        if way.in_metadata && schema["x-kubernetes-embedded-resource"].bool() {
+        if context.in_metadata && schema["x-kubernetes-embedded-resource"].bool() {
             let rule = "must not be used inside of resource meta";
             self.forbid(path, "x-kubernetes-embedded-resource", rule);
         }
@@ -107,7 +107,7 @@ impl Checker {
         }
     }
 
-    fn below(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>) {
+    fn check_children(&mut self, schema: &Value, path: &FieldPath, context: SchemaContext<'_>) {
         let additional = &schema["additionalProperties"];
         let is_map = !additional.is_null();
         let bound = |limit: &str| schema[limit].as_i64().map(|max| u64::try_from(max).unwrap_or(0));
@@ -116,29 +116,32 @@ impl Checker {
             "array" => bound("maxItems"),
             _ => Some(1),
         };
-        let inner = SchemaContext { root: false, count: times(way.count, factor), ..way };
+        let inner = SchemaContext { root: false, count: times(context.count, factor), ..context };
+
         if is_map {
             if !schema["properties"].is_empty() && *additional != true {
                 let rule = "additionalProperties and properties are mutual exclusive";
                 self.forbid(path, "additionalProperties", rule);
             }
-            let why = "inside additionalProperties applying to object metadata";
-            let no_default = if way.in_metadata { Some(why) } else { way.no_default };
+            let message = "inside additionalProperties applying to object metadata";
+            let no_default = if context.in_metadata { Some(message) } else { context.no_default };
             self.schema(
                 additional,
                 &path.child("additionalProperties"),
                 SchemaContext { no_default, ..inner },
             );
         }
+
         let embedded = schema["x-kubernetes-embedded-resource"].bool();
         for (name, property) in schema["properties"].entries() {
             let name = name.as_str();
-            let meta = (way.root || embedded) && matches!(name, "metadata" | "kind" | "apiVersion");
-            let why = format!("in top-level {name}");
-            let no_default = if meta && way.root { Some(&*why) } else { way.no_default };
-            let way = SchemaContext { in_metadata: way.in_metadata || meta, no_default, ..inner };
-            self.schema(property, &path.child("properties").key(name), way);
+            let meta = (context.root || embedded) && matches!(name, "metadata" | "kind" | "apiVersion");
+            let message = format!("in top-level {name}");
+            let no_default = if meta && context.root { Some(&*message) } else { context.no_default };
+            let context = SchemaContext { in_metadata: context.in_metadata || meta, no_default, ..inner };
+            self.schema(property, &path.child("properties").key(name), context);
         }
+
         let without_rules = SchemaContext { rules: false, ..inner };
         self.schema(&schema["not"], &path.child("not"), without_rules);
         for name in ["allOf", "oneOf", "anyOf"] {
@@ -146,8 +149,10 @@ impl Checker {
                 self.schema(part, &path.child(name).index(at), without_rules);
             }
         }
+
+        // Old and new items can be paired only by the keys of a map list.
         let correlated = schema["x-kubernetes-list-type"] == "map";
-        let uncorrelated = way.uncorrelated.or(if correlated { None } else { Some(path) });
+        let uncorrelated = context.uncorrelated.or(if correlated { None } else { Some(path) });
         self.schema(&schema["items"], &path.child("items"), SchemaContext { uncorrelated, ..inner });
     }
 
@@ -161,6 +166,7 @@ impl Checker {
                 "must be true or undefined",
             ));
         }
+
         let ty = &schema["type"];
         let list_type = &schema["x-kubernetes-list-type"];
         let map_type = &schema["x-kubernetes-map-type"];
@@ -169,6 +175,7 @@ impl Checker {
             let path = path.child("x-kubernetes-map-type");
             self.about_schema.push(FieldError::not_supported(&path, map_type, &["atomic", "granular"]));
         }
+
         self.needs_type(schema, "x-kubernetes-list-type", "array", path);
         let items = &schema["items"];
         if *ty == "array" && *list_type == "set" {
@@ -178,6 +185,7 @@ impl Checker {
             let path = path.child("x-kubernetes-list-type");
             self.about_schema.push(FieldError::not_supported(&path, list_type, &["atomic", "set", "map"]));
         }
+
         if !schema["x-kubernetes-list-map-keys"].is_empty() && *list_type != "map" {
             let path = path.child("x-kubernetes-list-type");
             let rule = "must be map if x-kubernetes-list-map-keys is non-empty";
@@ -187,6 +195,7 @@ impl Checker {
                 FieldError::invalid(&path, list_type, rule)
             });
         }
+
         if *list_type == "map" {
             self.list_with_keys(schema, path);
         }
@@ -262,8 +271,9 @@ impl Checker {
     }
 
     fn items_with_identity(&mut self, schema: &Value, path: &FieldPath) {
-        let (list_type, items, path) =
-            (schema["x-kubernetes-list-type"].str(), &schema["items"], path.child("items"));
+        let list_type = schema["x-kubernetes-list-type"].str();
+        let items = &schema["items"];
+        let path = path.child("items");
         if items["nullable"].bool() {
             let rule = format!("cannot be nullable when x-kubernetes-list-type is {list_type}");
             self.forbid(&path, "nullable", &rule);
@@ -271,7 +281,7 @@ impl Checker {
         if list_type != "map" {
             return;
         }
-        let why = "this property is in x-kubernetes-list-map-keys, so it";
+        let detail = "this property is in x-kubernetes-list-map-keys, so it";
         for key in schema["x-kubernetes-list-map-keys"].items() {
             let property = &items["properties"][key.str()];
             let path = path.child("properties").key(key.str());
@@ -279,32 +289,34 @@ impl Checker {
                 continue;
             }
             if !items["required"].items().contains(key) && property["default"].is_null() {
-                let rule = format!("{why} must have a default or be a required property");
+                let rule = format!("{detail} must have a default or be a required property");
                 self.about_schema.push(FieldError::required(&path.child("default"), &rule));
             }
             if property["nullable"].bool() {
-                self.forbid(&path, "nullable", &format!("{why} cannot be nullable"));
+                self.forbid(&path, "nullable", &format!("{detail} cannot be nullable"));
             }
         }
     }
 
     /// Validates CEL rules. They are compiled only if this schema and its children have no other errors.
-    fn rules(&mut self, schema: &Value, path: &FieldPath, way: SchemaContext<'_>, before: usize) {
+    fn rules(&mut self, schema: &Value, path: &FieldPath, context: SchemaContext<'_>, before: usize) {
         let read = Schema::read(schema);
         let rules = schema["x-kubernetes-validations"].items();
         for (at, (raw, rule)) in rules.iter().zip(&read.rules).enumerate() {
             let path = path.child("x-kubernetes-validations").index(at);
             self.wording(raw, rule, &read, &path);
         }
-        if self.about_schema.len() > before || !way.rules {
+        if self.about_schema.len() > before || !context.rules {
             return;
         }
-        let Some(shape) = shape(&read, way.root || read.embedded, "selfType").map(Arc::new) else { return };
-        let count = way.count.unwrap_or_else(|| count_max(&shape));
+        let Some(shape) = shape(&read, context.root || read.embedded, "selfType").map(Arc::new) else {
+            return;
+        };
+        let count = context.count.unwrap_or_else(|| count_max(&shape));
         for (at, (raw, rule)) in rules.iter().zip(&read.rules).enumerate() {
             let compiled = compile(rule, &read, &shape);
             let path = path.child("x-kubernetes-validations").index(at);
-            self.compiled(&compiled, raw, &path, way, count);
+            self.compiled(&compiled, raw, &path, context, count);
         }
     }
 
@@ -312,8 +324,8 @@ impl Checker {
         let lines = |text: &str| text.contains(['\n', '\r']);
         let source = rule.rule.trim();
         let message = rule.message.trim();
-        let invalid = |name: &str, why: &str| FieldError::invalid(&path.child(name), &raw[name], why);
-        let required = |name: &str, why: &str| FieldError::required(&path.child(name), why);
+        let invalid = |name: &str, detail: &str| FieldError::invalid(&path.child(name), &raw[name], detail);
+        let required = |name: &str, detail: &str| FieldError::required(&path.child(name), detail);
         let errors = &mut self.about_schema;
         if source.is_empty() {
             errors.push(required("rule", "rule is not specified"));
@@ -349,23 +361,25 @@ impl Checker {
         compiled: &CompiledRule,
         raw: &Value,
         path: &FieldPath,
-        way: SchemaContext<'_>,
+        context: SchemaContext<'_>,
         count: u64,
     ) {
         let rule_path = path.child("rule");
         match &compiled.program {
             Ok(program) => {
+                // The rule runs once for each value that the schema can have in an object.
                 let cost = program.cost().1.saturating_mul(count);
                 self.about_rules.extend(self.budget.add(cost, &rule_path, "estimated rule cost"));
             }
-            Err(why) => {
+            Err(error) => {
                 self.about_rules.push(FieldError::invalid_shown(
                     &rule_path,
                     &go_format::rule(raw),
-                    &why.to_string(),
+                    &error.to_string(),
                 ));
             }
         }
+
         let message_path = path.child("messageExpression");
         match &compiled.message {
             Some(Ok(program)) => {
@@ -373,17 +387,18 @@ impl Checker {
                 let name = "estimated messageExpression cost";
                 self.about_rules.extend(self.budget.add(cost, &message_path, name));
             }
-            Some(Err(why)) => {
+            Some(Err(error)) => {
                 self.about_rules.push(FieldError::invalid_shown(
                     &message_path,
                     &go_format::rule(raw),
-                    &why.to_string(),
+                    &error.to_string(),
                 ));
             }
             None => {}
         }
+
         if compiled.uses_old_self {
-            if let Some(above) = way.uncorrelated {
+            if let Some(above) = context.uncorrelated {
                 let rule = format!(
                     "oldSelf cannot be used on the uncorrelatable portion of the schema within {above}"
                 );

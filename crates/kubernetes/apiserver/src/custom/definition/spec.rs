@@ -67,7 +67,9 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
             errors.push(FieldError::invalid(&path.child("group"), group, rule));
         }
     }
+
     one_of(&path.child("scope"), &spec["scope"], &["Cluster", "Namespaced"], errors);
+
     let versions = spec["versions"].items();
     let schema = shared(spec, "schema").map(|schema| &schema["openAPIV3Schema"]);
     for (at, version) in versions.iter().enumerate() {
@@ -79,34 +81,16 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
     for (at, version) in versions.iter().enumerate() {
         validate_version(spec, version, &path.child("versions").index(at), errors);
     }
-    let all = || {
-        // Upstream treats a missing spec differently from an empty list of versions.
-        if spec["versions"].is_null() && spec["group"].is_empty() {
-            "null".to_owned()
-        } else {
-            go_format::versions(&without_shared(spec))
-        }
-    };
-    let is_named = |at: usize| versions[..at].iter().any(|other| other["name"] == versions[at]["name"]);
-    let versions_path = path.child("versions");
-    if (0..versions.len()).any(is_named) {
-        let rule = "must contain unique version names";
-        errors.push(FieldError::invalid_shown(&versions_path, &all(), rule));
-    }
-    if versions.iter().filter(|version| version["storage"].bool()).count() != 1 {
-        let rule = "must have exactly one version marked as storage version";
-        errors.push(FieldError::invalid_shown(&versions_path, &all(), rule));
-    }
-    if let Some(first) = versions.first() {
-        let messages = names::dns1035_label_errors(first["name"].str());
-        invalid_if(&path.child("version"), &first["name"], &messages, errors);
-    }
+    validate_version_list(spec, &path, errors);
+
     for name in ["plural", "singular", "kind", "listKind"] {
         if spec["names"][name].is_empty() {
             errors.push(FieldError::required(&path.child("names").child(name), ""));
         }
     }
     validate_names(&spec["names"], &path.child("names"), errors);
+
+    // Upstream moves what all versions share to the top of its internal spec, and reports it there.
     if let Some(schema) = schema {
         let has_status = versions.iter().any(|version| !version["subresources"]["status"].is_null());
         validate_schema(schema, has_status, &path.child("validation").child("openAPIV3Schema"), errors);
@@ -127,7 +111,35 @@ pub(super) fn validate(spec: &Value, errors: &mut Vec<FieldError>) {
             }
         }
     }
+
     validate_conversion(&spec["conversion"], &path.child("conversion"), errors);
+}
+
+/// Validates the names of the versions and the choice of the storage version.
+fn validate_version_list(spec: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+    let versions = spec["versions"].items();
+    let all = || {
+        // Upstream treats a missing spec differently from an empty list of versions.
+        if spec["versions"].is_null() && spec["group"].is_empty() {
+            "null".to_owned()
+        } else {
+            go_format::versions(&without_shared(spec))
+        }
+    };
+    let is_duplicate = |at: usize| versions[..at].iter().any(|other| other["name"] == versions[at]["name"]);
+    let versions_path = path.child("versions");
+    if (0..versions.len()).any(is_duplicate) {
+        let rule = "must contain unique version names";
+        errors.push(FieldError::invalid_shown(&versions_path, &all(), rule));
+    }
+    if versions.iter().filter(|version| version["storage"].bool()).count() != 1 {
+        let rule = "must have exactly one version marked as storage version";
+        errors.push(FieldError::invalid_shown(&versions_path, &all(), rule));
+    }
+    if let Some(first) = versions.first() {
+        let messages = names::dns1035_label_errors(first["name"].str());
+        invalid_if(&path.child("version"), &first["name"], &messages, errors);
+    }
 }
 
 /// Returns the versions as the internal type holds them, without their shared fields.
@@ -146,24 +158,26 @@ fn without_shared(spec: &Value) -> Vec<Value> {
 fn validate_version(spec: &Value, version: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
     let messages = names::dns1035_label_errors(version["name"].str());
     invalid_if(&path.child("name"), &version["name"], &messages, errors);
+
     let warning = &version["deprecationWarning"];
-    let mut complain =
+    let mut report =
         |rule: &str| errors.push(FieldError::invalid(&path.child("deprecationWarning"), warning, rule));
     match warning.as_str() {
-        Some(_) if !version["deprecated"].bool() => complain("can only be set for deprecated versions"),
-        Some("") => complain("must not be an empty string"),
+        Some(_) if !version["deprecated"].bool() => report("can only be set for deprecated versions"),
+        Some("") => report("must not be an empty string"),
         Some(text) => {
             if text.len() > 256 {
-                complain("must be <= 256 characters long");
+                report("must be <= 256 characters long");
             }
             if let Some((at, _)) = text.char_indices().find(|(_, c)| c.is_control()) {
-                complain(&format!(
+                report(&format!(
                     "must only contain printable UTF-8 characters; non-printable character found at index {at}"
                 ));
             }
         }
         None => {}
     }
+
     let schema = &version["schema"]["openAPIV3Schema"];
     let own = |field: &str| shared(spec, field).is_none() && !version[field].is_null();
     if own("schema") && !schema.is_null() {
@@ -325,8 +339,8 @@ fn validate_selectable(fields: &Value, schema: &Value, path: &FieldPath, errors:
         }
         let (name, inner) = match path::resolve(found.str(), &schema, false) {
             Ok(resolved) => resolved,
-            Err(why) => {
-                errors.push(FieldError::invalid(&path, found, &format!("is an invalid path: {why}")));
+            Err(error) => {
+                errors.push(FieldError::invalid(&path, found, &format!("is an invalid path: {error}")));
                 continue;
             }
         };
@@ -353,12 +367,14 @@ fn validate_conversion(conversion: &Value, path: &FieldPath, errors: &mut Vec<Fi
     if conversion.is_null() {
         return;
     }
+
     one_of(&path.child("strategy"), &conversion["strategy"], &["None", "Webhook"], errors);
     let webhook = &conversion["webhook"];
     let client_path = path.child("webhookClientConfig");
     let reviews_path = path.child("conversionReviewVersions");
     let client = &webhook["clientConfig"];
     let reviews = &webhook["conversionReviewVersions"];
+
     if conversion["strategy"] != "Webhook" {
         let rule = "should not be set when strategy is not set to Webhook";
         if !client.is_null() {
@@ -369,6 +385,7 @@ fn validate_conversion(conversion: &Value, path: &FieldPath, errors: &mut Vec<Fi
         }
         return;
     }
+
     if client.is_null() {
         errors.push(FieldError::required(&client_path, "required when strategy is set to Webhook"));
     } else if client["url"].is_null() == client["service"].is_null() {
@@ -387,6 +404,7 @@ fn validate_conversion(conversion: &Value, path: &FieldPath, errors: &mut Vec<Fi
             }
         }
     }
+
     if reviews.is_empty() {
         errors.push(FieldError::required(&reviews_path, ""));
     } else if !reviews.items().iter().any(|version| matches!(version.str(), "v1" | "v1beta1")) {
@@ -426,10 +444,10 @@ pub(super) fn validate_stored_versions(object: &Value, errors: &mut Vec<FieldErr
 pub(super) fn validate_approval(object: &Value, errors: &mut Vec<FieldError>) {
     let path = FieldPath::new("metadata").child("annotations").key(approval::ANNOTATION);
     match approval::approval(object) {
-        Some((Approval::Missing, why)) => errors.push(FieldError::required(&path, &why)),
-        Some((Approval::Invalid, why)) => {
+        Some((Approval::Missing, detail)) => errors.push(FieldError::required(&path, &detail)),
+        Some((Approval::Invalid, detail)) => {
             let found = &object["metadata"]["annotations"][approval::ANNOTATION];
-            errors.push(FieldError::invalid(&path, found, &why));
+            errors.push(FieldError::invalid(&path, found, &detail));
         }
         _ => {}
     }

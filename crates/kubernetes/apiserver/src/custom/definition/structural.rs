@@ -54,16 +54,18 @@ fn invariants(schema: &Schema, level: Level, path: &FieldPath, errors: &mut Vec<
     for (name, property) in &schema.properties {
         invariants(property, Level::Field, &path.child("properties").key(name.as_str()), errors);
     }
+
     let type_path = path.child("type");
-    let more_path = path.child("additionalProperties");
+    let additional_path = path.child("additionalProperties");
     if let Some(additional) = &schema.additional {
         if level == Level::Root {
-            errors.push(FieldError::forbidden(&more_path, "must not be used at the root"));
+            errors.push(FieldError::forbidden(&additional_path, "must not be used at the root"));
         }
         if let Some(inner) = &additional.schema {
-            invariants(inner, Level::Field, &more_path, errors);
+            invariants(inner, Level::Field, &additional_path, errors);
         }
     }
+
     let exclusive = [
         (schema.preserve, "x-kubernetes-preserve-unknown-fields"),
         (schema.embedded, "x-kubernetes-embedded-resource"),
@@ -74,8 +76,11 @@ fn invariants(schema: &Schema, level: Level, path: &FieldPath, errors: &mut Vec<
             errors.push(FieldError::invalid(&path.child(name), &Value::from(true), rule));
         }
     }
+
+    // The `anyOf` that spells out int-or-string may name types, unlike other junctors.
     let first_any_of = schema.all_of.first().is_some_and(|first| is_int_or_string(&first.any_of));
     nested_parts(schema, is_int_or_string(&schema.any_of), first_any_of, level, path, errors);
+
     if schema.embedded && ty != "object" {
         errors.push(wrong_type(&type_path, ty, "must be object if x-kubernetes-embedded-resource is true"));
     } else if ty.is_empty() && !schema.int_or_string && !schema.preserve {
@@ -88,21 +93,35 @@ fn invariants(schema: &Schema, level: Level, path: &FieldPath, errors: &mut Vec<
     }
     if schema.embedded && schema.additional.is_some() {
         let rule = "must not be used if x-kubernetes-embedded-resource is set";
-        errors.push(FieldError::forbidden(&more_path, rule));
+        errors.push(FieldError::forbidden(&additional_path, rule));
     }
     if level == Level::Root && !ty.is_empty() && ty != "object" {
         errors.push(FieldError::invalid(&type_path, &Value::from(ty), "must be object at the root"));
     }
-    let whole = level == Level::Root || schema.embedded;
+
+    resource_fields(schema, level, path, errors);
+
+    if schema.embedded && !schema.preserve && schema.properties.is_empty() {
+        let rule = "must not be empty if x-kubernetes-embedded-resource is true without \
+                    x-kubernetes-preserve-unknown-fields";
+        errors.push(FieldError::required(&path.child("properties"), rule));
+    }
+}
+
+/// Checks the schemas of `kind`, `apiVersion` and `metadata`.
+fn resource_fields(schema: &Schema, level: Level, path: &FieldPath, errors: &mut Vec<FieldError>) {
+    let is_resource = level == Level::Root || schema.embedded;
     for name in ["kind", "apiVersion"] {
-        if let Some(property) = schema.property(name).filter(|property| whole && &*property.ty != "string") {
+        if let Some(property) =
+            schema.property(name).filter(|property| is_resource && &*property.ty != "string")
+        {
             let path = path.child("properties").key(name).child("type");
             errors.push(FieldError::invalid(&path, &Value::from(&*property.ty), "must be string"));
         }
     }
     if let Some(metadata) = schema.property("metadata") {
         let path = path.child("properties").key("metadata");
-        if whole && &*metadata.ty != "object" {
+        if is_resource && &*metadata.ty != "object" {
             errors.push(FieldError::invalid(
                 &path.child("type"),
                 &Value::from(&*metadata.ty),
@@ -113,11 +132,6 @@ fn invariants(schema: &Schema, level: Level, path: &FieldPath, errors: &mut Vec<
             let rule = "must not specify anything other than name and generateName, but metadata is implicitly specified";
             errors.push(FieldError::forbidden(&path, rule));
         }
-    }
-    if schema.embedded && !schema.preserve && schema.properties.is_empty() {
-        let rule = "must not be empty if x-kubernetes-embedded-resource is true without \
-                    x-kubernetes-preserve-unknown-fields";
-        errors.push(FieldError::required(&path.child("properties"), rule));
     }
 }
 
@@ -181,8 +195,8 @@ fn nested_parts(
     if let Some(part) = &schema.not {
         nested(part, false, level, &path.child("not"), errors);
     }
-    if let Some((written, Err(why))) = &schema.limits.pattern {
-        let rule = format!("must be a valid regular expression, but isn't: {why}");
+    if let Some((written, Err(error))) = &schema.limits.pattern {
+        let rule = format!("must be a valid regular expression, but isn't: {error}");
         errors.push(FieldError::invalid(&path.child("pattern"), &Value::from(&**written), &rule));
     }
 }

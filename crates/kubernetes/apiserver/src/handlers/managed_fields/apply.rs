@@ -17,7 +17,7 @@ const CONVERTING: &str = "error converting YAML to JSON: ";
 
 impl<D: Driver> Call<'_, D> {
     /// Applies the request, creating the object if it does not exist.
-    pub async fn apply(&self, half: UpdateScope) -> Result<Response, StatusError> {
+    pub async fn apply(&self, scope: UpdateScope) -> Result<Response, StatusError> {
         if self.request.subresource.is_empty() && self.read(ReadAt::Latest).await?.is_none() {
             match self.apply_new().await {
                 // The object was created concurrently.
@@ -25,7 +25,7 @@ impl<D: Driver> Call<'_, D> {
                 outcome => return outcome,
             }
         }
-        let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
+        let ranges = if scope == UpdateScope::Main { self.ranges().await? } else { None };
         let applied = self.change(None, async |old| {
             let applied = self.applied(&self.shown(old.clone()))?;
             let entries = applied["metadata"]["managedFields"].clone();
@@ -34,7 +34,7 @@ impl<D: Driver> Call<'_, D> {
             self.check_name(&new)?;
             set_entries(&mut new, entries);
             self.run_mutating_admission(AdmissionRequest::update(old), &mut new).await?;
-            let new = self.prepared(new, old, half, ranges.as_ref())?;
+            let new = self.prepared(new, old, scope, ranges.as_ref())?;
             self.run_validating_admission(AdmissionRequest::update(old), &new).await?;
             Ok(settled(new, old))
         });
@@ -47,11 +47,11 @@ impl<D: Driver> Call<'_, D> {
         let entries = applied["metadata"]["managedFields"].clone();
         let mut object = self.decoded_apply(&applied, None)?;
         if !object.uid().is_empty() {
-            let why = format!(
+            let message = format!(
                 "uid mismatch: the provided object specified uid {}, and no existing object was found",
                 object.uid()
             );
-            return Err(StatusError::conflict(&self.storage, &self.request.name, &why));
+            return Err(StatusError::conflict(&self.storage, &self.request.name, &message));
         }
         self.ensure_namespace(&mut object)?;
         self.check_name(&object)?;
@@ -65,7 +65,7 @@ impl<D: Driver> Call<'_, D> {
     /// internal error.
     fn decoded_apply(&self, applied: &Value, old: Option<&Value>) -> Result<Value, StatusError> {
         self.decoded(applied, old).map_err(|error| {
-            let why = match error {
+            let message = match error {
                 BodyError::Undecodable { source, .. } => source,
                 BodyError::Status(status) => return status,
             };
@@ -74,7 +74,7 @@ impl<D: Driver> Call<'_, D> {
             let kind = format!("{group}/{version}, Kind={}", config.kind());
             StatusError::internal(format!(
                 "failed to convert new object ({}/{}; {kind}) to proper version: unable to convert unstructured object \
-                 to {kind}: {why}",
+                 to {kind}: {message}",
                 config.namespace(),
                 config.name(),
             ))
@@ -88,8 +88,8 @@ impl<D: Driver> Call<'_, D> {
 
     pub(super) fn applied_to(&self, writer: &FieldManager<'_>, live: &Value) -> Result<Value, StatusError> {
         let source = &self.request.source;
-        if let Some(why) = &source.parse_error {
-            return Err(StatusError::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));
+        if let Some(message) = &source.parse_error {
+            return Err(StatusError::bad_request(format!("error decoding YAML: {CONVERTING}{message}")));
         }
         let config = self.request.body.clone().unwrap_or_default();
         if config.as_map().is_none() && !config.is_null() {

@@ -27,11 +27,11 @@ impl<D: Driver> Call<'_, D> {
     pub fn track(&self, new: &mut Value, old: Option<&Value>, sent: &Value) {
         let held = old.map_or(&Value::Null, |old| &old["metadata"]["managedFields"]);
         let entries = if self.tracks_fields() {
-            let new = &self.versioned(&self.asked_form(new));
+            let new = &self.versioned(&self.in_requested_version(new));
             self.with_writer(|writer| match old {
                 // Defaults added to the CRD since the last write are not changes by this manager.
                 Some(old) if self.custom.is_some() => writer.update(&self.shown(old.clone()), new, sent),
-                Some(old) => writer.update(&self.asked_form(old), new, sent),
+                Some(old) => writer.update(&self.in_requested_version(old), new, sent),
                 None => writer.update(writer.empty, new, sent),
             })
         } else {
@@ -41,9 +41,9 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Converts an object to the requested version.
-    fn asked_form(&self, object: &Value) -> Value {
-        let is_asked = self.custom.is_some() || object["apiVersion"] == *self.api_version;
-        if is_asked { object.clone() } else { self.shown(object.clone()) }
+    fn in_requested_version(&self, object: &Value) -> Value {
+        let is_requested_version = self.custom.is_some() || object["apiVersion"] == *self.api_version;
+        if is_requested_version { object.clone() } else { self.shown(object.clone()) }
     }
 
     /// Round-trips a new object through its storage version.
@@ -101,9 +101,9 @@ impl<D: Driver> Call<'_, D> {
 
     /// Returns the manager's name: the `fieldManager` option, or else one derived from the user agent.
     fn manager(&self) -> String {
-        let asked = &self.request.options.field_manager;
-        if !asked.is_empty() {
-            return asked.to_string();
+        let requested = &self.request.options.field_manager;
+        if !requested.is_empty() {
+            return requested.to_string();
         }
         let program = self.request.user_agent.split('/').next().unwrap_or("");
         let mut name = String::with_capacity(program.len());
@@ -154,7 +154,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn times_alone_are_no_change() {
+    fn timestamps_alone_are_not_a_change() {
         let object = |time: &str, data: &str| value!({"metadata": {"name": "a", "managedFields": [{"manager": "m", "time": time}]}, "data": data});
         let old = object("2026-01-01T00:00:00Z", "x");
         assert_eq!(settled(object("2026-01-01T00:00:01Z", "x"), &old), old);

@@ -31,14 +31,14 @@ pub fn resources(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     for list in ["resourceRules", "excludeResourceRules"] {
         let list_at = at.field(list);
-        for (place, found) in matching[list].items().iter().enumerate() {
-            let at = list_at.index(place);
+        for (index, found) in matching[list].items().iter().enumerate() {
+            let at = list_at.index(index);
             let names = found["resourceNames"].items();
             let names_at = at.field("resourceNames");
-            for (place, name) in names.iter().enumerate() {
-                let at = names_at.index(place);
+            for (index, name) in names.iter().enumerate() {
+                let at = names_at.index(index);
                 at.messages(errors, name.str(), rules::path_segment_errors(name.str()));
-                if names[..place].contains(name) {
+                if names[..index].contains(name) {
                     at.duplicate(errors, name.str());
                 }
             }
@@ -61,15 +61,15 @@ pub fn rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     };
     stars("operations", "operations", errors);
     let operations_at = at.field("operations");
-    for (place, operation) in rule["operations"].items().iter().enumerate() {
-        rules::one_of(operation, &OPERATIONS, &operations_at.index(place), errors);
+    for (index, operation) in rule["operations"].items().iter().enumerate() {
+        rules::one_of(operation, &OPERATIONS, &operations_at.index(index), errors);
     }
     stars("apiGroups", "API groups", errors);
     stars("apiVersions", "API versions", errors);
     let versions_at = at.field("apiVersions");
-    for (place, _) in rule["apiVersions"].items().iter().enumerate().filter(|(_, version)| version.is_empty())
+    for (index, _) in rule["apiVersions"].items().iter().enumerate().filter(|(_, version)| version.is_empty())
     {
-        versions_at.index(place).required(errors, "");
+        versions_at.index(index).required(errors, "");
     }
     resource_names(&rule["resources"], &at.field("resources"), errors);
     rules::any_one_of(&rule["scope"], &["*", "Cluster", "Namespaced"], &at.field("scope"), errors);
@@ -80,12 +80,13 @@ fn resource_names(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if names.is_empty() {
         at.required(errors, "");
     }
-    let mut whole: Vec<&str> = Vec::new();
-    let mut anywhere: Vec<&str> = Vec::new();
+
+    let mut with_any_subresource: Vec<&str> = Vec::new();
+    let mut on_any_resource: Vec<&str> = Vec::new();
     let mut last_is_plain = false;
-    for (place, name) in names.iter().enumerate() {
+    for (index, name) in names.iter().enumerate() {
         let name = name.str();
-        let at = at.index(place);
+        let at = at.index(index);
         if name.is_empty() {
             at.required(errors, "");
             continue;
@@ -95,26 +96,28 @@ fn resource_names(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             last_is_plain = name != "*";
             continue;
         };
-        if whole.contains(&resource) {
+
+        if with_any_subresource.contains(&resource) {
             at.invalid(errors, name, &format!("if '{resource}/*' is present, must not specify {name}"));
         }
-        if anywhere.contains(&part) {
+        if on_any_resource.contains(&part) {
             at.invalid(errors, name, &format!("if '*/{part}' is present, must not specify {name}"));
         }
         if part == "*" {
-            whole.push(resource);
+            with_any_subresource.push(resource);
         }
         if resource == "*" {
-            anywhere.push(part);
+            on_any_resource.push(part);
         }
     }
+
     let has = |wanted: &str| names.iter().any(|name| *name == wanted);
     if names.len() > 1 && has("*/*") {
         at.invalid(errors, list, "if '*/*' is present, must not specify other resources");
     }
     if has("*") && last_is_plain {
-        let fault = "if '*' is present, must not specify other resources without subresources";
-        at.invalid(errors, list, fault);
+        let detail = "if '*' is present, must not specify other resources without subresources";
+        at.invalid(errors, list, detail);
     }
 }
 
@@ -124,16 +127,16 @@ pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if list.len() > CONDITIONS_MAX {
         errors.push(FieldError::too_many(at, list.len(), CONDITIONS_MAX));
     }
-    for (place, condition) in list.iter().enumerate() {
+    for (index, condition) in list.iter().enumerate() {
         let name = condition["name"].str();
-        let at = at.index(place);
+        let at = at.index(index);
         expression(condition, "expression", "", &[Type::Bool], &at, errors);
         if name.is_empty() {
             at.field("name").required(errors, "");
             continue;
         }
         at.field("name").messages(errors, name, names::qualified_name_errors(name));
-        if list[..place].iter().any(|other| other["name"] == name) {
+        if list[..index].iter().any(|other| other["name"] == name) {
             at.field("name").duplicate(errors, name);
         }
     }
@@ -157,7 +160,7 @@ pub fn expression(
     if source.trim().is_empty() {
         return at.required(errors, missing);
     }
-    let fault = match environment().compile(source) {
+    let detail = match environment().compile(source) {
         Err(issues) => format!("compilation failed: {issues}"),
         Ok(program) => match (program.output(), types) {
             (Type::Dyn, _) | (_, []) => return,
@@ -173,5 +176,5 @@ pub fn expression(
             }
         },
     };
-    at.invalid(errors, source, &fault);
+    at.invalid(errors, source, &detail);
 }

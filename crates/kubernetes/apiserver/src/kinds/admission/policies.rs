@@ -43,21 +43,21 @@ impl Strategy for ValidatingPolicy {
             }
             return;
         }
-        for (place, check) in checks.items().iter().enumerate() {
-            validate_check(check, &checks_at.index(place), errors);
+        for (index, check) in checks.items().iter().enumerate() {
+            validate_check(check, &checks_at.index(index), errors);
         }
         let list = notes.items();
         if list.len() > ANNOTATIONS_MAX {
             notes_at.invalid(errors, notes, "must not have more than 20 auditAnnotations");
         }
-        for (place, note) in list.iter().enumerate() {
+        for (index, note) in list.iter().enumerate() {
             let key = note["key"].str();
-            let at = notes_at.index(place);
+            let at = notes_at.index(index);
             let full = format!("{}/{key}", object.name());
             at.field("key").messages(errors, &full, names::qualified_name_errors(&full));
             let missing = "valueExpression is not specified";
             matching::expression(note, "valueExpression", missing, &[Type::String, Type::Null], &at, errors);
-            if list[..place].iter().any(|other| other["key"] == key) {
+            if list[..index].iter().any(|other| other["key"] == key) {
                 at.field("key").duplicate(errors, key);
             }
         }
@@ -125,16 +125,16 @@ fn parameter_kind(kind: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() {
         at.required(errors, "");
     } else if !messages.is_empty() {
-        let fault = format!("may have mixed case, but should otherwise match: {}", messages.join(","));
-        at.invalid(errors, name, &fault);
+        let detail = format!("may have mixed case, but should otherwise match: {}", messages.join(","));
+        at.invalid(errors, name, &detail);
     }
 }
 
 fn variables(list: &Value, errors: &mut ErrorList) {
     let root = SPEC.field("variables");
-    for (place, variable) in list.items().iter().enumerate() {
+    for (index, variable) in list.items().iter().enumerate() {
         let name = variable["name"].str();
-        let at = root.index(place);
+        let at = root.index(index);
         let good = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         if name.trim().is_empty() {
             at.field("name").required(errors, "name is not specified");
@@ -176,12 +176,13 @@ impl Strategy for MutatingPolicy {
         common(spec, errors);
         operations(&spec["matchConstraints"], &SPEC.field("matchConstraints"), errors);
         variables(&spec["variables"], errors);
-        let (mutations, mutations_at) = (spec["mutations"].items(), SPEC.field("mutations"));
+        let mutations = spec["mutations"].items();
+        let mutations_at = SPEC.field("mutations");
         if mutations.is_empty() {
             mutations_at.required(errors, "mutations must contain at least one item");
         }
-        for (place, mutation) in mutations.iter().enumerate() {
-            validate_mutation(mutation, &mutations_at.index(place), errors);
+        for (index, mutation) in mutations.iter().enumerate() {
+            validate_mutation(mutation, &mutations_at.index(index), errors);
         }
         let at = SPEC.field("reinvocationPolicy");
         rules::given_one_of(&spec["reinvocationPolicy"], &["IfNeeded", "Never"], &at, errors);
@@ -215,8 +216,8 @@ fn validate_mutation(mutation: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
     }
     if !mutation[other].is_null() {
         let shown = format!("{{{other}}}");
-        let fault = format!("must not be specified when patchType is {kind}");
-        at.field(other).invalid(errors, &*shown, &fault);
+        let detail = format!("must not be specified when patchType is {kind}");
+        at.field(other).invalid(errors, &*shown, &detail);
     }
 }
 
@@ -248,17 +249,17 @@ impl Strategy for Binding {
         let actions = &spec["validationActions"];
         let at = SPEC.field("validationActions");
         let list = actions.items();
-        for (place, action) in list.iter().enumerate() {
-            rules::one_of(action, &["Audit", "Deny", "Warn"], &at.index(place), errors);
-            if list[..place].contains(action) {
-                at.index(place).duplicate(errors, action.str());
+        for (index, action) in list.iter().enumerate() {
+            rules::one_of(action, &["Audit", "Deny", "Warn"], &at.index(index), errors);
+            if list[..index].contains(action) {
+                at.index(index).duplicate(errors, action.str());
             }
         }
         let has = |name: &str| list.iter().any(|action| *action == name);
         if has("Deny") && has("Warn") {
-            let fault = "must not contain both Deny and Warn (repeating the same validation failure information in the \
+            let detail = "must not contain both Deny and Warn (repeating the same validation failure information in the \
                          API response and headers serves no purpose)";
-            at.invalid(errors, actions, fault);
+            at.invalid(errors, actions, detail);
         }
         if list.is_empty() {
             at.required(errors, "at least one validation action is required");

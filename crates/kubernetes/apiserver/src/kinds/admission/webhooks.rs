@@ -32,12 +32,12 @@ impl Strategy for Webhooks {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let hooks = object["webhooks"].items();
         let root = PathRef::root("webhooks");
-        for (place, hook) in hooks.iter().enumerate() {
-            let at = root.index(place);
+        for (index, hook) in hooks.iter().enumerate() {
+            let at = root.index(index);
             let name = hook["name"].str();
             self.validate_hook(hook, &at, errors);
             review_versions(&hook["admissionReviewVersions"], &at.field("admissionReviewVersions"), errors);
-            if !name.is_empty() && hooks[..place].iter().any(|other| other["name"] == name) {
+            if !name.is_empty() && hooks[..index].iter().any(|other| other["name"] == name) {
                 at.field("name").duplicate(errors, name);
             }
         }
@@ -52,20 +52,23 @@ impl Strategy for Webhooks {
 
 impl Webhooks {
     fn validate_hook(&self, hook: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-        let (name, name_at) = (hook["name"].str(), at.field("name"));
+        let name = hook["name"].str();
+        let name_at = at.field("name");
         let messages = names::dns1123_subdomain_errors(name);
         if name.is_empty() {
             name_at.required(errors, "");
         } else if !messages.is_empty() {
             name_at.invalid(errors, name, &messages.join(","));
         } else if name.split('.').count() < 3 {
-            let fault = "should be a domain with at least three segments separated by dots";
-            name_at.invalid(errors, name, fault);
+            let detail = "should be a domain with at least three segments separated by dots";
+            name_at.invalid(errors, name, detail);
         }
+
         let rules_at = at.field("rules");
-        for (place, rule) in hook["rules"].items().iter().enumerate() {
-            matching::rule(rule, &rules_at.index(place), errors);
+        for (index, rule) in hook["rules"].items().iter().enumerate() {
+            matching::rule(rule, &rules_at.index(index), errors);
         }
+
         let any = |field: &str, choices: &[&str], errors: &mut ErrorList| {
             rules::any_one_of(&hook[field], choices, &at.field(field), errors);
         };
@@ -75,17 +78,20 @@ impl Webhooks {
             at.field("sideEffects").required(errors, "must specify one of None, NoneOnDryRun");
         }
         any("sideEffects", &["None", "NoneOnDryRun"], errors);
+
         let timeout = &hook["timeoutSeconds"];
         if !timeout.is_null() && !(1..=TIMEOUT_S_MAX).contains(&timeout.int()) {
-            let fault = "the timeout value must be between 1 and 30 seconds";
-            at.field("timeoutSeconds").invalid(errors, timeout.int(), fault);
+            let detail = "the timeout value must be between 1 and 30 seconds";
+            at.field("timeoutSeconds").invalid(errors, timeout.int(), detail);
         }
+
         for selector in ["namespaceSelector", "objectSelector"] {
             rules::selector(&hook[selector], &at.field(selector), errors);
         }
         if self.is_mutating {
             any("reinvocationPolicy", &["IfNeeded", "Never"], errors);
         }
+
         let client = &hook["clientConfig"];
         let client_at = at.field("clientConfig");
         match (client["url"].as_str(), client["service"].is_null()) {
@@ -93,6 +99,7 @@ impl Webhooks {
             (None, false) => service(&client["service"], &client_at.field("service"), errors),
             _ => client_at.required(errors, "exactly one of url or service is required"),
         }
+
         matching::conditions(&hook["matchConditions"], &at.field("matchConditions"), errors);
     }
 }
@@ -102,10 +109,10 @@ fn review_versions(versions: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if list.is_empty() {
         return at.required(errors, "must specify one of v1, v1beta1");
     }
-    for (place, version) in list.iter().enumerate() {
+    for (index, version) in list.iter().enumerate() {
         let text = version.str();
-        let at = at.index(place);
-        if list[..place].contains(version) {
+        let at = at.index(index);
+        if list[..index].contains(version) {
             at.invalid(errors, text, "duplicate version");
         } else {
             at.messages(errors, text, names::dns1035_label_errors(text));
@@ -154,10 +161,11 @@ pub(in crate::kinds) fn service(service: &Value, at: &PathRef<'_>, errors: &mut 
     }
     let port = service["port"].int();
     if !(1..=65_535).contains(&port) {
-        let fault = "port is not valid: must be between 1 and 65535, inclusive";
-        at.field("port").invalid(errors, port, fault);
+        let detail = "port is not valid: must be between 1 and 65535, inclusive";
+        at.field("port").invalid(errors, port, detail);
     }
-    let (path, at) = (service["path"].str(), at.field("path"));
+    let path = service["path"].str();
+    let at = at.field("path");
     if matches!(path, "" | "/") {
         return;
     }
@@ -168,13 +176,13 @@ pub(in crate::kinds) fn service(service: &Value, at: &PathRef<'_>, errors: &mut 
         at.invalid(errors, path, "must start with a '/'");
     }
     let steps = path.get(1..).unwrap_or("");
-    for (place, step) in steps.strip_suffix('/').unwrap_or(steps).split('/').enumerate() {
+    for (index, step) in steps.strip_suffix('/').unwrap_or(steps).split('/').enumerate() {
         if step.is_empty() {
-            at.invalid(errors, path, &format!("segment[{place}] may not be empty"));
+            at.invalid(errors, path, &format!("segment[{index}] may not be empty"));
             continue;
         }
-        for fault in names::dns1123_subdomain_errors(step) {
-            at.invalid(errors, path, &format!("segment[{place}]: {fault}"));
+        for detail in names::dns1123_subdomain_errors(step) {
+            at.invalid(errors, path, &format!("segment[{index}]: {detail}"));
         }
     }
 }

@@ -44,9 +44,11 @@ pub fn validate(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn source(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (target, target_at) = (&source["target"], at.field("target"));
+    let target = &source["target"];
+    let target_at = at.field("target");
     let lacks = |field: &str| target[field].is_null();
     let value_at = target_at.field("averageValue");
+
     match kind {
         "object" => {
             reference(&source["describedObject"], Some(false), &at.field("describedObject"), errors);
@@ -63,8 +65,8 @@ fn source(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) 
                 value_at.required(errors, "must set either a target value for metric or a per-pod target");
             }
             if !lacks("value") && !lacks("averageValue") {
-                let fault = "may not set both a target value for metric and a per-pod target";
-                target_at.field("value").forbidden(errors, fault);
+                let detail = "may not set both a target value for metric and a per-pod target";
+                target_at.field("value").forbidden(errors, detail);
             }
         }
         "pods" => {
@@ -127,7 +129,8 @@ fn validate_target(target: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn identifier(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (name, at) = (metric["name"].str(), at.field("name"));
+    let name = metric["name"].str();
+    let at = at.field("name");
     if name.is_empty() {
         at.required(errors, "must specify a metric name");
     } else {

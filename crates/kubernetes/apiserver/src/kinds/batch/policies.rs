@@ -17,8 +17,8 @@ pub fn validate(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let at = at.field("rules");
         let rules = failure["rules"].items();
         limited(rules.len(), RULES_MAX, &at, errors);
-        for (place, rule) in rules.iter().enumerate() {
-            failure_rule(rule, spec, &at.index(place), errors);
+        for (index, rule) in rules.iter().enumerate() {
+            failure_rule(rule, spec, &at.index(index), errors);
         }
     }
     let success = &spec["successPolicy"];
@@ -27,14 +27,15 @@ pub fn validate(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let shown = go_format::shown("batch.SuccessPolicy", success);
         errors.push(FieldError::invalid_shown(&success_at, &shown, "requires indexed completion mode"));
     } else if !success.is_null() {
-        let (rules, at) = (success["rules"].items(), success_at.field("rules"));
+        let rules = success["rules"].items();
+        let at = success_at.field("rules");
         if rules.is_empty() {
-            let fault = "at least one rules must be specified when the successPolicy is specified";
-            at.required(errors, fault);
+            let detail = "at least one rules must be specified when the successPolicy is specified";
+            at.required(errors, detail);
         }
         limited(rules.len(), RULES_MAX, &at, errors);
-        for (place, rule) in rules.iter().enumerate() {
-            success_rule(rule, spec["completions"].int(), &at.index(place), errors);
+        for (index, rule) in rules.iter().enumerate() {
+            success_rule(rule, spec["completions"].int(), &at.index(index), errors);
         }
     }
     let policies = if failure.is_null() { &["Failed", "TerminatingOrFailed"][..] } else { &["Failed"] };
@@ -58,7 +59,8 @@ fn listed(found: &Value, supported: &[&str], at: &PathRef<'_>, errors: &mut Erro
 }
 
 fn failure_rule(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (action, action_at) = (&rule["action"], at.field("action"));
+    let action = &rule["action"];
+    let action_at = at.field("action");
     if *action == "FailIndex" && spec["backoffLimitPerIndex"].is_null() {
         action_at.invalid(errors, action.str(), "requires the backoffLimitPerIndex to be set");
     } else {
@@ -71,17 +73,17 @@ fn failure_rule(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut Error
     }
     let conditions_at = at.field("onPodConditions");
     limited(conditions.len(), RULES_MAX, &conditions_at, errors);
-    for (place, condition) in conditions.iter().enumerate() {
-        let at = conditions_at.index(place);
+    for (index, condition) in conditions.iter().enumerate() {
+        let at = conditions_at.index(index);
         rules::qualified(condition["type"].str(), &at.field("type"), errors);
         listed(&condition["status"], &["False", "True", "Unknown"], &at.field("status"), errors);
     }
-    let fault = match (codes.is_null(), conditions.is_empty()) {
+    let detail = match (codes.is_null(), conditions.is_empty()) {
         (false, false) => "specifying both OnExitCodes and OnPodConditions is not supported",
         (true, true) => "specifying one of OnExitCodes and OnPodConditions is required",
         _ => return,
     };
-    errors.push(FieldError::invalid_omitted(at, fault));
+    errors.push(FieldError::invalid_omitted(at, detail));
 }
 
 fn exit_codes(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
@@ -90,20 +92,21 @@ fn exit_codes(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
     let pod = &spec["template"]["spec"];
     let mut containers = pod["containers"].items().iter().chain(pod["initContainers"].items());
     if !name.is_null() && !containers.any(|container| container["name"] == *name) {
-        let fault = "must be one of the container or initContainer names in the pod template";
-        at.field("containerName").invalid(errors, name.str(), fault);
+        let detail = "must be one of the container or initContainer names in the pod template";
+        at.field("containerName").invalid(errors, name.str(), detail);
     }
-    let (values, at) = (rule["values"].items(), at.field("values"));
+    let values = rule["values"].items();
+    let at = at.field("values");
     if values.is_empty() {
         at.invalid(errors, &rule["values"], "at least one value is required");
     }
     limited(values.len(), EXIT_CODES_MAX, &at, errors);
-    for (place, code) in values.iter().enumerate() {
+    for (index, code) in values.iter().enumerate() {
         if rule["operator"] == "In" && code.int() == 0 {
-            at.index(place).invalid(errors, code.int(), "must not be 0 for the In operator");
+            at.index(index).invalid(errors, code.int(), "must not be 0 for the In operator");
         }
-        if values[..place].contains(code) {
-            at.index(place).duplicate(errors, code.int());
+        if values[..index].contains(code) {
+            at.index(index).duplicate(errors, code.int());
         }
     }
     if !values.is_sorted_by_key(Value::int) {
@@ -115,16 +118,16 @@ fn success_rule(rule: &Value, completions: i64, at: &PathRef<'_>, errors: &mut E
     let count = &rule["succeededCount"];
     let indexes = &rule["succeededIndexes"];
     if count.is_null() && indexes.is_null() {
-        let fault = "at least one of succeededCount or succeededIndexes must be specified";
-        at.required(errors, fault);
+        let detail = "at least one of succeededCount or succeededIndexes must be specified";
+        at.required(errors, detail);
     }
     let mut total = 0;
     if !indexes.is_null() {
         match count_indexes(indexes.str(), completions) {
             Ok(found) => total = found,
-            Err(fault) => {
-                let fault = format!("error parsing succeededIndexes: {fault}");
-                at.field("succeededIndexes").invalid(errors, indexes.str(), &fault);
+            Err(detail) => {
+                let detail = format!("error parsing succeededIndexes: {detail}");
+                at.field("succeededIndexes").invalid(errors, indexes.str(), &detail);
             }
         }
     }
@@ -134,15 +137,15 @@ fn success_rule(rule: &Value, completions: i64, at: &PathRef<'_>, errors: &mut E
     let at = at.field("succeededCount");
     rules::not_negative(count, &at, errors);
     if count.int() > completions {
-        let fault =
+        let detail =
             format!("must be less than or equal to {completions} (the number of specified completions)");
-        at.invalid(errors, count.int(), &fault);
+        at.invalid(errors, count.int(), &detail);
     }
     if !indexes.is_null() && count.int() > total {
-        let fault = format!(
+        let detail = format!(
             "must be less than or equal to {total} (the number of indexes in the specified succeededIndexes field)"
         );
-        at.invalid(errors, count.int(), &fault);
+        at.invalid(errors, count.int(), &detail);
     }
 }
 
@@ -176,8 +179,8 @@ pub fn count_indexes(text: &str, completions: i64) -> Result<i64, IndexesError> 
         }
         let mut ends = [0; 2];
         for (end, limit) in ends.iter_mut().zip(limits.iter().chain(limits.last())) {
-            let fault = |_| IndexesError::NotAnInteger { index: (*limit).to_owned() };
-            *end = limit.parse::<i64>().map_err(fault)?;
+            let to_error = |_| IndexesError::NotAnInteger { index: (*limit).to_owned() };
+            *end = limit.parse::<i64>().map_err(to_error)?;
             if *end >= completions {
                 return Err(IndexesError::TooLarge { index: (*limit).to_owned() });
             }

@@ -42,7 +42,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn events_keep_what_they_say() {
+    fn event_conversion_preserves_content() {
         let event = value!({"regarding": {"name": "a"}, "note": "Started", "reason": "Started"});
         let stored = to_core(event.clone());
         assert_eq!(stored["involvedObject"]["name"], "a");

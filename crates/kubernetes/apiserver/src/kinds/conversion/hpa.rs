@@ -58,35 +58,40 @@ pub fn to_v1(mut object: Value) -> Value {
     let spec = object["spec"].clone();
     let status = object["status"].clone();
     let metrics = spec["metrics"].items();
-    let mut notes: Vec<(&str, String)> = Vec::new();
+
+    // What autoscaling/v1 has no field for goes into annotations, so that it survives a round trip.
+    let mut annotations: Vec<(&str, String)> = Vec::new();
     let others: Vec<Value> = metrics
         .iter()
         .filter(|metric| cpu_percent(metric).is_none())
         .map(|metric| old_metric(metric, "target"))
         .collect();
     if !others.is_empty() {
-        notes.push((METRICS, ordered(&others.into_iter().collect())));
+        annotations.push((METRICS, ordered(&others.into_iter().collect())));
     }
     let current = status["currentMetrics"].items();
     if !current.is_empty() {
-        notes
+        annotations
             .push((STATUSES, ordered(&current.iter().map(|metric| old_metric(metric, "current")).collect())));
     }
     if !spec["behavior"].is_null() {
         let text = go_format::shown("autoscaling.HorizontalPodAutoscalerBehavior", &spec["behavior"]);
-        notes.push((BEHAVIOR, text));
+        annotations.push((BEHAVIOR, text));
     }
     if !status["conditions"].is_empty() {
-        notes.push((CONDITIONS, ordered(&status["conditions"])));
+        annotations.push((CONDITIONS, ordered(&status["conditions"])));
     }
-    for (key, text) in notes {
+
+    for (key, text) in annotations {
         object.set(&["metadata", "annotations", key], text);
     }
+
     object.remove(&["spec", "metrics"]);
     object.remove(&["spec", "behavior"]);
     if let Some(percent) = metrics.iter().find_map(cpu_percent) {
         object.set(&["spec", "targetCPUUtilizationPercentage"], percent);
     }
+
     object.remove(&["status", "currentMetrics"]);
     object.remove(&["status", "conditions"]);
     default_to(&mut object, &["status", "currentReplicas"], 0);
@@ -97,6 +102,7 @@ pub fn to_v1(mut object: Value) -> Value {
             object.set(&["status", "currentCPUUtilizationPercentage"], percent);
         }
     }
+
     object
 }
 
@@ -196,6 +202,7 @@ fn new_metric(old: &Value, measure: &str) -> Value {
         let average = if kind == "object" { &source["averageValue"] } else { average };
         let percent = &source[format!("{measure}AverageUtilization").as_str()];
         let is_zero = Quantity::of(value).is_ok_and(Quantity::is_zero);
+
         let mut amounts = value!({});
         if measure == "target" {
             let form = if !percent.is_null() {
@@ -212,6 +219,7 @@ fn new_metric(old: &Value, measure: &str) -> Value {
         }
         amounts.set_or_omit(&["averageValue"], average);
         amounts.set_or_omit(&["averageUtilization"], percent);
+
         let mut found = value!({});
         found.set(&[measure], amounts);
         let selector = if kind == "external" { "metricSelector" } else { "selector" };
@@ -223,6 +231,7 @@ fn new_metric(old: &Value, measure: &str) -> Value {
         if kind == "object" {
             found.set(&["describedObject"], &source["target"]);
         }
+
         metric.set(&[kind], found);
     }
     metric
@@ -274,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn processors_have_their_own_field() {
+    fn cpu_utilization_has_its_own_v1_field() {
         let stored = value!({
             "metadata": {"name": "a"},
             "spec": {"maxReplicas": 3, "metrics": [cpu_metric(60)]},
@@ -287,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn other_metrics_stand_in_an_annotation() {
+    fn other_metrics_are_kept_in_an_annotation() {
         let target = value!({"type": "AverageValue", "averageValue": "1k"});
         let pods = value!({"type": "Pods", "pods": {"metric": {"name": "packets"}, "target": target}});
         let stored = value!({"metadata": {"name": "a"}, "spec": {"maxReplicas": 3, "metrics": [pods]}});

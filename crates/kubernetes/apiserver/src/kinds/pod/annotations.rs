@@ -21,8 +21,8 @@ pub const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
 pub fn containers<'a>(spec: &'a Value, at: &'a PathRef<'a>, mut visit: impl FnMut(&'a Value, &PathRef<'_>)) {
     for list in VISITED {
         let list_at = at.field(list);
-        for (place, container) in spec[list].items().iter().enumerate() {
-            visit(container, &list_at.index(place));
+        for (index, container) in spec[list].items().iter().enumerate() {
+            visit(container, &list_at.index(index));
         }
     }
 }
@@ -44,27 +44,33 @@ pub fn validate(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mu
     if annotations.is_empty() {
         return;
     }
+
     if let Some(mirror) = annotations.get(MIRROR).filter(|_| spec["nodeName"].is_empty()) {
-        let fault = "must set spec.nodeName if mirror pod annotation is set";
-        at.key(MIRROR).invalid(errors, mirror.str(), fault);
+        let detail = "must set spec.nodeName if mirror pod annotation is set";
+        at.key(MIRROR).invalid(errors, mirror.str(), detail);
     }
+
     let tolerations = annotations[TOLERATIONS].str();
-    if let Some(fault) = Some(tolerations).filter(|text| !text.is_empty()).and_then(json_error) {
-        at.invalid(errors, TOLERATIONS, &fault);
+    if let Some(detail) = Some(tolerations).filter(|text| !text.is_empty()).and_then(json_error) {
+        at.invalid(errors, TOLERATIONS, &detail);
     }
+
     if let Some(cost) = annotations.get(DELETION_COST) {
         let text = cost.str();
-        let tidy = text == "0" || text.starts_with('-') || !text.starts_with(['0', '+']);
-        if !tidy || text.parse::<i32>().is_err() {
+        // A plus sign and leading zeros are rejected, although they would parse.
+        let is_canonical = text == "0" || text.starts_with('-') || !text.starts_with(['0', '+']);
+        if !is_canonical || text.parse::<i32>().is_err() {
             at.key(DELETION_COST).invalid(errors, text, "must be a 32bit integer");
         }
     }
+
     for (key, profile) in annotations.entries() {
         let key = key.as_str();
         if key == SECCOMP || key.starts_with(CONTAINER_SECCOMP) {
             seccomp(profile.str(), &at.field(key), errors);
         }
     }
+
     for (key, profile) in annotations.entries() {
         let Some(name) = key.as_str().strip_prefix(APP_ARMOR) else { continue };
         let at = at.key(key.as_str());
@@ -140,8 +146,8 @@ fn same(annotation: &str, profile: &Value, what: &str, at: &PathRef<'_>, errors:
     } else if profile["type"] == "Localhost"
         && annotation.strip_prefix("localhost/") != profile["localhostProfile"].as_str()
     {
-        let fault = format!("{what} profile in annotation and field must match");
-        at.field("localhostProfile").forbidden(errors, &fault);
+        let detail = format!("{what} profile in annotation and field must match");
+        at.field("localhostProfile").forbidden(errors, &detail);
     }
 }
 

@@ -84,73 +84,76 @@ pub struct PodContext<'a> {
 }
 
 /// Validates the regular containers.
-pub fn validate(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let containers = around.spec["containers"].items();
+pub fn validate(context: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+    let containers = context.spec["containers"].items();
     if containers.is_empty() {
         return at.required(errors, "");
     }
-    for (place, container) in containers.iter().enumerate() {
-        let at = at.index(place);
-        common(container, around, &at, errors);
-        if containers[..place].iter().any(|other| other["name"].str() == container["name"].str()) {
+    for (index, container) in containers.iter().enumerate() {
+        let at = at.index(index);
+        common(container, context, &at, errors);
+        if containers[..index].iter().any(|other| other["name"].str() == container["name"].str()) {
             at.field("name").duplicate(errors, container["name"].str());
         }
-        running(container, around, &at, errors);
+        running(container, context, &at, errors);
         restarts(container, &at, errors);
     }
     host_ports(containers, at, errors);
 }
 
 /// Validates the init containers.
-pub fn validate_first(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let containers = around.spec["initContainers"].items();
-    for (place, container) in containers.iter().enumerate() {
-        let item = at.index(place);
-        common(container, around, &item, errors);
+pub fn validate_init(context: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+    let containers = context.spec["initContainers"].items();
+    for (index, container) in containers.iter().enumerate() {
+        let item = at.index(index);
+        common(container, context, &item, errors);
         restarts(container, &item, errors);
         let name = container["name"].str();
-        let mut others = around.spec["containers"].items().iter().chain(&containers[..place]);
+        let mut others = context.spec["containers"].items().iter().chain(&containers[..index]);
         if others.any(|other| other["name"].str() == name) {
             item.field("name").duplicate(errors, name);
         }
         host_ports(std::slice::from_ref(container), at, errors);
         if container["restartPolicy"] == "Always" {
-            running(container, around, &item, errors);
+            running(container, context, &item, errors);
             continue;
         }
         for field in ["lifecycle", "livenessProbe", "readinessProbe", "startupProbe"] {
             if !container[field].is_null() {
-                let fault = "may not be set for init containers without restartPolicy=Always";
-                item.field(field).forbidden(errors, fault);
+                let detail = "may not be set for init containers without restartPolicy=Always";
+                item.field(field).forbidden(errors, detail);
             }
         }
         let policies = item.field("resizePolicy");
-        for (place, policy) in container["resizePolicy"].items().iter().enumerate() {
+        for (index, policy) in container["resizePolicy"].items().iter().enumerate() {
             if policy["restartPolicy"] == "RestartContainer" {
-                let fault = "must not be set to 'RestartContainer' for non-sidecar initContainers";
-                policies.index(place).field("restartPolicy").invalid(errors, "RestartContainer", fault);
+                let detail = "must not be set to 'RestartContainer' for non-sidecar initContainers";
+                policies.index(index).field("restartPolicy").invalid(errors, "RestartContainer", detail);
             }
         }
     }
 }
 
 /// Validates the ephemeral containers.
-pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let containers = around.spec["ephemeralContainers"].items();
-    let others = || around.spec["containers"].items().iter().chain(around.spec["initContainers"].items());
-    for (place, container) in containers.iter().enumerate() {
-        let at = at.index(place);
-        common(container, around, &at, errors);
+pub fn validate_ephemeral(context: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+    let containers = context.spec["ephemeralContainers"].items();
+    let others = || context.spec["containers"].items().iter().chain(context.spec["initContainers"].items());
+
+    for (index, container) in containers.iter().enumerate() {
+        let at = at.index(index);
+        common(container, context, &at, errors);
         image_blanks(container, &at, errors);
+
         let name = container["name"].str();
         let target = container["targetContainerName"].str();
-        if others().chain(&containers[..place]).any(|other| other["name"].str() == name) {
+        if others().chain(&containers[..index]).any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }
         if !target.is_empty() && !others().any(|other| other["name"] == target) {
             errors.push(FieldError::not_found(&at.field("targetContainerName"), target));
         }
-        let refused = [
+
+        let forbidden = [
             "ports",
             "resources",
             "resizePolicy",
@@ -161,15 +164,16 @@ pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mu
             "startupProbe",
             "lifecycle",
         ];
-        for field in refused.into_iter().filter(|field| !container[*field].is_empty()) {
+        for field in forbidden.into_iter().filter(|field| !container[*field].is_empty()) {
             at.field(field).forbidden(errors, "cannot be set for an Ephemeral Container");
         }
+
         let mounts = at.field("volumeMounts");
-        for (place, mount) in container["volumeMounts"].items().iter().enumerate() {
+        for (index, mount) in container["volumeMounts"].items().iter().enumerate() {
             for field in ["subPath", "subPathExpr"] {
                 if !mount[field].is_empty() {
-                    let fault = "cannot be set for an Ephemeral Container";
-                    mounts.index(place).field(field).forbidden(errors, fault);
+                    let detail = "cannot be set for an Ephemeral Container";
+                    mounts.index(index).field(field).forbidden(errors, detail);
                 }
             }
         }
@@ -185,7 +189,7 @@ pub fn image_blanks(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
 }
 
 /// Validates the fields common to all container types.
-fn common(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+fn common(container: &Value, context: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::given_label(container["name"].str(), &at.field("name"), errors);
     if container["image"].str().is_empty() {
         at.field("image").required(errors, "");
@@ -196,30 +200,31 @@ fn common(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: 
     ports(&container["ports"], &at.field("ports"), errors);
     environment::variables(&container["env"], &at.field("env"), errors);
     environment::whole_sources(&container["envFrom"], &at.field("envFrom"), errors);
-    mount::mounts(container, &around.volumes, &at.field("volumeMounts"), errors);
-    mount::devices(container, &around.volumes, &at.field("volumeDevices"), errors);
+    mount::mounts(container, &context.volumes, &at.field("volumeMounts"), errors);
+    mount::devices(container, &context.volumes, &at.field("volumeDevices"), errors);
     let pulls = ["Always", "IfNotPresent", "Never"];
     rules::given_one_of(&container["imagePullPolicy"], &pulls, &at.field("imagePullPolicy"), errors);
-    let (resources, resources_at) = (&container["resources"], at.field("resources"));
+    let resources = &container["resources"];
+    let resources_at = at.field("resources");
     resource_lists::requirements(resources, AllowedResources::Container, &resources_at, errors);
-    let claims = &around.spec["resourceClaims"];
+    let claims = &context.spec["resourceClaims"];
     resource_lists::claims(&resources["claims"], claims, &resources_at.field("claims"), errors);
-    resize_policies(container, around.spec, &at.field("resizePolicy"), errors);
-    security::container(container, around.spec, &at.field("securityContext"), errors);
+    resize_policies(container, context.spec, &at.field("resizePolicy"), errors);
+    security::container(container, context.spec, &at.field("securityContext"), errors);
 }
 
 /// Validates the fields that only regular containers and sidecars may have.
-fn running(container: &Value, around: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
+fn running(container: &Value, context: &PodContext<'_>, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !container["lifecycle"].is_null() {
-        probe::lifecycle(&container["lifecycle"], around.spec, &at.field("lifecycle"), errors);
+        probe::lifecycle(&container["lifecycle"], context.spec, &at.field("lifecycle"), errors);
     }
     probe::probes(container, at, errors);
 }
 
 fn ports(ports: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut names: Vec<&str> = Vec::new();
-    for (place, port) in ports.items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, port) in ports.items().iter().enumerate() {
+        let at = at.index(index);
         let name = port["name"].str();
         if !name.is_empty() {
             let messages = rules::port_name_errors(name);
@@ -246,17 +251,17 @@ fn ports(ports: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Checks that host ports are unique.
 fn host_ports(containers: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut seen: Vec<String> = Vec::new();
-    for (place, container) in containers.iter().enumerate() {
-        let at = at.index(place);
+    for (index, container) in containers.iter().enumerate() {
+        let at = at.index(index);
         let at = at.field("ports");
-        for (place, port) in container["ports"].items().iter().enumerate() {
+        for (index, port) in container["ports"].items().iter().enumerate() {
             let number = port["hostPort"].int();
             if number == 0 {
                 continue;
             }
             let shown = format!("{}/{}/{number}", port["protocol"].str(), port["hostIP"].str());
             if seen.contains(&shown) {
-                at.index(place).field("hostPort").duplicate(errors, &*shown);
+                at.index(index).field("hostPort").duplicate(errors, &*shown);
             } else {
                 seen.push(shown);
             }
@@ -266,17 +271,17 @@ fn host_ports(containers: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn resize_policies(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let policies = container["resizePolicy"].items();
-    for (place, policy) in policies.iter().enumerate() {
+    for (index, policy) in policies.iter().enumerate() {
         let resource = &policy["resourceName"];
         let restart = &policy["restartPolicy"];
-        if policies[..place].iter().any(|other| other["resourceName"] == *resource) {
-            at.index(place).duplicate(errors, resource.str());
+        if policies[..index].iter().any(|other| other["resourceName"] == *resource) {
+            at.index(index).duplicate(errors, resource.str());
         }
         rules::given_one_of(resource, &["cpu", "memory"], at, errors);
         rules::given_one_of(restart, &["NotRequired", "RestartContainer"], at, errors);
         if pod["restartPolicy"] == "Never" && *restart != "NotRequired" {
-            let fault = "must be 'NotRequired' when pod `restartPolicy` is 'Never'";
-            at.invalid(errors, restart.str(), fault);
+            let detail = "must be 'NotRequired' when pod `restartPolicy` is 'Never'";
+            at.invalid(errors, restart.str(), detail);
         }
     }
 }
@@ -298,8 +303,8 @@ fn restarts(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if rules.len() > RESTART_RULES_MAX {
         errors.push(FieldError::too_many(&rules_at, rules.len(), RESTART_RULES_MAX));
     }
-    for (place, rule) in rules.iter().enumerate() {
-        let at = rules_at.index(place);
+    for (index, rule) in rules.iter().enumerate() {
+        let at = rules_at.index(index);
         rules::one_of(&rule["action"], &["Restart", "RestartAllContainers"], &at.field("action"), errors);
         let codes = &rule["exitCodes"];
         let at = at.field("exitCodes");

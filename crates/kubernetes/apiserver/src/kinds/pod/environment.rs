@@ -37,8 +37,8 @@ const RESOURCES: [&str; 6] = [
 
 /// Checks the variables of a container.
 pub fn variables(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    for (place, variable) in list.items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, variable) in list.items().iter().enumerate() {
+        let at = at.index(index);
         let name = variable["name"].str();
         if name.is_empty() {
             at.field("name").required(errors, "");
@@ -73,7 +73,7 @@ fn source(variable: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if has("fileKeyRef") {
         file_reference(&from["fileKeyRef"], &at.field("fileKeyRef"), errors);
     }
-    let fault = match count {
+    let detail = match count {
         0 => {
             "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`"
         }
@@ -81,12 +81,13 @@ fn source(variable: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         1 => return,
         _ => "may not have more than one field specified at a time",
     };
-    at.invalid(errors, "", fault);
+    at.invalid(errors, "", detail);
 }
 
 fn key_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::subdomain(reference["name"].str(), &at.field("name"), errors);
-    let (key, at) = (reference["key"].str(), at.field("key"));
+    let key = reference["key"].str();
+    let at = at.field("key");
     if key.is_empty() {
         at.required(errors, "");
     } else {
@@ -95,14 +96,16 @@ fn key_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn file_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (key, key_at) = (reference["key"].str(), at.field("key"));
+    let key = reference["key"].str();
+    let key_at = at.field("key");
     if key.is_empty() {
         key_at.required(errors, "");
     } else {
         key_at.messages(errors, key, rules::variable_name_errors(key));
     }
     rules::given_label(reference["volumeName"].str(), &at.field("volumeName"), errors);
-    let (path, path_at) = (reference["path"].str(), at.field("path"));
+    let path = reference["path"].str();
+    let path_at = at.field("path");
     if path.is_empty() {
         path_at.required(errors, "");
     } else {
@@ -121,24 +124,27 @@ pub fn field_reference(reference: &Value, allowed: &[&str], at: &PathRef<'_>, er
     if path.is_empty() {
         return path_at.required(errors, "");
     }
+
     let subscript = path.strip_suffix("']").and_then(|path| path.split_once("['"));
     let plain = subscript.map_or(path, |(plain, _)| plain);
     let known = match subscript {
         None => FIELDS.contains(&path) || CONVERTIBLE.contains(&path),
         Some(_) => matches!(plain, "metadata.annotations" | "metadata.labels"),
     };
+
     if version != "v1" {
-        let fault = format!("error converting fieldPath: unsupported pod version: {version}");
-        return path_at.invalid(errors, path, &fault);
+        let detail = format!("error converting fieldPath: unsupported pod version: {version}");
+        return path_at.invalid(errors, path, &detail);
     }
     if !known {
-        let fault = if subscript.is_some() {
+        let detail = if subscript.is_some() {
             format!("error converting fieldPath: field label does not support subscript: {path}")
         } else {
             format!("error converting fieldPath: field label not supported: {path}")
         };
-        return path_at.invalid(errors, path, &fault);
+        return path_at.invalid(errors, path, &detail);
     }
+
     match (plain, subscript) {
         ("metadata.annotations", Some((_, key))) => {
             let key = key.to_lowercase();
@@ -146,6 +152,7 @@ pub fn field_reference(reference: &Value, allowed: &[&str], at: &PathRef<'_>, er
         }
         (_, Some((_, key))) => at.messages(errors, key, names::qualified_name_errors(key)),
         (_, None) => {
+            // `spec.host` is the former name of `spec.nodeName`.
             let path = if path == "spec.host" { "spec.nodeName" } else { path };
             if !allowed.contains(&path) {
                 path_at.unsupported(errors, path, allowed);
@@ -173,8 +180,8 @@ pub fn resource_reference(reference: &Value, in_volume: bool, at: &PathRef<'_>, 
     let what = match name {
         "limits.cpu" | "requests.cpu" => {
             if !matches!(divisor.as_str(), "1m" | "1") {
-                let fault = "only divisor's values 1m and 1 are supported with the cpu resource";
-                at.field("divisor").invalid(errors, name, fault);
+                let detail = "only divisor's values 1m and 1 are supported with the cpu resource";
+                at.field("divisor").invalid(errors, name, detail);
             }
             return;
         }
@@ -185,16 +192,16 @@ pub fn resource_reference(reference: &Value, in_volume: bool, at: &PathRef<'_>, 
     };
     let units = ["1", "1k", "1M", "1G", "1T", "1P", "1E", "1Ki", "1Mi", "1Gi", "1Ti", "1Pi", "1Ei"];
     if !units.contains(&divisor.as_str()) {
-        let fault =
+        let detail =
             format!("only divisor's values {} are supported with the {what} resource", units.join(", "));
-        at.field("divisor").invalid(errors, name, &fault);
+        at.field("divisor").invalid(errors, name, &detail);
     }
 }
 
 /// Validates `envFrom`.
 pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    for (place, source) in list.items().iter().enumerate() {
-        let item = at.index(place);
+    for (index, source) in list.items().iter().enumerate() {
+        let item = at.index(index);
         let prefix = source["prefix"].str();
         if !prefix.is_empty() {
             item.field("prefix").messages(errors, prefix, rules::variable_name_errors(prefix));
@@ -204,7 +211,8 @@ pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         for reference in given {
             count += 1;
             let name_at = item.field(reference);
-            let (name, name_at) = (source[reference]["name"].str(), name_at.field("name"));
+            let name = source[reference]["name"].str();
+            let name_at = name_at.field("name");
             if name.is_empty() {
                 name_at.required(errors, "");
             } else {
@@ -227,9 +235,9 @@ pub fn whole_sources(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Warns about variables that shadow earlier ones.
 pub fn warn_hidden(list: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let items = list.items();
-    for (place, variable) in items.iter().enumerate() {
+    for (index, variable) in items.iter().enumerate() {
         let name = &variable["name"];
-        if !items[..place].iter().any(|other| other["name"] == *name) {
+        if !items[..index].iter().any(|other| other["name"] == *name) {
             continue;
         }
         let reference = format!("$({})", name.str());
@@ -237,7 +245,7 @@ pub fn warn_hidden(list: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
         if !variable["valueFrom"].is_null() || text == reference || !text.contains(&reference) {
             warnings.push(format!(
                 "{}: hides previous definition of {:?}, which may be dropped when using apply",
-                at.index(place),
+                at.index(index),
                 name.str()
             ));
         }

@@ -100,7 +100,8 @@ impl Strategy for Pod {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         update::whole(object, errors);
-        let (spec, at) = (&object["spec"], PathRef::root("spec"));
+        let spec = &object["spec"];
+        let at = PathRef::root("spec");
         if !spec["ephemeralContainers"].is_empty() {
             at.field("ephemeralContainers").forbidden(errors, "cannot be set on create");
         }
@@ -154,8 +155,7 @@ fn keep_observed_generations(new: &mut Value, old: &Value) {
 
 /// Returns whether a pod is Ready.
 pub(crate) fn is_ready(pod: &Value) -> bool {
-    let conditions = pod["status"]["conditions"].items();
-    conditions.iter().any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
+    super::has_condition(pod, "Ready")
 }
 
 /// Sets a condition, keeping `lastTransitionTime` if its status is unchanged.
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_condition_keeps_its_time_while_its_status_stays() {
+    fn unchanged_status_keeps_the_transition_time() {
         let early = Time::from_unix_seconds(10);
         let late = Time::from_unix_seconds(20);
         let mut pod = value!({});

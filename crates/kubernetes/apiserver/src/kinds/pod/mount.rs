@@ -18,12 +18,13 @@ fn has(list: &Value, field: &str, text: &str) -> bool {
 pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let devices = &container["volumeDevices"];
     let list = container["volumeMounts"].items();
-    for (place, mount) in list.iter().enumerate() {
-        let item = at.index(place);
+    for (index, mount) in list.iter().enumerate() {
+        let item = at.index(index);
         let name = mount["name"].str();
         let path = mount["mountPath"].str();
         let name_at = item.field("name");
         let path_at = item.field("mountPath");
+
         if name.is_empty() {
             name_at.required(errors, "");
         }
@@ -33,7 +34,7 @@ pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &
         if path.is_empty() {
             path_at.required(errors, "");
         }
-        if list[..place].iter().any(|other| other["mountPath"].str() == path) {
+        if list[..index].iter().any(|other| other["mountPath"].str() == path) {
             path_at.invalid(errors, path, "must be unique");
         }
         if has(devices, "name", name) {
@@ -42,18 +43,20 @@ pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &
         if has(devices, "devicePath", path) {
             path_at.invalid(errors, path, "must not already exist as a path in volumeDevices");
         }
-        let below = mount["subPath"].str();
+
+        let sub_path = mount["subPath"].str();
         let expression = mount["subPathExpr"].str();
-        if !below.is_empty() {
-            rules::descending_path(below, &at.field("subPath"), errors);
+        if !sub_path.is_empty() {
+            rules::descending_path(sub_path, &at.field("subPath"), errors);
         }
         if !expression.is_empty() {
-            if !below.is_empty() {
-                let fault = "subPathExpr and subPath are mutually exclusive";
-                item.field("subPathExpr").invalid(errors, expression, fault);
+            if !sub_path.is_empty() {
+                let detail = "subPathExpr and subPath are mutually exclusive";
+                item.field("subPathExpr").invalid(errors, expression, detail);
             }
             rules::descending_path(expression, &at.field("subPathExpr"), errors);
         }
+
         propagation(mount, container, &at.field("mountPropagation"), errors);
         recursion(mount, &at.field("recursiveReadOnly"), errors);
     }
@@ -63,8 +66,8 @@ fn propagation(mount: &Value, container: &Value, at: &PathRef<'_>, errors: &mut 
     let found = &mount["mountPropagation"];
     rules::any_one_of(found, &["Bidirectional", "HostToContainer", "None"], at, errors);
     if *found == "Bidirectional" && !container["securityContext"]["privileged"].bool() {
-        let fault = "Bidirectional mount propagation is available only to privileged containers";
-        at.forbidden(errors, fault);
+        let detail = "Bidirectional mount propagation is available only to privileged containers";
+        at.forbidden(errors, detail);
     }
 }
 
@@ -87,35 +90,38 @@ fn recursion(mount: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 pub fn devices(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &mut ErrorList) {
     let mounts = &container["volumeMounts"];
     let list = container["volumeDevices"].items();
-    for (place, device) in list.iter().enumerate() {
-        let item = at.index(place);
+    for (index, device) in list.iter().enumerate() {
+        let item = at.index(index);
         let name = device["name"].str();
         let path = device["devicePath"].str();
         let name_at = item.field("name");
         let path_at = item.field("devicePath");
+
         if name.is_empty() {
             name_at.required(errors, "");
-        } else if list[..place].iter().any(|other| other["name"] == name) {
+        } else if list[..index].iter().any(|other| other["name"] == name) {
             name_at.invalid(errors, name, "must be unique");
         }
         match volume(volumes, name) {
             None => errors.push(FieldError::not_found(&name_at, name)),
             Some(volume) if volume["persistentVolumeClaim"].is_null() && volume["ephemeral"].is_null() => {
-                let fault =
+                let detail =
                     "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode";
-                name_at.invalid(errors, name, fault);
+                name_at.invalid(errors, name, detail);
             }
             Some(_) => {}
         }
+
         if path.is_empty() {
             path_at.required(errors, "");
         }
-        if list[..place].iter().any(|other| other["devicePath"].str() == path) {
+        if list[..index].iter().any(|other| other["devicePath"].str() == path) {
             path_at.invalid(errors, path, "must be unique");
         }
         if path.split('/').any(|part| part == "..") {
             path_at.invalid(errors, path, "can not contain backsteps ('..')");
         }
+
         if has(mounts, "name", name) {
             name_at.invalid(errors, name, "must not already exist in volumeMounts");
         }

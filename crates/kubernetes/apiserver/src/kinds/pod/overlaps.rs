@@ -76,8 +76,8 @@ fn check_overlaps(volume: &str, what: Source<'_>, files: &[File<'_>], warnings: 
     let within = |inner: &str, outer: &str| {
         inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    for (place, file) in files.iter().enumerate() {
-        for other in &files[..place] {
+    for (index, file) in files.iter().enumerate() {
+        for other in &files[..index] {
             if within(other.path, file.path) || within(file.path, other.path) {
                 warnings.push(format!("volume {volume:?} ({what}): overlapping paths: {file} with {other}"));
             }

@@ -74,17 +74,17 @@ pub fn lifecycle(lifecycle: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut 
 }
 
 /// Checks that a handler has exactly one action, and validates it.
-fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
+fn handler(handler: &Value, actions: &[&str], grace: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut count = 0;
-    for way in ways.iter().filter(|way| !handler[**way].is_null()) {
+    for name in actions.iter().filter(|name| !handler[**name].is_null()) {
         count += 1;
-        let at = at.field(way);
+        let at = at.field(name);
         if count > 1 {
             at.forbidden(errors, "may not specify more than 1 handler type");
             continue;
         }
-        let action = &handler[*way];
-        match *way {
+        let action = &handler[*name];
+        match *name {
             "exec" if action["command"].items().is_empty() => at.field("command").required(errors, ""),
             "exec" => {}
             "httpGet" => http(action, &at, errors),
@@ -93,11 +93,11 @@ fn handler(handler: &Value, ways: &[&str], grace: &Value, at: &PathRef<'_>, erro
             _ => {
                 let seconds = action["seconds"].int();
                 if !grace.is_null() && !(0..=grace.int()).contains(&seconds) {
-                    let fault = format!(
+                    let detail = format!(
                         "must be non-negative and less than terminationGracePeriodSeconds ({})",
                         grace.int()
                     );
-                    at.invalid(errors, seconds, &fault);
+                    at.invalid(errors, seconds, &detail);
                 }
             }
         }
@@ -116,9 +116,9 @@ fn http(get: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for header in get["httpHeaders"].items() {
         let name = header["name"].str();
         if name.is_empty() || !name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-') {
-            let fault = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', \
+            let detail = "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', \
                          regex used for validation is '[-A-Za-z0-9]+')";
-            errors.push(FieldError::invalid(&at.field("httpHeaders"), name, fault));
+            errors.push(FieldError::invalid(&at.field("httpHeaders"), name, detail));
         }
     }
 }

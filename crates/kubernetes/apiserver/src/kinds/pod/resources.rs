@@ -11,29 +11,29 @@ use std::collections::BTreeMap;
 /// Validates `resourceClaims`.
 pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
-    for (place, claim) in items.iter().enumerate() {
+    for (index, claim) in items.iter().enumerate() {
         let name = claim["name"].str();
-        let at = at.index(place);
+        let at = at.index(index);
         let name_at = at.field("name");
         if name.is_empty() {
             name_at.required(errors, "");
-        } else if items[..place].iter().any(|other| other["name"] == name) {
+        } else if items[..index].iter().any(|other| other["name"] == name) {
             name_at.duplicate(errors, name);
         } else {
             rules::label(name, &name_at, errors);
         }
         let direct = &claim["resourceClaimName"];
         let template = &claim["resourceClaimTemplateName"];
-        let fault = match (direct.is_null(), template.is_null()) {
+        let detail = match (direct.is_null(), template.is_null()) {
             (false, false) => {
                 Some("at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
             }
             (true, true) => Some("must specify one of: `resourceClaimName`, `resourceClaimTemplateName`"),
             _ => None,
         };
-        if let Some(fault) = fault {
+        if let Some(detail) = detail {
             let shown = go_format::shown("core.PodResourceClaim", claim);
-            errors.push(FieldError::invalid_shown(&at, &shown, fault));
+            errors.push(FieldError::invalid_shown(&at, &shown, detail));
         }
         for field in ["resourceClaimName", "resourceClaimTemplateName"] {
             if !claim[field].is_null() {
@@ -111,7 +111,8 @@ fn is_for_pods(name: &str) -> bool {
 
 /// Validates pod-level requests and limits.
 pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (resources, at) = (&spec["resources"], at.field("resources"));
+    let resources = &spec["resources"];
+    let at = at.field("resources");
     if resources.is_null() {
         return;
     }
@@ -126,21 +127,21 @@ pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (name, sum) in sums(spec, "requests") {
         let whole = &resources["requests"][name.as_str()];
         if !whole.is_null() && sum > resource_lists::read(whole) {
-            let fault = format!("must be greater than or equal to aggregate container requests of {sum}");
-            requests.key(&name).invalid(errors, &*resource_lists::read(whole).to_string(), &fault);
+            let detail = format!("must be greater than or equal to aggregate container requests of {sum}");
+            requests.key(&name).invalid(errors, &*resource_lists::read(whole).to_string(), &detail);
         }
     }
     let containers = at.field("containers");
-    for (place, container) in spec["containers"].items().iter().enumerate() {
-        let container_at = containers.index(place);
+    for (index, container) in spec["containers"].items().iter().enumerate() {
+        let container_at = containers.index(index);
         for (name, limit) in container["resources"]["limits"].entries() {
             let whole = &resources["limits"][name.as_str()];
             let part = resource_lists::read(limit);
             let whole_amount = resource_lists::read(whole);
             if !whole.is_null() && part > whole_amount {
-                let fault = format!("must be less than or equal to pod limits of {whole_amount}");
+                let detail = format!("must be less than or equal to pod limits of {whole_amount}");
                 let at = container_at.key(name.as_str());
-                at.field("limits").invalid(errors, &*part.to_string(), &fault);
+                at.field("limits").invalid(errors, &*part.to_string(), &detail);
             }
         }
     }
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn quality_follows_requests_and_limits() {
+    fn qos_class_follows_requests_and_limits() {
         check_quality(value!({}), "BestEffort");
         check_quality(value!({"requests": {"cpu": "0"}}), "BestEffort");
         check_quality(value!({"requests": {"cpu": "1"}}), "Burstable");
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn containers_that_stay_count_with_those_that_follow() {
+    fn sidecar_requests_add_to_later_containers() {
         let container = |cpu: &str| value!({"resources": {"requests": {"cpu": cpu}}});
         let spec = value!({
             "containers": [container("1"), container("1")],

@@ -17,8 +17,8 @@ pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         node_selector(&node[REQUIRED], &node_at.field(REQUIRED), errors);
     }
     let preferred_at = node_at.field(PREFERRED);
-    for (place, term) in node[PREFERRED].items().iter().enumerate() {
-        let at = preferred_at.index(place);
+    for (index, term) in node[PREFERRED].items().iter().enumerate() {
+        let at = preferred_at.index(index);
         weight(term, &at, errors);
         // The values of preferred terms are not validated.
         node_term(&term["preference"], false, &at.field("preference"), errors);
@@ -28,11 +28,11 @@ pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let at = at.field(kind);
         let required = at.field(REQUIRED);
         let preferred = at.field(PREFERRED);
-        for (place, term) in terms[REQUIRED].items().iter().enumerate() {
-            pod_term(term, &required.index(place), errors);
+        for (index, term) in terms[REQUIRED].items().iter().enumerate() {
+            pod_term(term, &required.index(index), errors);
         }
-        for (place, term) in terms[PREFERRED].items().iter().enumerate() {
-            let at = preferred.index(place);
+        for (index, term) in terms[PREFERRED].items().iter().enumerate() {
+            let at = preferred.index(index);
             weight(term, &at, errors);
             pod_term(&term["podAffinityTerm"], &at.field("podAffinityTerm"), errors);
         }
@@ -52,32 +52,32 @@ pub fn node_selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
     if terms.is_empty() {
         at.required(errors, "must have at least one node selector term");
     }
-    for (place, term) in terms.iter().enumerate() {
-        node_term(term, true, &at.index(place), errors);
+    for (index, term) in terms.iter().enumerate() {
+        node_term(term, true, &at.index(index), errors);
     }
 }
 
 fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
     let expressions = at.field("matchExpressions");
-    for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
-        node_rule(rule, with_values, &expressions.index(place), errors);
+    for (index, rule) in term["matchExpressions"].items().iter().enumerate() {
+        node_rule(rule, with_values, &expressions.index(index), errors);
     }
     let fields = at.field("matchFields");
-    for (place, rule) in term["matchFields"].items().iter().enumerate() {
-        let at = fields.index(place);
+    for (index, rule) in term["matchFields"].items().iter().enumerate() {
+        let at = fields.index(index);
         let values = rule["values"].items();
         match rule["operator"].str() {
             "In" | "NotIn" if values.len() != 1 => {
-                let fault =
+                let detail =
                     "must be only one value when `operator` is 'In' or 'NotIn' for node field selector";
-                at.field("values").required(errors, fault);
+                at.field("values").required(errors, detail);
             }
             "In" | "NotIn" => {}
             other => at.field("operator").invalid(errors, other, "not a valid selector operator"),
         }
         if rule["key"] == "metadata.name" {
-            for (place, name) in values.iter().enumerate() {
-                rules::subdomain(name.str(), &at.field("values").index(place), errors);
+            for (index, name) in values.iter().enumerate() {
+                rules::subdomain(name.str(), &at.field("values").index(index), errors);
             }
         } else {
             at.field("key").invalid(errors, rule["key"].str(), "not a valid field selector key");
@@ -86,7 +86,8 @@ fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut Err
 }
 
 fn node_rule(rule: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (values, values_at) = (rule["values"].items(), at.field("values"));
+    let values = rule["values"].items();
+    let values_at = at.field("values");
     match rule["operator"].str() {
         "In" | "NotIn" => {
             if values.is_empty() {
@@ -95,8 +96,8 @@ fn node_rule(rule: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut Err
         }
         "Exists" | "DoesNotExist" => {
             if !values.is_empty() {
-                let fault = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'";
-                values_at.forbidden(errors, fault);
+                let detail = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'";
+                values_at.forbidden(errors, detail);
             }
         }
         "Gt" | "Lt" => {
@@ -108,8 +109,8 @@ fn node_rule(rule: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut Err
     }
     rules::qualified(rule["key"].str(), &at.field("key"), errors);
     if with_values {
-        for (place, text) in values.iter().enumerate() {
-            values_at.index(place).messages(errors, text.str(), names::label_value_errors(text.str()));
+        for (index, text) in values.iter().enumerate() {
+            values_at.index(index).messages(errors, text.str(), names::label_value_errors(text.str()));
         }
     }
 }
@@ -139,50 +140,52 @@ fn label_keys(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             at.forbidden(errors, "must not be specified when labelSelector is not set");
             continue;
         }
-        for (place, key) in keys.iter().enumerate() {
-            rules::qualified(key.str(), &at.index(place), errors);
+        for (index, key) in keys.iter().enumerate() {
+            rules::qualified(key.str(), &at.index(index), errors);
         }
     }
     let keys = term["matchLabelKeys"].items();
     let mut selected: Vec<&str> = selector["matchLabels"].entries().map(|(key, _)| key.as_str()).collect();
     for rule in selector["matchExpressions"].items() {
         let key = rule["key"].str();
-        if let Some(place) = keys.iter().rposition(|other| *other == key).filter(|_| selected.contains(&key))
+        if let Some(index) = keys.iter().rposition(|other| *other == key).filter(|_| selected.contains(&key))
         {
-            let fault = "exists in both matchLabelKeys and labelSelector";
-            at.index(place).invalid(errors, key, fault);
+            let detail = "exists in both matchLabelKeys and labelSelector";
+            at.index(index).invalid(errors, key, detail);
         }
         selected.push(key);
     }
-    for (place, key) in keys.iter().enumerate() {
+    for (index, key) in keys.iter().enumerate() {
         if term["mismatchLabelKeys"].items().contains(key) {
-            let fault = "exists in both matchLabelKeys and mismatchLabelKeys";
-            at.field("matchLabelKeys").index(place).invalid(errors, key.str(), fault);
+            let detail = "exists in both matchLabelKeys and mismatchLabelKeys";
+            at.field("matchLabelKeys").index(index).invalid(errors, key.str(), detail);
         }
     }
 }
 
 /// Validates tolerations.
 pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    for (place, toleration) in list.items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, toleration) in list.items().iter().enumerate() {
+        let at = at.index(index);
         let text = |field: &str| toleration[field].str();
         let key = text("key");
         let operator = text("operator");
         let value = text("value");
         let effect = text("effect");
         let operator_at = at.field("operator");
+
         if !key.is_empty() {
             rules::qualified(key, &at.field("key"), errors);
         } else if operator != "Exists" {
-            let fault =
+            let detail =
                 "operator must be Exists when `key` is empty, which means \"match all values and all keys\"";
-            operator_at.invalid(errors, operator, fault);
+            operator_at.invalid(errors, operator, detail);
         }
         if !toleration["tolerationSeconds"].is_null() && effect != "NoExecute" {
-            let fault = "effect must be 'NoExecute' when `tolerationSeconds` is set";
-            at.field("effect").invalid(errors, effect, fault);
+            let detail = "effect must be 'NoExecute' when `tolerationSeconds` is set";
+            at.field("effect").invalid(errors, effect, detail);
         }
+
         match operator {
             "Equal" | "" => {
                 let messages = names::label_value_errors(value);
@@ -198,6 +201,7 @@ pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             "Lt" | "Gt" => operator_at.unsupported(errors, operator, &["Equal", "Exists", "Lt", "Gt"]),
             _ => operator_at.unsupported(errors, operator, &["Equal", "Exists"]),
         }
+
         if !effect.is_empty() {
             rules::one_of(&toleration["effect"], &EFFECTS, &at.field("effect"), errors);
         }
@@ -207,8 +211,8 @@ pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Checks the taints of a node.
 pub fn taints(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
-    for (place, taint) in items.iter().enumerate() {
-        let at = at.index(place);
+    for (index, taint) in items.iter().enumerate() {
+        let at = at.index(index);
         rules::qualified(taint["key"].str(), &at.field("key"), errors);
         let messages = names::label_value_errors(taint["value"].str());
         if !messages.is_empty() {
@@ -218,7 +222,7 @@ pub fn taints(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let same = |other: &Value| {
             other["key"].str() == taint["key"].str() && other["effect"].str() == taint["effect"].str()
         };
-        if items[..place].iter().any(same) {
+        if items[..index].iter().any(same) {
             let shown = crate::kinds::go_format::shown("core.Taint", taint);
             let error = crate::field_error::FieldError::duplicate_shown(&at, &shown);
             errors.push(error.with_detail("taints must be unique by key and effect pair"));
@@ -230,8 +234,8 @@ pub fn taints(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     let actions = ["DoNotSchedule", "ScheduleAnyway"];
-    for (place, rule) in items.iter().enumerate() {
-        let at = at.index(place);
+    for (index, rule) in items.iter().enumerate() {
+        let at = at.index(index);
         positive(&rule["maxSkew"], &at.field("maxSkew"), errors);
         let key = rule["topologyKey"].str();
         let action = rule["whenUnsatisfiable"].str();
@@ -241,7 +245,7 @@ pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         rules::one_of(&rule["whenUnsatisfiable"], &actions, &at.field("whenUnsatisfiable"), errors);
         let same =
             |other: &Value| other["topologyKey"].str() == key && other["whenUnsatisfiable"].str() == action;
-        if items[place + 1..].iter().any(same) {
+        if items[index + 1..].iter().any(same) {
             let both = format!("{{{key}, {action}}}");
             at.field("{topologyKey, whenUnsatisfiable}").duplicate(errors, &*both);
         }
@@ -250,9 +254,9 @@ pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         if !domains.is_null() {
             positive(domains, &domains_at, errors);
             if action != "DoNotSchedule" {
-                let fault =
+                let detail =
                     format!("can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}");
-                domains_at.invalid(errors, domains, &fault);
+                domains_at.invalid(errors, domains, &detail);
             }
         }
         for field in ["nodeAffinityPolicy", "nodeTaintsPolicy"] {
@@ -274,7 +278,7 @@ fn positive(number: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Upstream: `mutatePodAffinity` and `mutateTopologySpreadConstraints` of the pod's strategy.
 pub fn take_own_labels(pod: &mut Value) {
     let labels = pod["metadata"]["labels"].clone();
-    let concerned = |term: &Value| {
+    let has_label_keys = |term: &Value| {
         let has_keys = !term["matchLabelKeys"].is_empty() || !term["mismatchLabelKeys"].is_empty();
         has_keys && !term["labelSelector"].is_null()
     };
@@ -288,27 +292,30 @@ pub fn take_own_labels(pod: &mut Value) {
             }
         }
     };
+
     for kind in ["podAffinity", "podAntiAffinity"] {
         let terms = &pod["spec"]["affinity"][kind];
-        if terms[REQUIRED].items().iter().any(concerned) {
+        if terms[REQUIRED].items().iter().any(has_label_keys) {
             crate::edit::each(pod, &["spec", "affinity", kind, REQUIRED], |term| {
-                if concerned(term) {
+                if has_label_keys(term) {
                     add(term);
                 }
             });
         }
+
         let terms = &pod["spec"]["affinity"][kind];
-        if terms[PREFERRED].items().iter().any(|term| concerned(&term["podAffinityTerm"])) {
+        if terms[PREFERRED].items().iter().any(|term| has_label_keys(&term["podAffinityTerm"])) {
             crate::edit::each(pod, &["spec", "affinity", kind, PREFERRED], |term| {
-                if concerned(&term["podAffinityTerm"]) {
+                if has_label_keys(&term["podAffinityTerm"]) {
                     add(term.slot(&["podAffinityTerm"]));
                 }
             });
         }
     }
-    if pod["spec"]["topologySpreadConstraints"].items().iter().any(concerned) {
+
+    if pod["spec"]["topologySpreadConstraints"].items().iter().any(has_label_keys) {
         crate::edit::each(pod, &["spec", "topologySpreadConstraints"], |term| {
-            if concerned(term) {
+            if has_label_keys(term) {
                 add(term);
             }
         });

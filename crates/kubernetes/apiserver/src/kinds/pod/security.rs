@@ -20,12 +20,12 @@ pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         id(&context[field], &at.field(field), errors);
     }
     let groups = at.field("supplementalGroups");
-    for (place, group) in context["supplementalGroups"].items().iter().enumerate() {
-        id(group, &groups.index(place), errors);
+    for (index, group) in context["supplementalGroups"].items().iter().enumerate() {
+        id(group, &groups.index(index), errors);
     }
     if spec["shareProcessNamespace"].bool() && spec["hostPID"].bool() {
-        let fault = "ShareProcessNamespace and HostPID cannot both be enabled";
-        at.field("shareProcessNamespace").invalid(errors, &Value::Bool(true), fault);
+        let detail = "ShareProcessNamespace and HostPID cannot both be enabled";
+        at.field("shareProcessNamespace").invalid(errors, &Value::Bool(true), detail);
     }
     sysctls(spec, &at.field("sysctls"), errors);
     let policy_at = at.field("fsGroupChangePolicy");
@@ -65,8 +65,8 @@ pub fn container(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut 
     if context["allowPrivilegeEscalation"].as_bool() == Some(false) {
         let shown = || go_format::shown("core.SecurityContext", context);
         let mut refuse = |what: &str| {
-            let fault = format!("cannot set `allowPrivilegeEscalation` to false and {what}");
-            errors.push(FieldError::invalid_shown(at, &shown(), &fault));
+            let detail = format!("cannot set `allowPrivilegeEscalation` to false and {what}");
+            errors.push(FieldError::invalid_shown(at, &shown(), &detail));
         };
         if context["privileged"].bool() {
             refuse("`privileged` to true");
@@ -107,8 +107,8 @@ fn seccomp(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         }
     } else if !path.is_null() {
         let shown = go_format::shown("core.SeccompProfile", profile);
-        let fault = "can only be set when seccomp type is Localhost";
-        errors.push(FieldError::invalid_shown(&path_at, &shown, fault));
+        let detail = "can only be set when seccomp type is Localhost";
+        errors.push(FieldError::invalid_shown(&path_at, &shown, detail));
     }
 }
 
@@ -145,19 +145,19 @@ fn app_armor(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn sysctls(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = spec["securityContext"]["sysctls"].items();
-    for (place, sysctl) in list.iter().enumerate() {
+    for (index, sysctl) in list.iter().enumerate() {
         let name = sysctl["name"].str();
-        let at = at.index(place);
+        let at = at.index(index);
         let at = at.field("name");
         if name.is_empty() {
             at.required(errors, "");
         } else if !is_sysctl(name) {
-            let fault = format!(
+            let detail = format!(
                 "must have at most {SYSCTL_LENGTH_MAX} characters and match regex \
                  ^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$"
             );
-            at.invalid(errors, name, &fault);
-        } else if list[..place].iter().any(|other| other["name"] == name) {
+            at.invalid(errors, name, &detail);
+        } else if list[..index].iter().any(|other| other["name"] == name) {
             at.duplicate(errors, name);
         }
         let name_dotted = name.replace('/', ".");
@@ -213,8 +213,8 @@ fn windows(options: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         at.invalid(errors, text, "runAsUserName's User cannot contain only periods or spaces");
     }
     if name.bytes().any(|b| b"\"/\\:;|=,+*?<>@[]".contains(&b)) {
-        let fault = "runAsUserName's User cannot contain the following characters: \"/\\:;|=,+*?<>@[]";
-        at.invalid(errors, text, fault);
+        let detail = "runAsUserName's User cannot contain the following characters: \"/\\:;|=,+*?<>@[]";
+        at.invalid(errors, text, detail);
     }
 }
 
@@ -259,12 +259,12 @@ pub fn system(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         _ if spec["os"].is_null() => {}
         "" => os_at.field("name").required(errors, ""),
         "linux" => {
-            let fault = "windows options cannot be set for a linux pod";
-            refuse(spec, &[".windowsOptions"], &["windowsOptions"], fault, at, errors);
+            let detail = "windows options cannot be set for a linux pod";
+            refuse(spec, &[".windowsOptions"], &["windowsOptions"], detail, at, errors);
         }
         "windows" => {
-            let fault = "cannot be set for a windows pod";
-            refuse(spec, &NOT_ON_WINDOWS, &NOT_IN_WINDOWS_CONTAINERS, fault, at, errors);
+            let detail = "cannot be set for a windows pod";
+            refuse(spec, &NOT_ON_WINDOWS, &NOT_IN_WINDOWS_CONTAINERS, detail, at, errors);
         }
         other => os_at.unsupported(errors, other, &["linux", "windows"]),
     }
@@ -274,7 +274,7 @@ fn refuse(
     spec: &Value,
     of_pod: &[&str],
     of_containers: &[&str],
-    fault: &str,
+    detail: &str,
     at: &PathRef<'_>,
     errors: &mut ErrorList,
 ) {
@@ -287,17 +287,17 @@ fn refuse(
         // Two of these are not pointers in Go, so `false` equals unset.
         let found = &owner[field];
         if !found.is_null() && (found.bool() || !matches!(field, "hostPID" | "hostIPC")) {
-            at.field(field).forbidden(errors, fault);
+            at.field(field).forbidden(errors, detail);
         }
     }
     for list in VISITED {
         let list_at = at.field(list);
-        for (place, container) in spec[list].items().iter().enumerate() {
-            let at = list_at.index(place);
+        for (index, container) in spec[list].items().iter().enumerate() {
+            let at = list_at.index(index);
             let at = at.field("securityContext");
             let given = |field: &&&str| !container["securityContext"][**field].is_null();
             for field in of_containers.iter().filter(given) {
-                at.field(field).forbidden(errors, fault);
+                at.field(field).forbidden(errors, detail);
             }
         }
     }

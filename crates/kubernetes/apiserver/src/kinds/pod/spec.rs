@@ -114,14 +114,16 @@ pub fn validate(spec: &Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorLis
     if spec["terminationGracePeriodSeconds"].is_null() {
         at.field("terminationGracePeriodSeconds").required(errors, "");
     }
+
     let volumes = volume::validate(&spec["volumes"], pod, &at.field("volumes"), errors);
     resources::claims(&spec["resourceClaims"], &at.field("resourceClaims"), errors);
-    let around = PodContext { spec, volumes };
-    container::validate(&around, &at.field("containers"), errors);
-    container::validate_first(&around, &at.field("initContainers"), errors);
-    container::validate_ephemeral(&around, &at.field("ephemeralContainers"), errors);
+    let context = PodContext { spec, volumes };
+    container::validate(&context, &at.field("containers"), errors);
+    container::validate_init(&context, &at.field("initContainers"), errors);
+    container::validate_ephemeral(&context, &at.field("ephemeralContainers"), errors);
     resources::pod(spec, at, errors);
     host_ports(spec, !pod.is_empty(), &at.field("containers"), errors);
+
     let policies = ["Always", "OnFailure", "Never"];
     rules::given_one_of(&spec["restartPolicy"], &policies, &at.field("restartPolicy"), errors);
     let policies = ["ClusterFirstWithHostNet", "ClusterFirst", "Default", "None"];
@@ -130,21 +132,24 @@ pub fn validate(spec: &Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorLis
     security::pod(spec, &at.field("securityContext"), errors);
     scheduling::affinity(&spec["affinity"], &at.field("affinity"), errors);
     dns(spec, &at.field("dnsConfig"), errors);
+
     let gates = at.field("readinessGates");
-    for (place, gate) in spec["readinessGates"].items().iter().enumerate() {
-        let at = gates.index(place);
+    for (index, gate) in spec["readinessGates"].items().iter().enumerate() {
+        let at = gates.index(index);
         rules::qualified(gate["conditionType"].str(), &at.field("conditionType"), errors);
     }
+
     let gates = spec["schedulingGates"].items();
     let gates_at = at.field("schedulingGates");
-    for (place, gate) in gates.iter().enumerate() {
+    for (index, gate) in gates.iter().enumerate() {
         let name = gate["name"].str();
-        let at = gates_at.index(place);
+        let at = gates_at.index(index);
         rules::qualified(name, &at, errors);
-        if gates[..place].iter().any(|other| other["name"].str() == name) {
+        if gates[..index].iter().any(|other| other["name"].str() == name) {
             at.duplicate(errors, name);
         }
     }
+
     let spread_at = at.field("topologySpreadConstraints");
     scheduling::spread(&spec["topologySpreadConstraints"], &spread_at, errors);
     host_users(spec, at, errors);
@@ -158,8 +163,8 @@ fn validate_rest(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     let deadline = &spec["activeDeadlineSeconds"];
     if !deadline.is_null() && !(1..=i64::from(i32::MAX)).contains(&deadline.int()) {
-        let fault = "must be between 1 and 2147483647, inclusive";
-        at.field("activeDeadlineSeconds").invalid(errors, deadline.int(), fault);
+        let detail = "must be between 1 and 2147483647, inclusive";
+        at.field("activeDeadlineSeconds").invalid(errors, deadline.int(), detail);
     }
     for field in ["hostname", "subdomain"] {
         let text = spec[field].str();
@@ -167,16 +172,18 @@ fn validate_rest(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             rules::label(text, &at.field(field), errors);
         }
     }
+
     scheduling::tolerations(&spec["tolerations"], &at.field("tolerations"), errors);
     let aliases = at.field("hostAliases");
-    for (place, alias) in spec["hostAliases"].items().iter().enumerate() {
-        let at = aliases.index(place);
+    for (index, alias) in spec["hostAliases"].items().iter().enumerate() {
+        let at = aliases.index(index);
         addresses::address(alias["ip"].str(), &at.field("ip"), errors);
         let names_at = at.field("hostnames");
-        for (place, name) in alias["hostnames"].items().iter().enumerate() {
-            rules::subdomain(name.str(), &names_at.index(place), errors);
+        for (index, name) in alias["hostnames"].items().iter().enumerate() {
+            rules::subdomain(name.str(), &names_at.index(index), errors);
         }
     }
+
     rules::any_subdomain(spec["priorityClassName"].str(), &at.field("priorityClassName"), errors);
     if !spec["runtimeClassName"].is_null() {
         rules::subdomain(spec["runtimeClassName"].str(), &at.field("runtimeClassName"), errors);
@@ -186,10 +193,12 @@ fn validate_rest(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let policies = ["PreemptLowerPriority", "Never"];
         rules::given_one_of(policy, &policies, &at.field("preemptionPolicy"), errors);
     }
+
     if !spec["overhead"].is_null() {
         let as_limits = value!({"limits": spec["overhead"].clone()});
         resource_lists::requirements(&as_limits, AllowedResources::Container, &at.field("overhead"), errors);
     }
+
     security::system(spec, at, errors);
     file_references(spec, at, errors);
 }
@@ -198,15 +207,15 @@ fn host_ports(spec: &Value, is_pod: bool, at: &PathRef<'_>, errors: &mut ErrorLi
     if !spec["hostNetwork"].bool() {
         return;
     }
-    for (place, container) in spec["containers"].items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, container) in spec["containers"].items().iter().enumerate() {
+        let at = at.index(index);
         let at = at.field("ports");
-        for (place, port) in container["ports"].items().iter().enumerate() {
+        for (index, port) in container["ports"].items().iter().enumerate() {
             let outer = port["hostPort"].int();
             let inner = port["containerPort"].int();
             if outer != inner && (is_pod || outer != 0) {
-                let fault = "must match `containerPort` when `hostNetwork` is true";
-                at.index(place).field("hostPort").invalid(errors, outer, fault);
+                let detail = "must match `containerPort` when `hostNetwork` is true";
+                at.index(index).field("hostPort").invalid(errors, outer, detail);
             }
         }
     }
@@ -223,9 +232,9 @@ fn host_users(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     for list in security::VISITED {
         let list_at = at.field(list);
-        for (place, container) in spec[list].items().iter().enumerate() {
+        for (index, container) in spec[list].items().iter().enumerate() {
             if !container["volumeDevices"].is_empty() {
-                let at = list_at.index(place);
+                let at = list_at.index(index);
                 at.field("volumeDevices").forbidden(errors, "when `hostUsers` is false");
             }
         }
@@ -247,52 +256,59 @@ fn dns(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let config = &spec["dnsConfig"];
     let servers_at = at.field("nameservers");
     let servers = config["nameservers"].items();
+
     if spec["dnsPolicy"] == "None" {
         if config.is_null() {
             return at.required(errors, "must provide `dnsConfig` when `dnsPolicy` is None");
         }
         if servers.is_empty() {
-            let fault = "must provide at least one DNS nameserver when `dnsPolicy` is None";
-            return servers_at.required(errors, fault);
+            let detail = "must provide at least one DNS nameserver when `dnsPolicy` is None";
+            return servers_at.required(errors, detail);
         }
     }
+
     if servers.len() > NAMESERVERS_MAX {
-        let fault = format!("must not have more than {NAMESERVERS_MAX} nameservers");
-        servers_at.invalid(errors, &config["nameservers"], &fault);
+        let detail = format!("must not have more than {NAMESERVERS_MAX} nameservers");
+        servers_at.invalid(errors, &config["nameservers"], &detail);
     }
-    for (place, server) in servers.iter().enumerate() {
-        addresses::address(server.str(), &servers_at.index(place), errors);
+    for (index, server) in servers.iter().enumerate() {
+        addresses::address(server.str(), &servers_at.index(index), errors);
     }
-    let (searches, searches_at) = (config["searches"].items(), at.field("searches"));
+
+    let searches = config["searches"].items();
+    let searches_at = at.field("searches");
     if searches.len() > SEARCHES_MAX {
-        let fault = format!("must not have more than {SEARCHES_MAX} search paths");
-        searches_at.invalid(errors, &config["searches"], &fault);
+        let detail = format!("must not have more than {SEARCHES_MAX} search paths");
+        searches_at.invalid(errors, &config["searches"], &detail);
     }
-    let letters: usize = searches.iter().map(|search| search.str().len() + 1).sum();
-    if letters > SEARCH_LETTERS_MAX + 1 {
-        let fault = format!(
+    // Each path is counted with a following space, which is one space too many.
+    let length: usize = searches.iter().map(|search| search.str().len() + 1).sum();
+    if length > SEARCH_LETTERS_MAX + 1 {
+        let detail = format!(
             "must not have more than {SEARCH_LETTERS_MAX} characters (including spaces) in the search list"
         );
-        searches_at.invalid(errors, &config["searches"], &fault);
+        searches_at.invalid(errors, &config["searches"], &detail);
     }
-    for (place, search) in searches.iter().enumerate().filter(|(_, search)| **search != ".") {
+
+    for (index, search) in searches.iter().enumerate().filter(|(_, search)| **search != ".") {
         let text = search.str().strip_suffix('.').unwrap_or(search.str());
         // An underscore is allowed in place of a letter, except at the end of a label.
         let plain: String = text.split('.').map(without_underscores).collect::<Vec<_>>().join(".");
         if !names::dns1123_subdomain_errors(&plain).is_empty() {
             let part = "_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
-            let fault = format!(
+            let detail = format!(
                 "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', \
                  and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation \
                  is '{part}(\\.{part})*')"
             );
-            searches_at.index(place).invalid(errors, text, &fault);
+            searches_at.index(index).invalid(errors, text, &detail);
         }
     }
+
     let options = at.field("options");
-    for (place, option) in config["options"].items().iter().enumerate() {
+    for (index, option) in config["options"].items().iter().enumerate() {
         if option["name"].is_empty() {
-            options.index(place).required(errors, "must not be empty");
+            options.index(index).required(errors, "must not be empty");
         }
     }
 }
@@ -305,16 +321,16 @@ fn without_underscores(part: &str) -> String {
 fn file_references(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for list in security::VISITED {
         let list_at = at.field(list);
-        for (place, container) in spec[list].items().iter().enumerate() {
-            let at = list_at.index(place);
+        for (index, container) in spec[list].items().iter().enumerate() {
+            let at = list_at.index(index);
             let at = at.field("env");
-            for (place, variable) in container["env"].items().iter().enumerate() {
+            for (index, variable) in container["env"].items().iter().enumerate() {
                 let reference = &variable["valueFrom"]["fileKeyRef"];
                 if reference.is_null() {
                     continue;
                 }
                 let name = reference["volumeName"].str();
-                let at = at.index(place);
+                let at = at.index(index);
                 let at = at.field("valueFrom");
                 let at = at.field("fileKeyRef");
                 let at = at.field("volumeName");

@@ -25,22 +25,22 @@ pub fn whole(pod: &Value, errors: &mut ErrorList) {
     spec::validate(spec, pod.name(), &SPEC, errors);
     if spec["serviceAccountName"].is_empty() {
         let volumes = SPEC.field("volumes");
-        for (place, volume) in spec["volumes"].items().iter().enumerate() {
-            let at = volumes.index(place);
+        for (index, volume) in spec["volumes"].items().iter().enumerate() {
+            let at = volumes.index(index);
             let at = at.field("projected");
             let at = at.field("sources");
-            for (place, source) in volume["projected"]["sources"].items().iter().enumerate() {
+            for (index, source) in volume["projected"]["sources"].items().iter().enumerate() {
                 if !source["serviceAccountToken"].is_null() {
-                    let fault = "must not be specified when serviceAccountName is not set";
-                    at.index(place).field("serviceAccountToken").forbidden(errors, fault);
+                    let detail = "must not be specified when serviceAccountName is not set";
+                    at.index(index).field("serviceAccountToken").forbidden(errors, detail);
                 }
             }
         }
     }
     for list in ["containers", "initContainers"] {
         let at = SPEC.field(list);
-        for (place, container) in spec[list].items().iter().enumerate() {
-            container::image_blanks(container, &at.index(place), errors);
+        for (index, container) in spec[list].items().iter().enumerate() {
+            container::image_blanks(container, &at.index(index), errors);
         }
     }
 }
@@ -54,24 +54,27 @@ pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
         annotations::validate_update(now, before, &annotations_at, errors);
         annotations::validate(now, &new["spec"], &annotations_at, errors);
     }
+
     let new = &new["spec"];
     let old = &old["spec"];
     if new.same(old) {
         return;
     }
+
     for list in ["containers", "initContainers"] {
         let at = SPEC.field(list);
         if new[list].items().len() != old[list].items().len() {
             return at.forbidden(errors, "pod updates may not add or remove containers");
         }
-        for (place, container) in new[list].items().iter().enumerate() {
-            let at = at.index(place);
+        for (index, container) in new[list].items().iter().enumerate() {
+            let at = at.index(index);
             if container["image"].is_empty() {
                 at.field("image").required(errors, "");
             }
             container::image_blanks(container, &at, errors);
         }
     }
+
     if !deadline(new, old, errors) {
         return;
     }
@@ -80,6 +83,8 @@ pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     if new == old {
         return;
     }
+
+    // Undo every permitted change. Any remaining difference is an error.
     let mut allowed = with_old_images(new, old);
     for field in ["activeDeadlineSeconds", "schedulingGates", "tolerations"] {
         keep(&mut allowed, old, &[field]);
@@ -87,9 +92,11 @@ pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     if old["terminationGracePeriodSeconds"].int() < 0 && new["terminationGracePeriodSeconds"].int() == 1 {
         keep(&mut allowed, old, &["terminationGracePeriodSeconds"]);
     }
+    // While a pod is gated, its node selector and node affinity may be narrowed.
     if !old["schedulingGates"].is_empty() {
         narrowed(&mut allowed, old, errors);
     }
+
     if allowed != *old {
         let difference = go_format::difference("core.PodSpec", old, &allowed);
         SPEC.forbidden(errors, &format!("{CHANGEABLE}\n{difference}"));
@@ -147,8 +154,8 @@ fn added_tolerations(new: &Value, old: &Value, errors: &mut ErrorList) {
     };
     let now: Vec<Value> = new["tolerations"].items().iter().map(bare).collect();
     if !old["tolerations"].items().iter().all(|toleration| now.contains(&bare(toleration))) {
-        let fault = "existing toleration can not be modified except its tolerationSeconds";
-        return at.forbidden(errors, fault);
+        let detail = "existing toleration can not be modified except its tolerationSeconds";
+        return at.forbidden(errors, detail);
     }
     scheduling::tolerations(&new["tolerations"], &at, errors);
 }
@@ -156,11 +163,11 @@ fn added_tolerations(new: &Value, old: &Value, errors: &mut ErrorList) {
 fn removed_gates(new: &Value, old: &Value, errors: &mut ErrorList) {
     let gates = old["schedulingGates"].items();
     let at = SPEC.field("schedulingGates");
-    for (place, gate) in new["schedulingGates"].items().iter().enumerate() {
+    for (index, gate) in new["schedulingGates"].items().iter().enumerate() {
         if !gates.iter().any(|other| other["name"] == gate["name"]) {
             let name = gate["name"].str();
-            let fault = format!("only deletion is allowed, but found new scheduling gate '{name}'");
-            at.index(place).field("name").forbidden(errors, &fault);
+            let detail = format!("only deletion is allowed, but found new scheduling gate '{name}'");
+            at.index(index).field("name").forbidden(errors, &detail);
         }
     }
 }
@@ -171,15 +178,17 @@ fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
     let before = &old["nodeSelector"];
     if now != *before {
         if before.entries().any(|(key, text)| now[key.as_str()] != *text) {
-            let fault = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";
-            SPEC.field("nodeSelector").invalid(errors, &now, fault);
+            let detail = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";
+            SPEC.field("nodeSelector").invalid(errors, &now, detail);
         }
         keep(allowed, old, &["nodeSelector"]);
     }
+
     let path = ["affinity", "nodeAffinity"];
     if allowed.at(&path) == old.at(&path) {
         return;
     }
+
     let field = "requiredDuringSchedulingIgnoredDuringExecution";
     let terms = |spec: &Value| spec.at(&path)[field]["nodeSelectorTerms"].clone();
     let now = terms(allowed);
@@ -192,17 +201,18 @@ fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
         let shown: Vec<String> =
             now.items().iter().map(|term| go_format::shown("core.NodeSelectorTerm", term)).collect();
         let shown = if now.is_null() { "null".to_owned() } else { format!("[{}]", shown.join(",")) };
-        let fault = "no additions/deletions to non-empty NodeSelectorTerms list are allowed";
-        errors.push(FieldError::invalid_shown(&at, &shown, fault));
+        let detail = "no additions/deletions to non-empty NodeSelectorTerms list are allowed";
+        errors.push(FieldError::invalid_shown(&at, &shown, detail));
     } else {
-        for (place, (now, before)) in now.items().iter().zip(before.items()).enumerate() {
+        for (index, (now, before)) in now.items().iter().zip(before.items()).enumerate() {
             if !only_adds(now, before) {
                 let shown = go_format::shown("core.NodeSelectorTerm", now);
-                let fault = "only additions are allowed (no mutations or deletions)";
-                errors.push(FieldError::invalid_shown(&at.index(place), &shown, fault));
+                let detail = "only additions are allowed (no mutations or deletions)";
+                errors.push(FieldError::invalid_shown(&at.index(index), &shown, detail));
             }
         }
     }
+
     keep(allowed, old, &path);
     if old["affinity"].is_null() && allowed["affinity"].is_empty() {
         allowed.remove(&["affinity"]);
@@ -226,14 +236,14 @@ pub fn validate_ephemeral_containers(new: &Value, old: &Value, errors: &mut Erro
         let name = before["name"].str();
         match now.iter().find(|container| container["name"] == name) {
             None => {
-                let fault = format!("existing ephemeral containers {name:?} may not be removed\n");
-                at.forbidden(errors, &fault);
+                let detail = format!("existing ephemeral containers {name:?} may not be removed\n");
+                at.forbidden(errors, &detail);
             }
             Some(after) if after != before => {
                 let difference = go_format::difference("core.EphemeralContainer", before, after);
-                let fault =
+                let detail =
                     format!("existing ephemeral containers {name:?} may not be changed\n{difference}");
-                at.forbidden(errors, &fault);
+                at.forbidden(errors, &detail);
             }
             Some(_) => {}
         }
@@ -291,12 +301,23 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
     let before = &old["spec"];
     let quality = &old["status"]["qosClass"];
     if *quality != resources::quality(new) {
-        let fault = "Pod QOS Class may not change as a result of resizing";
-        SPEC.invalid(errors, quality, fault);
+        let detail = "Pod QOS Class may not change as a result of resizing";
+        SPEC.invalid(errors, quality, detail);
     }
-    let lists = ["containers", "initContainers"];
+
     let count = errors.len();
-    for list in lists {
+    same_containers(now, before, errors);
+    // The remaining checks compare containers by position.
+    if errors.len() > count {
+        return;
+    }
+
+    no_removed_resources(now, before, errors);
+    only_cpu_and_memory(now, before, errors);
+}
+
+fn same_containers(now: &Value, before: &Value, errors: &mut ErrorList) {
+    for list in ["containers", "initContainers"] {
         let at = SPEC.field(list);
         let items = now[list].items();
         let others = before[list].items();
@@ -304,18 +325,18 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
             at.forbidden(errors, &format!("{list} may not be added or removed on resize"));
             continue;
         }
-        for (place, _) in items.iter().zip(others).enumerate().filter(|(_, (a, b))| a["name"] != b["name"]) {
-            let fault = format!("{list} may not be renamed or reordered on resize");
-            at.index(place).field("name").forbidden(errors, &fault);
+        for (index, _) in items.iter().zip(others).enumerate().filter(|(_, (a, b))| a["name"] != b["name"]) {
+            let detail = format!("{list} may not be renamed or reordered on resize");
+            at.index(index).field("name").forbidden(errors, &detail);
         }
     }
-    if errors.len() > count {
-        return;
-    }
+}
+
+fn no_removed_resources(now: &Value, before: &Value, errors: &mut ErrorList) {
     for list in ["initContainers", "containers"] {
         let list_at = SPEC.field(list);
-        for (place, (item, other)) in now[list].items().iter().zip(before[list].items()).enumerate() {
-            let at = list_at.index(place);
+        for (index, (item, other)) in now[list].items().iter().zip(before[list].items()).enumerate() {
+            let at = list_at.index(index);
             let at = at.field("resources");
             for (kind, shown) in [("requests", "resource requests"), ("limits", "resource limits")] {
                 let now = &item["resources"][kind];
@@ -326,17 +347,20 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
             }
         }
     }
-    for list in lists {
+}
+
+fn only_cpu_and_memory(now: &Value, before: &Value, errors: &mut ErrorList) {
+    for list in ["containers", "initContainers"] {
         let at = SPEC.field(list);
-        for (place, (item, other)) in now[list].items().iter().zip(before[list].items()).enumerate() {
+        for (index, (item, other)) in now[list].items().iter().zip(before[list].items()).enumerate() {
             if fixed_size(item) == fixed_size(other) {
                 continue;
             }
             if list == "containers" {
                 SPEC.forbidden(errors, "only cpu and memory resources are mutable");
             } else {
-                let fault = "only cpu and memory resources for init or sidecar containers are mutable";
-                at.index(place).forbidden(errors, fault);
+                let detail = "only cpu and memory resources for init or sidecar containers are mutable";
+                at.index(index).forbidden(errors, detail);
             }
         }
     }
@@ -367,9 +391,9 @@ pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) 
         return;
     }
     let conditions = at.field("conditions");
-    for (place, condition) in now["conditions"].items().iter().enumerate() {
+    for (index, condition) in now["conditions"].items().iter().enumerate() {
         let kind = condition["type"].str();
-        let at = conditions.index(place);
+        let at = conditions.index(index);
         if condition["observedGeneration"].int() < 0 {
             let found = condition["observedGeneration"].int();
             at.field("observedGeneration").invalid(errors, found, "must be a non-negative integer");
@@ -400,7 +424,7 @@ fn states(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         ("ephemeralContainerStatuses", ""),
     ] {
         let at = at.field(list);
-        for (place, before) in old["status"][list].items().iter().enumerate() {
+        for (index, before) in old["status"][list].items().iter().enumerate() {
             let ended = &before["state"]["terminated"];
             let mut now = new["status"][list].items().iter();
             let back = |now: &Value| now["name"] == before["name"] && now["state"]["terminated"].is_null();
@@ -416,8 +440,8 @@ fn states(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
                 _ => of_spec.is_some_and(|item| !item["restartPolicyRules"].is_empty()),
             };
             if !restarts {
-                let fault = "may not be transitioned to non-terminated state";
-                at.index(place).field("state").forbidden(errors, fault);
+                let detail = "may not be transitioned to non-terminated state";
+                at.index(index).field("state").forbidden(errors, detail);
             }
         }
     }
@@ -432,9 +456,9 @@ fn addresses(now: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
         {
             at.index(0).field("ip").invalid(errors, first["ip"].str(), "must be equal to `hostIP`");
         }
-        for (place, item) in items.iter().enumerate().filter(|(_, item)| !before[list].items().contains(item))
+        for (index, item) in items.iter().enumerate().filter(|(_, item)| !before[list].items().contains(item))
         {
-            crate::kinds::addresses::address(item["ip"].str(), &at.index(place), errors);
+            crate::kinds::addresses::address(item["ip"].str(), &at.index(index), errors);
         }
         if items.len() < 2 {
             continue;
@@ -442,18 +466,18 @@ fn addresses(now: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
         let families = items.iter().map(|item| crate::kinds::addresses::parse(item["ip"].str()));
         let families: Vec<Option<bool>> =
             families.map(|found| found.map(|found| found.ip.is_ipv6())).collect();
-        if let Some(place) = families.iter().position(Option::is_none) {
-            let text = items[place]["ip"].str();
-            let fault = format!("failed to check for dual stack with error:invalid IP[{place}]: {text}");
-            errors.push(FieldError::internal(&at, &fault));
+        if let Some(index) = families.iter().position(Option::is_none) {
+            let text = items[index]["ip"].str();
+            let detail = format!("failed to check for dual stack with error:invalid IP[{index}]: {text}");
+            errors.push(FieldError::internal(&at, &detail));
         }
         if items.len() > 2 || families.contains(&None) || families[0] == families[1] {
             let shown: Vec<String> = items
                 .iter()
                 .map(|item| format!("{{\"IP\":{}}}", object::json::to_string(&item["ip"])))
                 .collect();
-            let fault = "may specify no more than one IP for each IP family";
-            errors.push(FieldError::invalid_shown(&at, &format!("[{}]", shown.join(",")), fault));
+            let detail = "may specify no more than one IP for each IP family";
+            errors.push(FieldError::invalid_shown(&at, &format!("[{}]", shown.join(",")), detail));
         }
     }
 }

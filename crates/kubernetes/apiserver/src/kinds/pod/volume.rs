@@ -7,6 +7,7 @@ use super::container;
 use crate::edit::{canonical_quantity, default_to, each, inside};
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::{rules, storage};
+use crate::object_meta::validate_annotations;
 use object::{Quantity, QuantityError, Value, names, value};
 
 /// The default mode of projected files.
@@ -144,8 +145,8 @@ pub enum VolumeOwner<'a> {
 /// Validates a pod's volumes and returns the valid ones.
 pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorList) -> Vec<&'a Value> {
     let mut good: Vec<&Value> = Vec::new();
-    for (place, volume) in list.items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, volume) in list.items().iter().enumerate() {
+        let at = at.index(index);
         let before = errors.len();
         let name = volume["name"].str();
         sources(volume, VolumeOwner::Pod(pod), &at, errors);
@@ -161,8 +162,8 @@ pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut E
             !other["ephemeral"].is_null() && format!("{pod}-{}", other["name"].str()) == claim
         };
         if !claim.is_empty() && !pod.is_empty() && list.items().iter().any(own) {
-            let fault = "must not reference a PVC that gets created for an ephemeral volume";
-            at.field("persistentVolumeClaim").field("claimName").invalid(errors, claim, fault);
+            let detail = "must not reference a PVC that gets created for an ephemeral volume";
+            at.field("persistentVolumeClaim").field("claimName").invalid(errors, claim, detail);
         }
     }
     good
@@ -190,8 +191,8 @@ pub fn sources(volume: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, errors:
             let name = volume["name"].str();
             let claim = format!("{pod}-{name}");
             let messages = names::dns1123_subdomain_errors(&claim);
-            for fault in messages.iter().filter(|_| !pod.is_empty() && !name.is_empty()) {
-                at.field("name").invalid(errors, name, &format!("PVC name {claim:?}: {fault}"));
+            for detail in messages.iter().filter(|_| !pod.is_empty() && !name.is_empty()) {
+                at.field("name").invalid(errors, name, &format!("PVC name {claim:?}: {detail}"));
             }
         }
     }
@@ -204,8 +205,8 @@ fn source(name: &str, source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, 
     match name {
         "emptyDir" => {
             if Quantity::of(&source["sizeLimit"]).is_ok_and(Quantity::is_negative) {
-                let fault = "SizeLimit field must be a valid resource quantity";
-                at.field("sizeLimit").forbidden(errors, fault);
+                let detail = "SizeLimit field must be a valid resource quantity";
+                at.field("sizeLimit").forbidden(errors, detail);
             }
         }
         "hostPath" => host_path(source, at, errors),
@@ -236,8 +237,9 @@ fn source(name: &str, source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, 
             if claim.is_null() {
                 return at.required(errors, "");
             }
+
             let metadata = at.field("metadata");
-            rules::annotations(&claim["metadata"]["annotations"], &metadata.field("annotations"), errors);
+            validate_annotations(&claim["metadata"]["annotations"], &metadata.field("annotations"), errors);
             rules::labels(&claim["metadata"]["labels"], &metadata.field("labels"), errors);
             for (key, _) in claim["metadata"].entries() {
                 if !matches!(key.as_str(), "annotations" | "labels") {
@@ -284,15 +286,15 @@ fn host_path(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Checks the mode of a file.
 fn mode(mode: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !(0..=FILE_MODE_MAX).contains(&mode.int()) {
-        let fault = "must be a number between 0 and 0777 (octal), both inclusive";
-        at.invalid(errors, mode.int(), fault);
+        let detail = "must be a number between 0 and 0777 (octal), both inclusive";
+        at.invalid(errors, mode.int(), detail);
     }
 }
 
 /// Validates key-to-path mappings.
 fn keys(items: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    for (place, item) in items.items().iter().enumerate() {
-        key(item, &at.index(place), errors);
+    for (index, item) in items.items().iter().enumerate() {
+        key(item, &at.index(index), errors);
     }
 }
 

@@ -68,16 +68,16 @@ pub fn old_label(key: &str) -> Option<&'static str> {
 /// Adds the warnings for a node selector term.
 pub fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("matchExpressions");
-    for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
+    for (index, rule) in term["matchExpressions"].items().iter().enumerate() {
         let key = rule["key"].str();
-        let at = at.index(place);
+        let at = at.index(index);
         if let Some(text) = old_label(key) {
             warnings.push(format!("{}: {key} is {text}", at.field("key")));
         }
         let values = at.field("values");
-        for (place, found) in rule["values"].items().iter().enumerate().filter(|_| with_values) {
-            for fault in names::label_value_errors(found.str()) {
-                warnings.push(format!("{}: {} is invalid, {fault}", values.index(place), found.str()));
+        for (index, found) in rule["values"].items().iter().enumerate().filter(|_| with_values) {
+            for detail in names::label_value_errors(found.str()) {
+                warnings.push(format!("{}: {} is invalid, {detail}", values.index(index), found.str()));
             }
         }
     }
@@ -106,48 +106,39 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warn
     let metadata_at = at.field("metadata");
     let annotations_at = metadata_at.field("annotations");
     let annotations = &metadata["annotations"];
+
     placing(spec, &spec_at, warnings);
     for (key, text) in OLD_ANNOTATIONS {
         if annotations.get(key).is_some() {
             warnings.push(format!("{}: {text}", annotations_at.key(key)));
         }
     }
+
     volumes(spec, &spec_at, warnings);
     super::overlaps::warn(&spec["volumes"], warnings);
+
     repeated(&spec["hostAliases"], "ip", &spec_at.field("hostAliases"), warnings);
     repeated(&spec["imagePullSecrets"], "name", &spec_at.field("imagePullSecrets"), warnings);
     let secrets_at = spec_at.field("imagePullSecrets");
-    for (place, secret) in spec["imagePullSecrets"].items().iter().enumerate() {
+    for (index, secret) in spec["imagePullSecrets"].items().iter().enumerate() {
         if secret["name"].is_empty() {
-            warnings.push(format!("{}: invalid empty name \"\"", secrets_at.index(place).field("name")));
+            warnings.push(format!("{}: invalid empty name \"\"", secrets_at.index(index).field("name")));
         }
     }
+
     let overhead = spec_at.field("overhead");
     for name in ["memory", "ephemeral-storage"] {
         resource_lists::warn_fraction(&spec["overhead"][name], &overhead.key(name), warnings);
     }
+
     if spec["securityContext"]["seccompProfile"].is_null() && annotations.get(SECCOMP).is_some() {
         let at = annotations_at.key(SECCOMP);
         warnings.push(format!("{at}: non-functional in v1.27+; use the \"seccompProfile\" field instead"));
     }
+
     annotations::containers(spec, &spec_at, |container, at| {
-        let context = &container["securityContext"];
-        if let Some((key, _)) = annotations::of_container(annotations, CONTAINER_SECCOMP, container)
-            && context["seccompProfile"].is_null()
-        {
-            let at = annotations_at.key(key);
-            warnings
-                .push(format!("{at}: non-functional in v1.27+; use the \"seccompProfile\" field instead"));
-        }
-        let unset =
-            context["appArmorProfile"].is_null() && spec["securityContext"]["appArmorProfile"].is_null();
-        if is_template
-            && unset
-            && let Some((key, _)) = annotations::of_container(annotations, APP_ARMOR, container)
-        {
-            let at = annotations_at.key(key);
-            warnings.push(format!("{at}: deprecated since v1.30; use the \"appArmorProfile\" field instead"));
-        }
+        profile_annotations(container, spec, annotations, is_template, &annotations_at, warnings);
+
         let resources_at = at.field("resources");
         for name in ["memory", "ephemeral-storage"] {
             for list in ["limits", "requests"] {
@@ -157,6 +148,7 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warn
         }
         environment::warn_hidden(&container["env"], &at.field("env"), warnings);
     });
+
     ports(spec, &spec_at, warnings);
     if spec["terminationGracePeriodSeconds"].int() < 0 {
         let at = spec_at.field("terminationGracePeriodSeconds");
@@ -164,6 +156,33 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warn
     }
     pod_terms(spec, &spec_at, warnings);
     written_addresses(spec, &spec_at, warnings);
+}
+
+/// Warns about the seccomp and AppArmor annotations of a container, which fields have replaced.
+fn profile_annotations(
+    container: &Value,
+    spec: &Value,
+    annotations: &Value,
+    is_template: bool,
+    annotations_at: &PathRef<'_>,
+    warnings: &mut Vec<String>,
+) {
+    let context = &container["securityContext"];
+    if let Some((key, _)) = annotations::of_container(annotations, CONTAINER_SECCOMP, container)
+        && context["seccompProfile"].is_null()
+    {
+        let at = annotations_at.key(key);
+        warnings.push(format!("{at}: non-functional in v1.27+; use the \"seccompProfile\" field instead"));
+    }
+
+    let unset = context["appArmorProfile"].is_null() && spec["securityContext"]["appArmorProfile"].is_null();
+    if is_template
+        && unset
+        && let Some((key, _)) = annotations::of_container(annotations, APP_ARMOR, container)
+    {
+        let at = annotations_at.key(key);
+        warnings.push(format!("{at}: deprecated since v1.30; use the \"appArmorProfile\" field instead"));
+    }
 }
 
 fn placing(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
@@ -179,17 +198,17 @@ fn placing(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let required_at = node_at.field(REQUIRED);
     let preferred_at = node_at.field(PREFERRED);
     let terms_at = required_at.field("nodeSelectorTerms");
-    for (place, term) in node[REQUIRED]["nodeSelectorTerms"].items().iter().enumerate() {
-        node_term(term, false, &terms_at.index(place), warnings);
+    for (index, term) in node[REQUIRED]["nodeSelectorTerms"].items().iter().enumerate() {
+        node_term(term, false, &terms_at.index(index), warnings);
     }
-    for (place, term) in node[PREFERRED].items().iter().enumerate() {
-        let at = preferred_at.index(place);
+    for (index, term) in node[PREFERRED].items().iter().enumerate() {
+        let at = preferred_at.index(index);
         node_term(&term["preference"], true, &at.field("preference"), warnings);
     }
     let spread_at = at.field("topologySpreadConstraints");
-    for (place, rule) in spec["topologySpreadConstraints"].items().iter().enumerate() {
+    for (index, rule) in spec["topologySpreadConstraints"].items().iter().enumerate() {
         let key = rule["topologyKey"].str();
-        let at = spread_at.index(place);
+        let at = spread_at.index(index);
         if let Some(text) = old_label(key) {
             warnings.push(format!("{}: {key} is {text}", at.field("topologyKey")));
         }
@@ -206,8 +225,8 @@ fn lacking_selector(term: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) 
 
 fn volumes(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("volumes");
-    for (place, volume) in spec["volumes"].items().iter().enumerate() {
-        let at = at.index(place);
+    for (index, volume) in spec["volumes"].items().iter().enumerate() {
+        let at = at.index(index);
         for (field, shown, text) in OLD_VOLUMES {
             if !volume[field].is_null() {
                 warnings.push(format!("{}: {text}", at.field(shown)));
@@ -224,10 +243,10 @@ fn volumes(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
 
 fn repeated(list: &Value, field: &str, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let items = list.items();
-    for (place, item) in items.iter().enumerate() {
+    for (index, item) in items.iter().enumerate() {
         let text = item[field].str();
-        if items[..place].iter().any(|other| other[field].str() == text) {
-            warnings.push(format!("{}: duplicate {field} {text:?}", at.index(place).field(field)));
+        if items[..index].iter().any(|other| other[field].str() == text) {
+            warnings.push(format!("{}: duplicate {field} {text:?}", at.index(index).field(field)));
         }
     }
 }
@@ -239,25 +258,26 @@ fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     if count < 2 {
         return;
     }
+
     let mut seen: Vec<(&Value, String)> = Vec::new();
     annotations::containers(spec, at, |container, at| {
         let at = at.field("ports");
-        for (place, port) in container["ports"].items().iter().enumerate() {
-            let here = at.index(place).to_string();
-            let outer = port["hostPort"].int();
+        for (index, port) in container["ports"].items().iter().enumerate() {
+            let here = at.index(index).to_string();
+            let host_port = port["hostPort"].int();
             let address = port["hostIP"].str();
-            let like = |other: &Value| {
+            let is_same_port = |other: &Value| {
                 other["containerPort"].int() == port["containerPort"].int()
                     && other["protocol"].str() == port["protocol"].str()
             };
-            for (other, there) in seen.iter().filter(|(other, _)| like(other)) {
-                let other_outer = other["hostPort"].int();
+            for (other, there) in seen.iter().filter(|(other, _)| is_same_port(other)) {
+                let other_host_port = other["hostPort"].int();
                 let other_address = other["hostIP"].str();
-                let what = if address == other_address && outer == other_outer {
+                let what = if address == other_address && host_port == other_host_port {
                     "duplicate"
-                } else if outer == 0 || other_outer == 0 {
+                } else if host_port == 0 || other_host_port == 0 {
                     "overlapping"
-                } else if outer == other_outer && address.is_empty() != other_address.is_empty() {
+                } else if host_port == other_host_port && address.is_empty() != other_address.is_empty() {
                     "dangerously ambiguous"
                 } else {
                     continue;
@@ -267,9 +287,10 @@ fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
             seen.push((port, here));
         }
     });
-    for (place, (port, here)) in seen.iter().enumerate() {
+
+    for (index, (port, here)) in seen.iter().enumerate() {
         let name = port["name"].str();
-        let first = seen[..place].iter().find(|(other, _)| !name.is_empty() && other["name"] == name);
+        let first = seen[..index].iter().find(|(other, _)| !name.is_empty() && other["name"] == name);
         if let Some((_, first)) = first {
             warnings.push(format!(
                 "{here}: duplicate port name {name:?} with {first}, services and probes that select ports by name will \
@@ -286,11 +307,11 @@ fn pod_terms(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
         let at = at.field(kind);
         let required_at = at.field(REQUIRED);
         let preferred_at = at.field(PREFERRED);
-        for (place, term) in terms[REQUIRED].items().iter().enumerate() {
-            lacking_selector(term, &required_at.index(place), warnings);
+        for (index, term) in terms[REQUIRED].items().iter().enumerate() {
+            lacking_selector(term, &required_at.index(index), warnings);
         }
-        for (place, term) in terms[PREFERRED].items().iter().enumerate() {
-            let at = preferred_at.index(place);
+        for (index, term) in terms[PREFERRED].items().iter().enumerate() {
+            let at = preferred_at.index(index);
             lacking_selector(&term["podAffinityTerm"], &at.field("podAffinityTerm"), warnings);
         }
     }
@@ -299,11 +320,11 @@ fn pod_terms(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
 fn written_addresses(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let servers = at.field("dnsConfig");
     let servers = servers.field("nameservers");
-    for (place, server) in spec["dnsConfig"]["nameservers"].items().iter().enumerate() {
-        addresses::warn_address(server.str(), &servers.index(place), warnings);
+    for (index, server) in spec["dnsConfig"]["nameservers"].items().iter().enumerate() {
+        addresses::warn_address(server.str(), &servers.index(index), warnings);
     }
     let aliases = at.field("hostAliases");
-    for (place, alias) in spec["hostAliases"].items().iter().enumerate() {
-        addresses::warn_address(alias["ip"].str(), &aliases.index(place).field("ip"), warnings);
+    for (index, alias) in spec["hostAliases"].items().iter().enumerate() {
+        addresses::warn_address(alias["ip"].str(), &aliases.index(index).field("ip"), warnings);
     }
 }

@@ -20,45 +20,50 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) 
     if spec["type"] == "ExternalName" {
         return;
     }
+
     // A headless Service without a selector can have manually managed endpoints of any family.
-    let by_hand = spec["clusterIP"] == "None" && spec["selector"].is_empty();
+    let is_manual = spec["clusterIP"] == "None" && spec["selector"].is_empty();
     if spec["ipFamilyPolicy"].is_null() {
         let before = old.map_or(Value::Null, |old| old["spec"]["ipFamilyPolicy"].clone());
-        let policy = match (before.is_null(), by_hand) {
+        let policy = match (before.is_null(), is_manual) {
             (false, _) => before,
             (true, true) => "RequireDualStack".into(),
             (true, false) => "SingleStack".into(),
         };
         service.set(&["spec", "ipFamilyPolicy"], policy);
     }
+
     validate(&service["spec"], old.map_or(&Value::Null, |old| &old["spec"]), errors);
     if !errors.is_empty() {
         return;
     }
+
     let policy = service["spec"]["ipFamilyPolicy"].str().to_owned();
     let policy_at = SPEC.field("ipFamilyPolicy");
     let families_at = SPEC.field("ipFamilies");
     if policy == "SingleStack" {
         for (field, what) in [("clusterIPs", "cluster IPs"), ("ipFamilies", "IP families")] {
             if service["spec"][field].items().len() == 2 {
-                let fault = format!(
+                let detail = format!(
                     "must be 'RequireDualStack' or 'PreferDualStack' when multiple {what} are specified"
                 );
-                policy_at.invalid(errors, &*policy, &fault);
+                policy_at.invalid(errors, &*policy, &detail);
             }
         }
     }
+
     let spec = &service["spec"];
-    for (place, ip) in spec["clusterIPs"].items().iter().enumerate().skip(spec["ipFamilies"].items().len()) {
+    for (index, ip) in spec["clusterIPs"].items().iter().enumerate().skip(spec["ipFamilies"].items().len()) {
         if ip.str().contains(':') {
-            let fault = "IPv6 is not configured on this cluster";
-            SPEC.field("clusterIPs").index(place).invalid(errors, &spec["clusterIPs"], fault);
+            let detail = "IPv6 is not configured on this cluster";
+            SPEC.field("clusterIPs").index(index).invalid(errors, &spec["clusterIPs"], detail);
         }
     }
     if !errors.is_empty() {
         return;
     }
-    if by_hand {
+
+    if is_manual {
         let first = &service["spec"]["ipFamilies"][0];
         let other = if *first == "IPv6" { "IPv4" } else { "IPv6" };
         let first = if first.is_null() { "IPv4".into() } else { first.clone() };
@@ -68,14 +73,17 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) 
         }
         return;
     }
+
+    // The simulated cluster is single-stack IPv4.
     if policy == "RequireDualStack" {
         policy_at.invalid(errors, &*policy, "this cluster is not configured for dual-stack services");
     }
-    for (place, family) in service["spec"]["ipFamilies"].items().iter().enumerate() {
+    for (index, family) in service["spec"]["ipFamilies"].items().iter().enumerate() {
         if *family != "IPv4" {
-            families_at.index(place).invalid(errors, family.str(), "not configured on this cluster");
+            families_at.index(index).invalid(errors, family.str(), "not configured on this cluster");
         }
     }
+
     if service["spec"]["ipFamilies"].is_empty() {
         service.set(&["spec", "ipFamilies"], value!(["IPv4"]));
     }
@@ -88,6 +96,7 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if spec["type"] == "ExternalName" {
         return;
     }
+
     let first = &spec["clusterIP"];
     let list = &spec["clusterIPs"];
     let at = SPEC.field("clusterIPs");
@@ -101,30 +110,34 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     } else if ips[0] != *first {
         at.invalid(errors, list, "first value must match `clusterIP`");
     }
+
     let families = spec["ipFamilies"].items();
     let families_at = SPEC.field("ipFamilies");
-    for (place, family) in families.iter().enumerate() {
-        let at = families_at.index(place);
+    for (index, family) in families.iter().enumerate() {
+        let at = families_at.index(index);
         rules::one_of(family, &["IPv4", "IPv6"], &at, errors);
-        if families[..place].contains(family) {
+        if families[..index].contains(family) {
             at.duplicate(errors, family.str());
         }
     }
     rules::any_one_of(&spec["ipFamilyPolicy"], &POLICIES, &SPEC.field("ipFamilyPolicy"), errors);
+
     let before = errors.len();
-    for (place, ip) in ips.iter().enumerate() {
-        if place == 0 && *ip == "None" {
+    for (index, ip) in ips.iter().enumerate() {
+        if index == 0 && *ip == "None" {
             if ips.len() > 1 {
                 at.invalid(errors, list, "'None' must be the first and only value");
             }
         } else if !old["clusterIPs"].items().contains(ip) {
-            addresses::address(ip.str(), &at.index(place), errors);
+            addresses::address(ip.str(), &at.index(index), errors);
         }
     }
     let broken = errors.len() > before;
     if ips.len() > 2 {
         at.invalid(errors, list, "may only hold up to 2 values");
     }
+
+    // Families can be compared only for addresses that parse.
     if broken {
         return;
     }
@@ -132,14 +145,15 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if ips.len() > 1 && ips.iter().all(is_v6) | !ips.iter().any(is_v6) {
         at.invalid(errors, list, "may specify no more than one IP for each IP family");
     }
+
     if is_headless(spec) {
         return;
     }
-    for (place, (ip, family)) in ips.iter().zip(families).enumerate() {
+    for (index, (ip, family)) in ips.iter().zip(families).enumerate() {
         let is_other = (*family == "IPv4" && is_v6(ip)) || (*family == "IPv6" && !is_v6(ip));
         if is_other {
-            let fault = format!("expected an {} value as indicated by `ipFamilies[{place}]`", family.str());
-            at.index(place).invalid(errors, ip.str(), &fault);
+            let detail = format!("expected an {} value as indicated by `ipFamilies[{index}]`", family.str());
+            at.index(index).invalid(errors, ip.str(), &detail);
         }
     }
 }
@@ -162,9 +176,9 @@ pub fn validate_change(new: &Value, old: &Value, errors: &mut ErrorList) {
         let now = list.items();
         let before = old[field].items();
         if now.len() == before.len() {
-            for (place, _) in before.iter().zip(now).enumerate().filter(|(_, (a, b))| a != b) {
-                let place = if field == "clusterIPs" { place } else { 0 };
-                at.index(place).invalid(errors, list, ONCE);
+            for (index, _) in before.iter().zip(now).enumerate().filter(|(_, (a, b))| a != b) {
+                let index = if field == "clusterIPs" { index } else { 0 };
+                at.index(index).invalid(errors, list, ONCE);
             }
         } else if now.is_empty() {
             let what = if field == "clusterIPs" { "clusterIP" } else { "ipFamily" };

@@ -60,15 +60,16 @@ impl Strategy for DaemonSet {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
         let template_at = SPEC.field("template");
-        let (selector, selector_at) = (&spec["selector"], SPEC.field("selector"));
+        let selector = &spec["selector"];
+        let selector_at = SPEC.field("selector");
         rules::selector(selector, &selector_at, errors);
         if let Ok(parsed) = Selector::from_label_selector(selector) {
             template::matches(&parsed, &spec["template"], &template_at, errors);
         }
         if !selector.is_null() && rules::selects_all(selector) {
             let shown = go_format::shown("meta.LabelSelector", selector);
-            let fault = "empty selector is invalid for daemonset";
-            errors.push(FieldError::invalid_shown(&selector_at, &shown, fault));
+            let detail = "empty selector is invalid for daemonset";
+            errors.push(FieldError::invalid_shown(&selector_at, &shown, detail));
         }
         template::validate(&spec["template"], &template_at, errors);
         template::validate_long_running(&spec["template"], "DaemonSet", &template_at, errors);
@@ -122,8 +123,8 @@ fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             }
             match fields.map(|field| rules::bare_number(&rolling[field]) != 0) {
                 [true, true] => {
-                    let fault = "may not be set when maxUnavailable is non-zero";
-                    at.field("maxSurge").invalid(errors, &rolling["maxSurge"], fault);
+                    let detail = "may not be set when maxUnavailable is non-zero";
+                    at.field("maxSurge").invalid(errors, &rolling["maxSurge"], detail);
                 }
                 [false, false] => {
                     at.field("maxUnavailable").required(errors, "cannot be 0 when maxSurge is 0");

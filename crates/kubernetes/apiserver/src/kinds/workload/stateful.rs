@@ -7,6 +7,7 @@ use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::pod::{annotations, spec, warnings};
 use crate::kinds::strategy::Strategy;
 use crate::kinds::{go_format, rules, storage, template};
+use crate::object_meta::validate_annotations;
 use object::{QuantityError, Time, Value, value};
 
 pub(in crate::kinds) struct StatefulSet;
@@ -122,8 +123,8 @@ impl Strategy for StatefulSet {
         if changed {
             warnings::of_template(&new["spec"]["template"], &SPEC.field("template"), warnings);
             let claims = SPEC.field("volumeClaimTemplates");
-            for (place, claim) in new["spec"]["volumeClaimTemplates"].items().iter().enumerate() {
-                storage::warn_of_claim_spec(&claim["spec"], &claims.index(place), warnings);
+            for (index, claim) in new["spec"]["volumeClaimTemplates"].items().iter().enumerate() {
+                storage::warn_of_claim_spec(&claim["spec"], &claims.index(index), warnings);
             }
         }
         if new["spec"]["revisionHistoryLimit"].int() < 0 {
@@ -150,8 +151,8 @@ fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
         rules::one_of(found, &["Retain", "Delete"], &at.field(field), errors);
     }
     let claims = SPEC.field("volumeClaimTemplates");
-    for (place, claim) in spec["volumeClaimTemplates"].items().iter().enumerate().filter(|_| is_new) {
-        let at = claims.index(place);
+    for (index, claim) in spec["volumeClaimTemplates"].items().iter().enumerate().filter(|_| is_new) {
+        let at = claims.index(index);
         storage::validate_claim_spec(&claim["spec"], &at.field("spec"), errors);
     }
     rules::none_negative(spec, &["replicas", "minReadySeconds"], &SPEC, errors);
@@ -170,7 +171,7 @@ fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
         let metadata = &template["metadata"];
         rules::labels(&metadata["labels"], &template_at.field("labels"), errors);
         let annotations_at = template_at.field("annotations");
-        rules::annotations(&metadata["annotations"], &annotations_at, errors);
+        validate_annotations(&metadata["annotations"], &annotations_at, errors);
         annotations::validate(&metadata["annotations"], &template["spec"], &annotations_at, errors);
     }
     template::validate_long_running(&spec["template"], "StatefulSet", &template_at, errors);
@@ -206,8 +207,8 @@ fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         "OnDelete" => {
             if !rolling.is_null() {
                 let shown = go_format::shown("apps.RollingUpdateStatefulSetStrategy", rolling);
-                let fault = "only allowed for updateStrategy 'RollingUpdate'";
-                errors.push(FieldError::invalid_shown(&rolling_at, &shown, fault));
+                let detail = "only allowed for updateStrategy 'RollingUpdate'";
+                errors.push(FieldError::invalid_shown(&rolling_at, &shown, detail));
             }
         }
         "RollingUpdate" => {

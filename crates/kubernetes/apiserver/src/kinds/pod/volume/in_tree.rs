@@ -77,8 +77,8 @@ fn flocker(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         ("", "") => at.required(errors, "one of datasetName and datasetUUID is required"),
         ("", _) | (_, "") => {}
         _ => {
-            let fault = "datasetName and datasetUUID can not be specified simultaneously";
-            at.invalid(errors, "resource", fault);
+            let detail = "datasetName and datasetUUID can not be specified simultaneously";
+            at.invalid(errors, "resource", detail);
         }
     }
     if name.contains('/') {
@@ -94,8 +94,8 @@ fn fibre(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         targets_at.required(errors, "must specify either targetWWNs or wwids, but not both");
     }
     if !targets.is_empty() && !ids.is_empty() {
-        let fault = "targetWWNs and wwids can not be specified simultaneously";
-        targets_at.invalid(errors, targets, fault);
+        let detail = "targetWWNs and wwids can not be specified simultaneously";
+        targets_at.invalid(errors, targets, detail);
     }
     if !targets.is_empty() {
         if source["lun"].is_null() {
@@ -119,23 +119,24 @@ fn flexible(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let key = key.as_str();
         let domain = format!(".{}", key.split('/').next().unwrap_or(key).to_lowercase());
         if domain.ends_with(".kubernetes.io") || domain.ends_with(".k8s.io") {
-            let fault = "kubernetes.io and k8s.io namespaces are reserved";
-            options.key(key).invalid(errors, key, fault);
+            let detail = "kubernetes.io and k8s.io namespaces are reserved";
+            options.key(key).invalid(errors, key, detail);
         }
     }
 }
 
 fn quobyte(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let fault = "must be a host:port pair or multiple pairs separated by commas";
-    let (registry, registry_at) = (source["registry"].str(), at.field("registry"));
+    let detail = "must be a host:port pair or multiple pairs separated by commas";
+    let registry = source["registry"].str();
+    let registry_at = at.field("registry");
     if registry.is_empty() {
-        registry_at.required(errors, fault);
+        registry_at.required(errors, detail);
     } else if source["tenant"].str().len() > TENANT_LENGTH_MAX {
-        let fault = "must be a UUID and may not exceed a length of 64 characters";
-        at.field("tenant").required(errors, fault);
+        let detail = "must be a UUID and may not exceed a length of 64 characters";
+        at.field("tenant").required(errors, detail);
     } else {
         for _ in registry.split(',').filter(|pair| pair.matches(':').count() != 1) {
-            registry_at.invalid(errors, registry, fault);
+            registry_at.invalid(errors, registry, detail);
         }
     }
     given(source, &["volume"], at, errors);

@@ -19,8 +19,8 @@ pub fn downward_file(file: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !file["fieldRef"].is_null() {
         environment::field_reference(&file["fieldRef"], &FIELDS, &at.field("fieldRef"), errors);
         if !file["resourceFieldRef"].is_null() {
-            let fault = "fieldRef and resourceFieldRef can not be specified simultaneously";
-            at.invalid(errors, "resource", fault);
+            let detail = "fieldRef and resourceFieldRef can not be specified simultaneously";
+            at.invalid(errors, "resource", detail);
         }
     } else if !file["resourceFieldRef"].is_null() {
         let at = at.field("resourceFieldRef");
@@ -36,8 +36,9 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     mode(&volume["defaultMode"], &at.field("defaultMode"), errors);
     let mut paths = Paths { seen: Vec::new(), at };
     let sources = at.field("sources");
-    for (place, source) in volume["sources"].items().iter().enumerate() {
-        let source_at = sources.index(place);
+
+    for (index, source) in volume["sources"].items().iter().enumerate() {
+        let source_at = sources.index(index);
         let mut count = 0;
         for kind in ["secret", "configMap"] {
             let entry = &source[kind];
@@ -48,11 +49,12 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             count += 1;
             given(entry, &["name"], &at, errors);
             let items = at.field("items");
-            for (place, item) in entry["items"].items().iter().enumerate() {
-                key(item, &items.index(place), errors);
+            for (index, item) in entry["items"].items().iter().enumerate() {
+                key(item, &items.index(index), errors);
                 paths.take(item["path"].str(), entry["name"].str(), errors);
             }
         }
+
         if !source["downwardAPI"].is_null() {
             count += 1;
             for file in source["downwardAPI"]["items"].items() {
@@ -60,6 +62,7 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
                 paths.take(file["path"].str(), file["path"].str(), errors);
             }
         }
+
         let token = &source["serviceAccountToken"];
         if !token.is_null() {
             count += 1;
@@ -78,6 +81,7 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
                 rules::unreserved_path(token["path"].str(), &at.field("path"), errors);
             }
         }
+
         if count > 1 {
             source_at.forbidden(errors, "may not specify more than 1 volume type per source");
         }
