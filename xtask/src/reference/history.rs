@@ -7,9 +7,9 @@
 use super::https::{ApiRequest, Endpoint};
 use super::plane::ControlPlane;
 use crate::Failure;
-use conformance::compare::{self, KINDS, MergedRuns, RunSummary};
+use conformance::compare::{self, KINDS};
 use conformance::kubelets::{self, KubeletAction, Kubelets};
-use conformance::summary::{NAMESPACE, RECORDED, RawRun, summarise};
+use conformance::summary::{NAMESPACE, RECORDED, RawRun, RunSummary, summarise};
 use object::{GroupResource, ObjectExt, Time, Value, json, value};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,15 +27,15 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// Reads a scenario, or a recording that contains one.
 pub(super) fn read(path: &Path) -> Result<Value, Failure> {
-    let refuse = |reason: String| {
-        let mend = "a history is an object with a scenario, or a scenario with name, nodes and steps";
-        Failure::new(format!("{}: {reason}", path.display()), mend)
+    let invalid = |reason: String| {
+        let hint = "a history is an object with a scenario, or a scenario with name, nodes and steps";
+        Failure::new(format!("{}: {reason}", path.display()), hint)
     };
-    let bytes = std::fs::read(path).map_err(|error| refuse(error.to_string()))?;
-    let found = json::parse(&bytes).map_err(|error| refuse(error.to_string()))?;
+    let bytes = std::fs::read(path).map_err(|error| invalid(error.to_string()))?;
+    let found = json::parse(&bytes).map_err(|error| invalid(error.to_string()))?;
     let found = if found.get("scenario").is_some() { found } else { value!({"scenario": found}) };
     match found["scenario"]["steps"].items() {
-        [] => Err(refuse("it has no steps".to_owned())),
+        [] => Err(invalid("it has no steps".to_owned())),
         _ => Ok(found),
     }
 }
@@ -49,54 +49,64 @@ pub(super) fn record(
     Ok(recording(scenario, &play_all(scenario, times, start)?))
 }
 
-/// Compares our runs of a scenario with its recording; prints how, and returns whether all is equal.
+/// Compares each of our runs of a scenario with its recording. Prints the differences, and returns whether there
+/// are none.
 pub(super) fn compare(
     recorded: &Value,
     times: usize,
     start: impl Fn() -> Result<ControlPlane, Failure>,
 ) -> Result<bool, Failure> {
     let scenario = &recorded["scenario"];
-    let ours = play_all(scenario, times, start)?;
-    let outcome = compare::compare(scenario["name"].str(), recorded, &ours);
-    println!("{}", outcome.line());
-    if !outcome.matches() {
-        println!("{}", outcome.details());
+    let runs = play_all(scenario, times, start)?;
+    let differences: Vec<_> = runs.iter().flat_map(|run| compare::compare(recorded, run)).collect();
+
+    println!("{}: {}", scenario["name"].str(), if differences.is_empty() { "matches" } else { "differs" });
+    for difference in &differences {
+        println!("  {difference}");
     }
-    Ok(outcome.matches())
+    Ok(differences.is_empty())
 }
 
 fn play_all(
     scenario: &Value,
     times: usize,
     start: impl Fn() -> Result<ControlPlane, Failure>,
-) -> Result<MergedRuns, Failure> {
-    let runs: Result<Vec<RunSummary>, Failure> =
-        (0..times.max(1)).map(|_| ScenarioRunner::play(&start()?.endpoint, scenario)).collect();
-    Ok(MergedRuns::of(runs?))
+) -> Result<Vec<RunSummary>, Failure> {
+    (0..times.max(1)).map(|_| ScenarioRunner::play(&start()?.endpoint, scenario)).collect()
 }
 
 /// Converts runs to the format of a recording.
-fn recording(scenario: &Value, merged: &MergedRuns) -> Value {
-    let first = &merged.runs[0];
-    let answers = |run: &RunSummary| -> Value {
-        run.answers.iter().map(|(method, path, status)| value!([method, path, i64::from(*status)])).collect()
-    };
-    let resources = merged.runs.iter().flat_map(|run| run.counts.keys());
+fn recording(scenario: &Value, runs: &[RunSummary]) -> Value {
+    let first = &runs[0];
+    let responses: Value = first
+        .responses
+        .iter()
+        .map(|(method, path, status)| value!([method, path, i64::from(*status)]))
+        .collect();
+    let timed_out_waits: Value =
+        first.timed_out_waits.iter().map(|wait| Value::from(wait.as_str())).collect();
+    let varies: Value = compare::varying_fields(runs).iter().map(|path| Value::from(path.as_str())).collect();
+
+    let resources = runs.iter().flat_map(|run| run.counts.keys());
     let mut counts = Value::map();
     for resource in resources {
         for kind in KINDS {
-            let (least, most) = merged.count(resource, kind);
+            let per_run = runs.iter().map(|run| run.count(resource, kind));
+            let least = per_run.clone().min().unwrap_or(0);
+            let most = per_run.max().unwrap_or(0);
             counts.set(&[resource, kind], value!([least, most]));
         }
     }
+
     let mut state = Value::map();
     for (resource, objects) in &first.state {
-        let mut of = Value::map();
+        let mut by_name = Value::map();
         for (name, object) in objects {
-            of.set(&[name], object);
+            by_name.set(&[name], object);
         }
-        state.set(&[resource], of);
+        state.set(&[resource], by_name);
     }
+
     let spread = |run: &RunSummary| {
         let mut spread = Value::map();
         for (node, pods) in &run.pods_per_node {
@@ -105,10 +115,8 @@ fn recording(scenario: &Value, merged: &MergedRuns) -> Value {
         spread
     };
     value!({
-        "scenario": scenario, "runs": merged.runs.len(), "answers": answers(first),
-        "late": first.late.iter().map(|late| Value::from(late.as_str())).collect::<Value>(), "counts": counts,
-        "pods_per_node": merged.runs.iter().map(spread).collect::<Value>(),
-        "varies": merged.varies.iter().map(|path| Value::from(path.as_str())).collect::<Value>(), "final": state,
+        "scenario": scenario, "runs": runs.len(), "answers": responses, "late": timed_out_waits, "counts": counts,
+        "pods_per_node": runs.iter().map(spread).collect::<Value>(), "varies": varies, "final": state,
     })
 }
 
@@ -295,9 +303,9 @@ impl ScenarioRunner {
             for ((resource, _), object) in live.iter().filter(|(_, object)| object.namespace() == NAMESPACE) {
                 let is_alive = || alive.get(object.node_name()).copied().unwrap_or(false);
                 if *resource == pods && is_alive() {
-                    self.carry_out(all.sync_pod(at, &now(), object));
+                    self.execute(all.sync_pod(at, &now(), object));
                 } else if *resource == claims {
-                    self.carry_out(all.provision(at, object));
+                    self.execute(all.provision(at, object));
                 }
             }
             sleep(POLL);
@@ -305,9 +313,9 @@ impl ScenarioRunner {
     }
 
     /// Sends the request for an action. Errors are ignored, because the pod may be gone.
-    fn carry_out(&self, deed: Option<KubeletAction>) {
+    fn execute(&self, action: Option<KubeletAction>) {
         let path = |pod: &str| format!("/api/v1/namespaces/{NAMESPACE}/pods/{pod}");
-        let _ = match deed {
+        let _ = match action {
             Some(KubeletAction::Report { pod, patch }) => {
                 self.send("PATCH", &format!("{}/status", path(&pod)), STRATEGIC, Some(&patch))
             }
@@ -329,7 +337,7 @@ impl ScenarioRunner {
             let path = step["path"].str();
             let kind = step["type"].as_str().unwrap_or("application/json");
             let (status, _) = self.send(method, path, kind, step.get("body"))?;
-            played.answers.push((method.to_owned(), path.to_owned(), status));
+            played.responses.push((method.to_owned(), path.to_owned(), status));
         } else if let Some(path) = step["wait"].as_str() {
             let end =
                 Instant::now() + Duration::from_secs(step["within"].as_i64().unwrap_or(60).unsigned_abs());
@@ -339,7 +347,7 @@ impl ScenarioRunner {
                     break;
                 }
                 if Instant::now() > end {
-                    played.late.push(format!("{path} {}", step["pointer"].str()));
+                    played.timed_out_waits.push(format!("{path} {}", step["pointer"].str()));
                     break;
                 }
                 sleep(POLL);

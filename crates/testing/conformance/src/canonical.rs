@@ -9,14 +9,15 @@ use std::sync::LazyLock;
 /// Objects by resource and name.
 pub type FinalState = BTreeMap<String, BTreeMap<String, Value>>;
 
-static INVENTED: LazyLock<Regex> =
+static GENERATED: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"[a-z0-9-]+(#\d+)+").expect("a valid pattern"));
 
 pub fn canonical(state: FinalState, nodes: &BTreeSet<String>) -> FinalState {
-    let is_invented = |name: &str| name.contains('#');
+    let is_generated = |name: &str| name.contains('#');
     let pods: BTreeSet<String> =
-        state.get("pods").into_iter().flat_map(|of| of.keys()).filter(|n| is_invented(n)).cloned().collect();
+        state.get("pods").into_iter().flat_map(|of| of.keys()).filter(|n| is_generated(n)).cloned().collect();
     let strip = |value: &Value| strip(value, "", nodes, &pods);
+
     let mut out = FinalState::new();
     let mut groups: BTreeMap<String, Vec<(bool, Value)>> = BTreeMap::new();
     for (resource, objects) in &state {
@@ -26,9 +27,9 @@ pub fn canonical(state: FinalState, nodes: &BTreeSet<String>) -> FinalState {
                     out.entry(resource.clone()).or_default().insert(name.clone(), object.clone());
                 }
                 "pods" => {
-                    let invented = pods.contains(name);
-                    let base = if invented { name.rsplit_once('#').expect("invented").0 } else { name };
-                    groups.entry(base.to_owned()).or_default().push((invented, strip(object)));
+                    let generated = pods.contains(name);
+                    let base = if generated { name.rsplit_once('#').expect("generated").0 } else { name };
+                    groups.entry(base.to_owned()).or_default().push((generated, strip(object)));
                 }
                 _ => {
                     out.entry(resource.clone()).or_default().insert(name.clone(), strip(object));
@@ -36,11 +37,13 @@ pub fn canonical(state: FinalState, nodes: &BTreeSet<String>) -> FinalState {
             }
         }
     }
+
+    // Pods of one owner are renumbered by content, because which of them survives is random.
     let numbered = out.entry("pods".to_owned()).or_default();
     for (base, mut members) in groups {
         members.sort_by_cached_key(|(_, object)| text(object));
-        for (i, (invented, object)) in members.into_iter().enumerate() {
-            let name = if invented { format!("{base}#{}", i + 1) } else { base.clone() };
+        for (i, (generated, object)) in members.into_iter().enumerate() {
+            let name = if generated { format!("{base}#{}", i + 1) } else { base.clone() };
             numbered.insert(name, object);
         }
     }
@@ -64,7 +67,7 @@ fn strip(value: &Value, key: &str, nodes: &BTreeSet<String>, pods: &BTreeSet<Str
         Value::Str(found) => {
             let replace =
                 |c: &Captures<'_>| if pods.contains(&c[0]) { "<pod>".to_owned() } else { c[0].to_owned() };
-            INVENTED.replace_all(found, replace).into_owned().into()
+            GENERATED.replace_all(found, replace).into_owned().into()
         }
         other => other.clone(),
     }

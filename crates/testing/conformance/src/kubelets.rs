@@ -27,14 +27,15 @@ pub struct Kubelets {
     seen: BTreeMap<String, Duration>,
     /// How far pods have come: 1 is started, 2 is ended.
     stages: BTreeMap<String, u8>,
-    doomed: BTreeMap<String, Duration>,
+    /// When the deletion of each pod was first seen.
+    terminating: BTreeMap<String, Duration>,
     addresses: BTreeMap<String, usize>,
 }
 
 impl Kubelets {
     pub fn of(scenario: &Value) -> Self {
-        let seconds = |name: &str, usual: f64| {
-            Duration::from_secs_f64(scenario["kubelet"][name].as_f64().unwrap_or(usual))
+        let seconds = |name: &str, default: f64| {
+            Duration::from_secs_f64(scenario["kubelet"][name].as_f64().unwrap_or(default))
         };
         Self {
             start: seconds("start", 1.0),
@@ -42,7 +43,7 @@ impl Kubelets {
             run: seconds("run", 1.0),
             seen: BTreeMap::new(),
             stages: BTreeMap::new(),
-            doomed: BTreeMap::new(),
+            terminating: BTreeMap::new(),
             addresses: BTreeMap::new(),
         }
     }
@@ -53,10 +54,11 @@ impl Kubelets {
         let uid = pod.uid().to_owned();
         let name = pod.name().to_owned();
         if pod.is_deleting() {
-            let since = *self.doomed.entry(uid.clone()).or_insert(at);
+            let since = *self.terminating.entry(uid.clone()).or_insert(at);
             return (at.saturating_sub(since) >= self.stop)
                 .then_some(KubeletAction::Remove { pod: name, uid });
         }
+
         let act = pod.label("act").or_else(|| pod.annotation("act")).unwrap_or("run");
         let running_for = at.saturating_sub(*self.seen.entry(uid.clone()).or_insert(at));
         let ends = matches!(act, "complete" | "fail") || act.starts_with("fail-index-");
@@ -70,15 +72,16 @@ impl Kubelets {
             }
             1 if ends && running_for >= self.start + self.run => {
                 let index = pod.annotation("batch.kubernetes.io/job-completion-index").unwrap_or("None");
-                let is_bad = act == "fail" || act == format!("fail-index-{index}");
+                let fails = act == "fail" || act == format!("fail-index-{index}");
                 let terminated = value!({"terminated": {
-                    "exitCode": if is_bad { 3 } else { 0 }, "reason": if is_bad { "Error" } else { "Completed" },
+                    "exitCode": if fails { 3 } else { 0 }, "reason": if fails { "Error" } else { "Completed" },
                     "startedAt": now, "finishedAt": now,
                 }});
-                (if is_bad { "Failed" } else { "Succeeded" }, false, terminated)
+                (if fails { "Failed" } else { "Succeeded" }, false, terminated)
             }
             _ => return None,
         };
+
         self.stages.insert(uid.clone(), stage + 1);
         let next = self.addresses.len() + 1;
         let number = *self.addresses.entry(uid.clone()).or_insert(next);
@@ -88,14 +91,15 @@ impl Kubelets {
 
     /// Returns the next action for a PVC.
     pub fn provision(&mut self, at: Duration, claim: &Value) -> Option<KubeletAction> {
-        let is_open = claim["status"]["phase"] == "Pending" && claim["spec"]["volumeName"].is_empty();
-        let picked =
+        let is_unbound = claim["status"]["phase"] == "Pending" && claim["spec"]["volumeName"].is_empty();
+        let has_node =
             claim.annotation("volume.kubernetes.io/selected-node").is_some_and(|node| !node.is_empty());
         let class = claim["spec"]["storageClassName"].str();
-        let is_due = class == "now" || (class == "later" && picked);
-        if !is_open || !is_due || self.seen.contains_key(claim.uid()) {
+        let is_due = class == "now" || (class == "later" && has_node);
+        if !is_unbound || !is_due || self.seen.contains_key(claim.uid()) {
             return None;
         }
+
         self.seen.insert(claim.uid().to_owned(), at);
         Some(KubeletAction::Provision(value!({
             "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": format!("pv-{}", claim.name())},
@@ -114,7 +118,8 @@ impl Kubelets {
 
 fn status(pod: &Value, phase: &str, ready: bool, state: &Value, number: usize, now: &Value) -> Value {
     let ip = format!("10.42.{}.{}", number / 250, number % 250 + 1);
-    let truth = if ready { "True" } else { "False" };
+    let ready_status = if ready { "True" } else { "False" };
+
     let condition =
         |kind: &str, status: &str| value!({"type": kind, "status": status, "lastTransitionTime": now});
     let reason = match (phase, ready) {
@@ -125,12 +130,13 @@ fn status(pod: &Value, phase: &str, ready: bool, state: &Value, number: usize, n
     let mut conditions =
         vec![condition("PodReadyToStartContainers", "True"), condition("Initialized", "True")];
     for kind in ["Ready", "ContainersReady"] {
-        let mut condition = condition(kind, truth);
+        let mut condition = condition(kind, ready_status);
         if let Some(reason) = reason {
             condition.set(&["reason"], reason);
         }
         conditions.push(condition);
     }
+
     let container = |container: &Value| {
         value!({
             "name": &container["name"], "image": &container["image"], "imageID": &container["image"], "ready": ready,
@@ -138,6 +144,7 @@ fn status(pod: &Value, phase: &str, ready: bool, state: &Value, number: usize, n
         })
     };
     let containers: Vec<Value> = pod["spec"]["containers"].items().iter().map(container).collect();
+
     value!({
         "phase": phase, "hostIP": "10.0.0.1", "podIP": ip.as_str(), "podIPs": [{"ip": ip.as_str()}],
         "startTime": now, "containerStatuses": containers, "conditions": conditions,
@@ -168,13 +175,14 @@ pub fn initial_objects() -> Vec<Value> {
 
 /// A node of a scenario: the object, the strategic merge patch of its status, and the merge patch of its taints.
 pub fn node(name: &str, spec: &Value, now: &Value) -> [Value; 3] {
-    let or = |key: &str, usual: &str| Value::from(spec[key].as_str().unwrap_or(usual));
+    let or = |key: &str, default: &str| Value::from(spec[key].as_str().unwrap_or(default));
     let mut labels = value!({
         "kubernetes.io/hostname": name, "kubernetes.io/os": "linux", "topology.kubernetes.io/zone": or("zone", "a"),
     });
     for (key, text) in spec["labels"].entries() {
         labels.set(&[key.as_str()], text);
     }
+
     let pods = spec["pods"].as_i64().unwrap_or(110).to_string();
     let mut capacity = value!({
         "cpu": or("cpu", "4"), "memory": or("memory", "16Gi"), "pods": pods, "ephemeral-storage": "100Gi",
@@ -182,6 +190,7 @@ pub fn node(name: &str, spec: &Value, now: &Value) -> [Value; 3] {
     for (key, text) in spec["extra"].entries() {
         capacity.set(&[key.as_str()], text);
     }
+
     let taints = if spec["taints"].is_empty() { Value::Null } else { spec["taints"].clone() };
     [
         value!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}),

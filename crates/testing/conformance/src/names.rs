@@ -31,24 +31,28 @@ impl NameMap {
             if map.contains_key(object.name()) {
                 continue;
             }
+
             let owner = object.controller_of();
-            let generated = object["metadata"]["generateName"].str();
+            let prefix = object["metadata"]["generateName"].str();
             let is_stable = (owner.is_some_and(|o| o.kind == "StatefulSet") && resource == "pods")
                 || resource == "persistentvolumeclaims";
-            let is_invented = (owner.is_some() && matches!(resource.as_str(), "replicasets" | "jobs"))
-                || (!generated.is_empty() && !is_stable)
+            let is_generated = (owner.is_some() && matches!(resource.as_str(), "replicasets" | "jobs"))
+                || (!prefix.is_empty() && !is_stable)
                 || resource == "controllerrevisions";
-            if !is_invented {
+            if !is_generated {
                 continue;
             }
+
             let base = match owner {
                 Some(owner) => map.get(owner.name).cloned().unwrap_or_else(|| owner.name.to_owned()),
-                None => generated.trim_end_matches('-').to_owned(),
+                None => prefix.trim_end_matches('-').to_owned(),
             };
             let count = counts.entry((resource, base.clone())).or_default();
             *count += 1;
             map.insert(object.name().to_owned(), format!("{base}#{count}"));
         }
+
+        // A pod's name begins with that of its ReplicaSet, so the longer name must be replaced first.
         let mut longest_first: Vec<String> = map.keys().cloned().collect();
         longest_first.sort_by_key(|name| std::cmp::Reverse(name.len()));
         Self { map, longest_first }

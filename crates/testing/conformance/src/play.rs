@@ -1,8 +1,9 @@
-//! Runs one scenario in the simulator, with the same fake kubelets and provisioner as the recordings.
+//! Runs scenarios in the simulator, with the same fake kubelets and provisioner as the recordings.
 
-use crate::compare::RunSummary;
+use crate::compare::compare;
+use crate::exceptions;
 use crate::kubelets::{self, KubeletAction, Kubelets};
-use crate::summary::{NAMESPACE, RECORDED, RawRun, summarise};
+use crate::summary::{NAMESPACE, RECORDED, RawRun, RunSummary, summarise};
 use apiserver::{PatchType, Request, Verb};
 use controlplane::machinery::{ApiError, Client, DeleteOptions};
 use controlplane::{Cluster, ClusterConfig, Programs, World, kinds};
@@ -32,68 +33,132 @@ struct ScenarioRunner {
 
 #[derive(Default)]
 struct Record {
-    played: RefCell<RawRun>,
+    run: RefCell<RawRun>,
     /// Whether writes count yet.
     is_open: Cell<bool>,
     done: Cell<bool>,
 }
 
-/// Runs a scenario. `programs` selects the components that are real.
-pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> RunSummary {
+/// How the control plane is simulated.
+pub enum Mode {
+    /// Every message is simulated, as by default in a scenario file.
+    Exact,
+    /// With the fast paths of `trial` and `rehearse`.
+    FastPaths,
+    /// Like `Exact`, with these real programs.
+    RealControllers(Programs),
+}
+
+impl Mode {
+    /// Returns the name of the mode in `exceptions.yaml`.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Exact => "exact",
+            Self::FastPaths => "fast",
+            Self::RealControllers(_) => "real",
+        }
+    }
+}
+
+/// Plays each recording with each seed, and panics unless the differences are exactly the listed exceptions.
+///
+/// `SEAWORTHY_HISTORIES=name,name` selects some of the recordings.
+pub fn assert_conforms(recordings: &[(String, Value)], mode: &Mode, seeds: &[u64]) {
+    let selected = std::env::var("SEAWORTHY_HISTORIES").ok();
+    let is_selected = |name: &str| selected.as_ref().is_none_or(|list| list.split(',').any(|it| it == name));
+    let recordings: Vec<_> = recordings.iter().filter(|(name, _)| is_selected(name)).collect();
+    assert!(!recordings.is_empty(), "no recording is selected");
+
+    let known = exceptions::read();
+    let mut mismatches = Vec::new();
+    for (name, recording) in recordings {
+        for &seed in seeds {
+            let differences = compare(recording, &run(&recording["scenario"], mode, seed));
+            mismatches.extend(exceptions::mismatches(&known, name, mode.name(), seed, &differences));
+        }
+    }
+
+    assert!(mismatches.is_empty(), "the runs do not match exceptions.yaml:\n{}", mismatches.join("\n"));
+}
+
+/// Runs a scenario.
+pub fn run(scenario: &Value, mode: &Mode, seed: u64) -> RunSummary {
+    let mut cluster = cluster(mode, seed);
+    let record: Rc<Record> = Rc::default();
+
+    let sink = record.clone();
+    cluster.world.observe(Box::new(move |commit| {
+        if sink.is_open.get() {
+            let recorded =
+                commit.events.iter().filter(|e| RECORDED.contains(&e.resource.to_string().as_str()));
+            sink.run.borrow_mut().events.extend(recorded.cloned());
+        }
+    }));
+    start_runner(&mut cluster, scenario.clone(), record.clone());
+
+    let progress = record.clone();
+    let outcome =
+        cluster.sim.run_while(move |control| !progress.done.get() && control.now() < Instant::START + LIMIT);
+
+    let mut run = record.run.take();
+    let snapshot = cluster.world.snapshot();
+    for resource in RECORDED.iter().map(|name| kinds::group_resource(name)) {
+        run.objects.extend(snapshot.list(&resource, None).map(|object| (resource.clone(), object.clone())));
+    }
+    run.aborted = (!record.done.get()).then(|| format!("did not end: {outcome:?}"));
+    summarise(scenario, run)
+}
+
+fn cluster(mode: &Mode, seed: u64) -> Cluster {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(seed));
     // The fake kubelets and provisioner replace them.
     config.kubelets = false;
     config.provisioner = false;
-    config.programs = programs.clone();
-    let mut cluster = Cluster::new(config).expect("a cluster");
-    let record: Rc<Record> = Rc::default();
-    let sink = record.clone();
-    cluster.world.observe(Box::new(move |commit| {
-        if sink.is_open.get() {
-            let wanted = commit.events.iter().filter(|e| RECORDED.contains(&e.resource.to_string().as_str()));
-            sink.played.borrow_mut().events.extend(wanted.cloned());
-        }
-    }));
+    if let Mode::RealControllers(programs) = mode {
+        config.programs = programs.clone();
+    }
+
+    // A copy of a cluster sets both switches. Without simulated kubelets no node is idle, but `nodes_rest` also
+    // lets the API server merge the writes of an eviction.
+    let has_fast_paths = matches!(mode, Mode::FastPaths);
+    config.nodes_rest = has_fast_paths;
+    let cluster = Cluster::new(config).expect("a cluster");
+    if has_fast_paths {
+        cluster.world.enable_fast_paths();
+    }
+    cluster
+}
+
+fn start_runner(cluster: &mut Cluster, scenario: Value, record: Rc<Record>) {
     let world = cluster.world.clone();
-    let played = scenario.clone();
-    let kept = record.clone();
     cluster.user("script", move |ctx, client| {
-        let nodes = played["nodes"].entries().map(|(name, _)| (name.to_string(), true)).collect();
-        let player = Rc::new(ScenarioRunner {
+        let nodes = scenario["nodes"].entries().map(|(name, _)| (name.to_string(), true)).collect();
+        let runner = Rc::new(ScenarioRunner {
             ctx: ctx.clone(),
             client,
             world: world.clone(),
-            scenario: played.clone(),
+            scenario: scenario.clone(),
             alive: RefCell::new(nodes),
-            record: kept.clone(),
+            record: record.clone(),
         });
-        async move { player.play().await }
+        async move { runner.play().await }
     });
-    let done = record.clone();
-    let outcome =
-        cluster.sim.run_while(move |control| !done.done.get() && control.now() < Instant::START + LIMIT);
-    let snapshot = cluster.world.snapshot();
-    let resources = RECORDED.iter().map(|name| kinds::group_resource(name));
-    let objects = resources.flat_map(|resource| {
-        snapshot.list(&resource, None).map(|o| (resource.clone(), o.clone())).collect::<Vec<_>>()
-    });
-    let mut played = record.played.take();
-    played.objects = objects.collect();
-    played.broken = (!record.done.get()).then(|| format!("seed {seed}: did not end: {outcome:?}"));
-    summarise(scenario, played)
 }
 
 impl ScenarioRunner {
     async fn play(self: Rc<Self>) {
         self.prepare().await;
         self.record.is_open.set(true);
-        let kubelets = self.clone();
-        self.ctx.spawn("kubelets", async move { kubelets.kubelets().await });
+
+        let runner = self.clone();
+        self.ctx.spawn("kubelets", async move { runner.kubelets().await });
         self.ctx.sleep(Duration::from_millis(500)).await;
+
         for step in self.scenario["steps"].items() {
             self.step(step).await;
         }
+
         let settle = self.scenario["settle"].as_f64().unwrap_or(4.0);
         self.ctx.sleep(Duration::from_secs_f64(settle)).await;
         self.record.done.set(true);
@@ -101,21 +166,23 @@ impl ScenarioRunner {
 
     async fn prepare(self: &Rc<Self>) {
         for object in kubelets::initial_objects() {
-            self.make(object).await;
+            self.create(object).await;
         }
+
         // The ServiceAccount controller and the root CA publisher would create these, but do not run by
         // default.
-        self.make(value!({
+        self.create(value!({
             "apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default", "namespace": NAMESPACE},
         }))
         .await;
-        self.make(value!({
+        self.create(value!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "kube-root-ca.crt", "namespace": NAMESPACE},
         }))
         .await;
+
         for (name, spec) in self.scenario["nodes"].entries() {
             let [node, status, taints] = kubelets::node(name.as_str(), spec, &self.now());
-            self.make(node).await;
+            self.create(node).await;
             let patch = Request::patch(&kinds::NODES, "", name.as_str(), PatchType::StrategicMerge, status);
             self.client
                 .request(patch.with_subresource("status"))
@@ -124,14 +191,15 @@ impl ScenarioRunner {
             let tainted = self.client.merge_patch(&kinds::NODES, "", name.as_str(), "", taints).await;
             tainted.expect("a node can be patched");
         }
-        let beating = self.clone();
-        self.ctx.spawn("heartbeat", async move { beating.heartbeat().await });
+
+        let runner = self.clone();
+        self.ctx.spawn("heartbeat", async move { runner.heartbeat().await });
         self.ctx.sleep(Duration::from_millis(1500)).await;
     }
 
-    async fn make(&self, object: Value) {
-        let made = self.client.create(&resource_of(&object), &object).await;
-        made.unwrap_or_else(|error| panic!("{object:?}: {error}"));
+    async fn create(&self, object: Value) {
+        let created = self.client.create(&resource_of(&object), &object).await;
+        created.unwrap_or_else(|error| panic!("{object:?}: {error}"));
     }
 
     fn now(&self) -> Value {
@@ -147,7 +215,7 @@ impl ScenarioRunner {
                 let patched =
                     self.client.merge_patch(&kinds::LEASES, "kube-node-lease", name, "", patch).await;
                 if patched.is_err_and(|error| error.is_not_found()) {
-                    self.make(lease).await;
+                    self.create(lease).await;
                 }
             }
             self.ctx.sleep(Duration::from_secs(4)).await;
@@ -156,31 +224,32 @@ impl ScenarioRunner {
 
     /// Runs the fake kubelets and the provisioner in one serial loop.
     async fn kubelets(&self) {
-        let mut all = Kubelets::of(&self.scenario);
+        let mut kubelets = Kubelets::of(&self.scenario);
         loop {
             let at = self.ctx.now().since(Instant::START);
             let snapshot = self.world.snapshot();
             let list = |resource: &GroupVersionResource| -> Vec<Value> {
                 snapshot.list(&resource.group_resource(), Some(NAMESPACE)).cloned().collect()
             };
+
             for pod in list(&kinds::PODS) {
                 let is_alive = self.alive.borrow().get(pod.node_name()).copied().unwrap_or(false);
-                let deed = if is_alive { all.sync_pod(at, &self.now(), &pod) } else { None };
-                self.carry_out(deed).await;
+                let action = if is_alive { kubelets.sync_pod(at, &self.now(), &pod) } else { None };
+                self.execute(action).await;
             }
             for claim in list(&kinds::CLAIMS) {
-                self.carry_out(all.provision(at, &claim)).await;
+                self.execute(kubelets.provision(at, &claim)).await;
             }
             self.ctx.sleep(Duration::from_millis(50)).await;
         }
     }
 
     /// Sends the request for an action. Errors are ignored, because the pod may be gone.
-    async fn carry_out(&self, deed: Option<KubeletAction>) {
-        if deed.is_some() {
+    async fn execute(&self, action: Option<KubeletAction>) {
+        if action.is_some() {
             self.ctx.sleep(CONNECT).await;
         }
-        match deed {
+        match action {
             Some(KubeletAction::Report { pod, patch }) => {
                 let patch = Request::patch(&kinds::PODS, NAMESPACE, &pod, PatchType::StrategicMerge, patch);
                 let _ = self.client.request(patch.with_subresource("status")).await;
@@ -202,7 +271,7 @@ impl ScenarioRunner {
             let path = step["path"].str();
             let kind = step["type"].as_str().unwrap_or("application/json");
             let (status, _) = self.send(method, path, kind, step.get("body").cloned()).await;
-            self.record.played.borrow_mut().answers.push((method.to_owned(), path.to_owned(), status));
+            self.record.run.borrow_mut().responses.push((method.to_owned(), path.to_owned(), status));
         } else if step.get("wait").is_some() {
             self.wait(step).await;
         } else if let Some(seconds) = step["sleep"].as_f64() {
@@ -217,11 +286,11 @@ impl ScenarioRunner {
     async fn send(&self, method: &str, path: &str, kind: &str, body: Option<Value>) -> (u16, Value) {
         let request = match apiserver::parse_request(method, path, kind, body) {
             Ok(request) => request,
-            Err(refusal) => return (refusal.code, Value::Null),
+            Err(error) => return (error.code, Value::Null),
         };
         let created = request.verb == Verb::Create;
         match self.client.request(request).await {
-            Ok(answer) => (if created { 201 } else { 200 }, answer),
+            Ok(response) => (if created { 201 } else { 200 }, response),
             Err(error) => (ApiError::code(&error), Value::Null),
         }
     }
@@ -236,7 +305,7 @@ impl ScenarioRunner {
             }
             self.ctx.sleep(Duration::from_millis(100)).await;
         }
-        self.record.played.borrow_mut().late.push(format!("{path} {}", step["pointer"].str()));
+        self.record.run.borrow_mut().timed_out_waits.push(format!("{path} {}", step["pointer"].str()));
     }
 }
 

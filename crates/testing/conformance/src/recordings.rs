@@ -3,18 +3,24 @@
 use object::Value;
 use std::path::{Path, PathBuf};
 
+/// The scenarios that were used to write the simulated controllers.
+pub const ORIGINAL: &str = "histories";
+/// The scenarios that were recorded afterwards.
+pub const LATER: &str = "own-histories";
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("recordings")
 }
 
 /// Reads all recordings of a directory, by name.
-pub fn recordings(folder: &str) -> Vec<(String, Value)> {
-    let mut files: Vec<PathBuf> = std::fs::read_dir(root().join(folder))
+pub fn recordings(directory: &str) -> Vec<(String, Value)> {
+    let mut files: Vec<PathBuf> = std::fs::read_dir(root().join(directory))
         .expect("the recordings are there")
-        .map(|entry| entry.expect("a readable folder").path())
+        .map(|entry| entry.expect("a readable directory").path())
         .filter(|path| path.extension().is_some_and(|e| e == "json"))
         .collect();
     files.sort();
+
     files
         .into_iter()
         .map(|path| {

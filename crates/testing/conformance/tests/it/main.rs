@@ -1,56 +1,81 @@
-//! Compares the simulated controllers with 35 scenarios recorded on Kubernetes 1.36.3, each over five seeds.
+//! Compares the simulated controllers with scenarios recorded on Kubernetes 1.36.3, with and without fast paths.
 //!
-//! `SEAWORTHY_HISTORIES=name,name cargo test -p seaworthy-conformance -- --nocapture` runs only some
-//! scenarios and shows every difference.
+//! `SEAWORTHY_HISTORIES=name,name` runs only some scenarios.
 
-use conformance::compare::{self, Comparison, MergedRuns};
-use conformance::play;
-use conformance::recordings::recordings;
-use controlplane::Programs;
+mod comparison;
 
-/// The seeds over which each scenario is played.
-const SEEDS: std::ops::Range<u64> = 1..6;
+use conformance::exceptions;
+use conformance::play::{Mode, assert_conforms};
+use conformance::recordings::{LATER, ORIGINAL, recordings};
+use object::Value;
+use std::collections::BTreeSet;
 
-/// The scenarios that do not match yet; `docs/DIVERGENCE.md` explains each.
-const KNOWN_MISMATCHES: &[&str] = &[];
-const OWN_KNOWN_MISMATCHES: &[&str] = &[];
+const SEEDS: [u64; 5] = [1, 2, 3, 4, 5];
 
-#[expect(clippy::print_stdout, reason = "the test shows its table of results")]
-fn play_all(folder: &str) -> Vec<Comparison> {
-    let wanted = std::env::var("SEAWORTHY_HISTORIES").ok();
-    let is_wanted = |name: &str| wanted.as_ref().is_none_or(|list| list.split(',').any(|one| one == name));
-    let mut outcomes = Vec::new();
-    for (name, real) in recordings(folder) {
-        if !is_wanted(&name) {
-            continue;
-        }
-        let runs: Vec<_> =
-            SEEDS.map(|seed| play::run(&real["scenario"], seed, &Programs::default())).collect();
-        let outcome = compare::compare(&name, &real, &MergedRuns::of(runs));
-        println!("{}", outcome.line());
-        if wanted.is_some() {
-            println!("{}", outcome.details());
-        }
-        outcomes.push(outcome);
-    }
-    outcomes
+fn all_recordings() -> Vec<(String, Value)> {
+    [ORIGINAL, LATER].into_iter().flat_map(recordings).collect()
+}
+
+fn read_page(path: &str) -> String {
+    std::fs::read_to_string(format!("{}/../../../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
 #[test]
-fn the_models_end_where_the_real_controllers_end() {
-    let outcomes = play_all("histories");
-    let whole = outcomes.iter().filter(|outcome| outcome.matches()).count();
-    println!("{whole} of {} scenarios whole", outcomes.len());
-    if std::env::var_os("SEAWORTHY_HISTORIES").is_some() {
-        return;
-    }
-    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.matches()).map(|o| o.name.as_str()).collect();
-    assert_eq!(failing, KNOWN_MISMATCHES, "the scenarios that do not hold changed");
+fn exact_runs_match_the_recordings() {
+    assert_conforms(&all_recordings(), &Mode::Exact, &SEEDS[..1]);
 }
 
 #[test]
-fn the_models_end_where_the_real_controllers_end_in_scenarios_recorded_after_they_were_written() {
-    let outcomes = play_all("own-histories");
-    let failing: Vec<&str> = outcomes.iter().filter(|o| !o.matches()).map(|o| o.name.as_str()).collect();
-    assert_eq!(failing, OWN_KNOWN_MISMATCHES, "the scenarios that do not hold changed");
+fn runs_with_fast_paths_match_the_recordings() {
+    assert_conforms(&all_recordings(), &Mode::FastPaths, &SEEDS[..1]);
+}
+
+#[test]
+#[ignore = "slow: plays every recording with four more seeds"]
+fn exact_runs_match_the_recordings_with_other_seeds() {
+    assert_conforms(&all_recordings(), &Mode::Exact, &SEEDS[1..]);
+}
+
+#[test]
+#[ignore = "slow: plays every recording with four more seeds"]
+fn runs_with_fast_paths_match_the_recordings_with_other_seeds() {
+    assert_conforms(&all_recordings(), &Mode::FastPaths, &SEEDS[1..]);
+}
+
+/// An exception for a run that is never played could not become stale.
+#[test]
+fn every_exception_names_a_played_run_and_a_documented_cause() {
+    let recordings = all_recordings();
+    let page = read_page("docs/DIVERGENCE.md");
+
+    for exception in exceptions::read() {
+        assert!(recordings.iter().any(|(name, _)| *name == exception.recording), "{exception:?}");
+        assert!(["exact", "fast", "real"].contains(&exception.mode.as_str()), "{exception:?}");
+        assert!(!exception.seeds.is_empty() && !exception.paths.is_empty(), "{exception:?}");
+        assert!(exception.seeds.iter().all(|seed| SEEDS.contains(seed)), "{exception:?}");
+
+        assert!(!exception.reason.is_empty(), "{exception:?}");
+        assert!(page.contains(&format!("\n| {} |", exception.divergence)), "{exception:?}");
+    }
+}
+
+/// The tests above prove that the runs differ exactly where the exceptions say, so these determine the figures.
+#[test]
+fn the_readme_states_how_many_recordings_match() {
+    let total = all_recordings().len();
+    let exceptions = exceptions::read();
+    let matching = |mode: Mode| {
+        let in_mode = exceptions.iter().filter(|it| it.mode == mode.name());
+        total - in_mode.map(|it| &it.recording).collect::<BTreeSet<_>>().len()
+    };
+
+    let readme = read_page("README.md").replace('\n', " ");
+    for claim in [
+        format!(" {total} scenarios "),
+        format!(" {} seeds", SEEDS.len()),
+        format!(" {} match without fast paths", matching(Mode::Exact)),
+        format!(" {} match with them", matching(Mode::FastPaths)),
+    ] {
+        assert!(readme.contains(&claim), "README.md must say {claim:?}");
+    }
 }
