@@ -7,6 +7,7 @@ mod copied_pods;
 mod custom;
 mod events;
 mod expected;
+mod fast_paths;
 mod faultless;
 mod faults;
 mod k8s_107457;
