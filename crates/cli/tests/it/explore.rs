@@ -217,6 +217,7 @@ The corpus is a set of simulation scenarios that reproduce known Kubernetes bugs
 pull request or KEP. `seaworthy simulate NAME` reproduces the named bug and fails. `seaworthy simulate NAME --fixed` applies the
 bug's fix and passes. See [how to read the output of `seaworthy simulate`](../simulation/reproduce-a-bug.md).
 
+<!-- exit: 1 0 0 -->
 ```sh
 seaworthy simulate k8s-69376 --seeds 2            # fails
 seaworthy simulate k8s-69376 --seeds 2 --fixed    # passes
