@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_gives_back_what_was_stored_first() {
+    fn a_table_returns_the_value_that_was_stored_first() {
         let mut table = KeyTable::default();
         for key in 0..1000u64 {
             assert_eq!(table.get_or_insert(mix(1, key), key as u32), key as u32);

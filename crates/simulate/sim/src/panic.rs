@@ -38,13 +38,13 @@ pub(crate) fn watched<T>(function: impl FnOnce() -> T) -> T {
 
 /// Returns a panic's message.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
-    let said = match (payload.downcast_ref::<&str>(), payload.downcast_ref::<String>()) {
-        (Some(said), _) => (*said).to_owned(),
-        (_, Some(said)) => said.clone(),
+    let message = match (payload.downcast_ref::<&str>(), payload.downcast_ref::<String>()) {
+        (Some(message), _) => (*message).to_owned(),
+        (_, Some(message)) => message.clone(),
         _ => "a value that is not text".to_owned(),
     };
     match PLACE.take() {
-        Some(place) => format!("{said} ({place})"),
-        None => said,
+        Some(place) => format!("{message} ({place})"),
+        None => message,
     }
 }

@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_outlives_its_value_without_reaching_the_next() {
+    fn a_stale_key_does_not_reach_the_next_value_in_its_slot() {
         let mut slab = Slab::default();
         let first = slab.insert("first");
         assert_eq!(slab.remove(first), Some("first"));

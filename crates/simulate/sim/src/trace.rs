@@ -151,13 +151,13 @@ impl Trace {
         });
         let seq = differing.map(|entry| entry.seq);
         let exact = seq.is_some_and(|seq| exactly(left, right, seq));
-        let around = seq.unwrap_or_else(|| left.len.min(right.len));
+        let center = seq.unwrap_or_else(|| left.len.min(right.len));
         Some(Divergence {
             seq_after: after,
             seq_before: seq.unwrap_or(before),
             exact,
-            left: context(left, around),
-            right: context(right, around),
+            left: context(left, center),
+            right: context(right, center),
         })
     }
 }
@@ -183,8 +183,8 @@ fn exactly(left: &Trace, right: &Trace, seq: u64) -> bool {
     previous(left) == previous(right) && previous(left).is_some_and(|(at, _)| at + 1 == seq)
 }
 
-fn context(trace: &Trace, around: u64) -> Vec<Entry> {
-    let before = trace.entries.iter().filter(|entry| entry.seq < around).count();
+fn context(trace: &Trace, center: u64) -> Vec<Entry> {
+    let before = trace.entries.iter().filter(|entry| entry.seq < center).count();
     trace.entries.iter().skip(before.saturating_sub(5)).take(10).cloned().collect()
 }
 

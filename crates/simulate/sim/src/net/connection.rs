@@ -317,21 +317,21 @@ impl Kernel {
     }
 
     /// The other end closed or reset the connection.
-    pub(crate) fn ended(&self, connection: Key, side: usize, why: Closed) -> Waiters {
+    pub(crate) fn ended(&self, connection: Key, side: usize, reason: Closed) -> Waiters {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(connection) else { return Waiters::default() };
         let state = &mut conn.sides[side];
         if !state.open || state.ended == Some(Closed::Reset) {
             return Waiters::default();
         }
-        state.ended = Some(why);
+        state.ended = Some(reason);
         let receivers = state.receivers.take();
         let senders = state.senders.take();
         let process = state.process;
-        let digest = conn.lanes[side].key ^ why as u64;
+        let digest = conn.lanes[side].key ^ reason as u64;
         let port = conn.port;
         drop(network);
-        self.record(KIND_CLOSED, Some(process), digest, || (port.into(), why.to_string()));
+        self.record(KIND_CLOSED, Some(process), digest, || (port.into(), reason.to_string()));
         self.wake_all(senders);
         receivers
     }
@@ -408,13 +408,13 @@ impl Kernel {
         let receivers = state.receivers.take();
         let senders = state.senders.take();
         let process = state.process;
-        let tell = state.ended.is_none();
+        let notifies_peer = state.ended.is_none();
         let port = conn.port;
         let digest = conn.lanes[side].key;
         let removed = if conn.is_over() { network.connections.remove(key) } else { None };
         drop(network);
         self.record(KIND_CLOSE, Some(process), digest, || (port.into(), String::new()));
-        if tell && removed.is_none() {
+        if notifies_peer && removed.is_none() {
             let packet = if unread.is_empty() { farewell } else { Packet::Reset };
             self.transmit(key, side, packet);
         }

@@ -156,8 +156,8 @@ impl Kernel {
     /// Returns `from->to port~n` for the n-th connection between two processes, with the lane's direction.
     fn lane_name(&self, conn: &Conn, lane: usize) -> String {
         let name = self.link_name(conn.sides[0].process, conn.sides[1].process);
-        let way = if lane == 0 { "" } else { " back" };
-        format!("{name} {}~{}{way}", conn.port, conn.ordinal)
+        let direction = if lane == 0 { "" } else { " back" };
+        format!("{name} {}~{}{direction}", conn.port, conn.ordinal)
     }
 
     /// Retransmits the packets of a stalled lane.

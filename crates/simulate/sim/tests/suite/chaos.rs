@@ -112,7 +112,7 @@ fn storm(config: Config) -> (Sim, Outcome) {
 }
 
 #[test]
-fn connections_deliver_prefixes_under_any_faults_and_everybody_gets_through_afterwards() {
+fn connections_deliver_prefixes_under_faults_and_recover_afterwards() {
     for seed in 0..60 {
         let strategy = match seed % 3 {
             0 => Strategy::Random,
@@ -129,7 +129,7 @@ fn connections_deliver_prefixes_under_any_faults_and_everybody_gets_through_afte
 }
 
 #[test]
-fn a_storm_is_as_deterministic_as_calm_weather() {
+fn runs_with_many_faults_are_deterministic() {
     for seed in 0..10 {
         let hash = || storm(Config::with_seed(seed)).0.trace_hash();
         assert_eq!(hash(), hash(), "seed {seed}");

@@ -51,7 +51,7 @@ proptest! {
 }
 
 #[test]
-fn sites_and_entities_and_seeds_draw_apart() {
+fn different_sites_entities_and_seeds_give_different_draws() {
     let first = |seed, site: &'static str, entity: &str| {
         Sim::new(Config::with_seed(seed)).choose(site, entity, u64::MAX)
     };
@@ -88,7 +88,7 @@ fn a_run_can_be_repeated_from_its_recorded_choices_under_another_seed() {
 }
 
 #[test]
-fn the_record_of_choices_is_bounded_and_says_what_it_left_out() {
+fn the_record_of_choices_is_bounded_and_counts_what_it_omits() {
     let mut config = Config::default();
     config.limits.choices_recorded_max = 5;
     let sim = Sim::new(config);

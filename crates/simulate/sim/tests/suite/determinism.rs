@@ -139,7 +139,7 @@ fn dice(branch: Option<u64>) -> (Vec<String>, u64) {
 }
 
 #[test]
-fn branches_of_a_run_have_its_past_and_part_from_there() {
+fn branches_share_the_prefix_of_a_run_and_then_diverge() {
     let own = dice(Some(1));
     let other = dice(Some(2));
     assert_eq!(dice(None), own, "a branch by the run's own seed is none");

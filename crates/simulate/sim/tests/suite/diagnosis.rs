@@ -8,7 +8,7 @@ use sim::{Config, Instant, Limit, Limits, Outcome};
 use crate::common::{self, log, log_of, secs};
 
 #[test]
-fn a_panic_names_task_seed_time_and_place() {
+fn a_panic_reports_task_seed_time_and_location() {
     let mut sim = common::sim(Config::with_seed(17));
     sim.spawn_process("kubelet-3", |ctx| async move {
         let inner = ctx.clone();
@@ -27,7 +27,7 @@ fn a_panic_names_task_seed_time_and_place() {
 }
 
 #[test]
-fn a_panic_in_the_scenario_is_told_apart() {
+fn a_panic_in_the_scenario_is_distinguished_from_one_in_a_task() {
     let mut sim = common::sim(Config::default());
     sim.at(Instant::from_secs(1), |_| panic!("bad script"));
     let outcome = sim.run();
@@ -209,7 +209,7 @@ fn names_of_tasks_are_stable_paths_that_stay_short() {
 }
 
 #[test]
-fn time_may_be_moved_by_a_clock_outside() {
+fn an_external_clock_can_advance_time() {
     let mut sim = common::sim(Config {
         limits: Limits { events_per_instant_max: 20, ..Limits::default() },
         ..Config::default()

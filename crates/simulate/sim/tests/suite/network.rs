@@ -50,7 +50,7 @@ fn messages_of_a_connection_arrive_in_order_under_every_seed() {
 }
 
 #[test]
-fn connecting_fails_as_the_other_side_is() {
+fn connect_errors_reflect_the_state_of_the_peer() {
     let mut sim = common::sim(Config::with_seed(3));
     sim.spawn_process("nobody-listens", |ctx| async move { ctx.sleep(Duration::MAX).await });
     let down = sim.spawn_process("machine-down", |ctx| async move { ctx.sleep(Duration::MAX).await });
@@ -76,8 +76,8 @@ fn connecting_fails_as_the_other_side_is() {
 }
 
 #[test]
-fn a_process_crash_is_told_and_a_machine_crash_is_not() {
-    let heard = |kind: CrashKind| {
+fn a_process_crash_closes_connections_and_a_machine_crash_does_not() {
+    let received_after = |kind: CrashKind| {
         let mut sim = common::sim(Config::with_seed(5));
         sink(&sim);
         let source = sim.spawn_process("source", |ctx| async move {
@@ -89,8 +89,8 @@ fn a_process_crash_is_told_and_a_machine_crash_is_not() {
         sim.run_until(Instant::from_secs(1000));
         log_of(&sim)
     };
-    assert_eq!(heard(CrashKind::Process), ["got 1", "connection closed by peer"]);
-    assert_eq!(heard(CrashKind::Machine), ["got 1"]);
+    assert_eq!(received_after(CrashKind::Process), ["got 1", "connection closed by peer"]);
+    assert_eq!(received_after(CrashKind::Machine), ["got 1"]);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_dead_machine_is_noticed_by_timeout_and_resets_after_its_restart() {
 }
 
 #[test]
-fn a_one_way_partition_holds_messages_and_tells_nobody() {
+fn a_one_way_partition_holds_messages_without_an_error() {
     let mut sim = common::sim(Config::with_seed(5));
     let sink = sink(&sim);
     let source = sim.spawn_process("source", |ctx| async move {
@@ -196,7 +196,7 @@ fn send_wait_waits_for_the_receiver_and_is_released_by_it() {
 }
 
 #[test]
-fn datagrams_get_lost_doubled_and_cut_off() {
+fn datagrams_can_be_dropped_duplicated_and_partitioned() {
     let received = |link: LinkConfig, cut: bool| {
         let mut sim = common::sim(Config::with_seed(11));
         sim.set_default_link(link);
@@ -255,7 +255,7 @@ fn a_held_link_releases_datagrams_too() {
 }
 
 #[test]
-fn a_paused_process_is_connected_to_and_answers_when_it_resumes() {
+fn a_paused_process_accepts_connections_and_responds_when_it_resumes() {
     let mut sim = common::sim(Config::with_seed(5));
     let sink = sink(&sim);
     sim.run_until(Instant::from_secs(1));

@@ -59,7 +59,7 @@ async fn busy(ctx: Ctx, alive: Rc<Cell<u32>>) {
 }
 
 #[test]
-fn a_crash_at_any_moment_drops_all_state_and_a_restart_begins_anew() {
+fn a_crash_at_any_moment_drops_all_state_before_the_restart() {
     for moment in 0..200u64 {
         let mut sim = common::sim(Config::with_seed(moment));
         let alive = Rc::new(Cell::new(0));
@@ -129,7 +129,7 @@ fn a_process_exits_with_its_main_task_or_by_its_own_decision() {
 }
 
 #[test]
-fn a_supervised_process_comes_back_after_exits_and_crashes_but_not_with_its_machine() {
+fn a_supervised_process_restarts_after_exits_and_crashes_but_not_machine_crashes() {
     let mut sim = common::sim(Config::default());
     let id = sim.spawn_process("leader", |ctx| async move {
         log(&ctx, &format!("started at {}", ctx.now().as_secs_f64()));

@@ -59,7 +59,7 @@ fn a_bounded_channel_holds_senders_back_and_keeps_order() {
 }
 
 #[test]
-fn channels_tell_full_empty_and_closed_apart() {
+fn channels_distinguish_full_empty_and_closed() {
     let (sender, mut receiver) = channel::<u32>("numbers", 1);
     assert_eq!(receiver.try_recv(), Err(TryRecvError::Empty));
     assert_eq!(sender.try_send(1), Ok(()));
@@ -106,20 +106,20 @@ fn a_semaphore_serves_in_order_even_a_large_request() {
 }
 
 #[test]
-fn a_request_dropped_half_way_passes_its_turn_on() {
+fn a_cancelled_acquire_passes_its_turn_on() {
     let log = logged(|ctx| async move {
         let semaphore = Semaphore::new(1);
         let first = semaphore.acquire().await.expect("open");
         let inner = ctx.clone();
-        let asked = semaphore.clone();
+        let shared = semaphore.clone();
         let impatient = ctx.spawn("impatient", async move {
-            let permit = inner.timeout(secs(1), asked.acquire()).await;
+            let permit = inner.timeout(secs(1), shared.acquire()).await;
             assert!(permit.is_err());
         });
         let inner = ctx.clone();
-        let asked = semaphore.clone();
+        let shared = semaphore.clone();
         ctx.spawn("patient", async move {
-            let _permit = asked.acquire().await.expect("open");
+            let _permit = shared.acquire().await.expect("open");
             log(&inner, &format!("patient at {}", inner.now().as_secs_f64()));
         });
         impatient.await.expect("not aborted");
@@ -207,7 +207,7 @@ fn a_oneshot_carries_one_value_or_the_senders_end() {
 }
 
 #[test]
-fn a_latch_releases_all_who_wait_and_stays_set() {
+fn a_latch_releases_all_waiters_and_stays_set() {
     let released = Rc::new(Cell::new(0));
     let count = released.clone();
     logged(move |ctx| {

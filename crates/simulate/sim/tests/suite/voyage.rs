@@ -53,6 +53,7 @@ async fn server(ctx: Ctx) {
     let beats = ctx.bind("beat");
     let (done, mut finished) = channel::<u64>("finished", 4);
     let changed = Notify::named("changed");
+
     let inner = ctx.clone();
     ctx.spawn("beats", async move {
         loop {
@@ -60,6 +61,7 @@ async fn server(ctx: Ctx) {
             inner.trace("beat", &inner.control().name(from), || message.take::<u64>().to_string());
         }
     });
+
     let inner = ctx.clone();
     let waiting = changed.clone();
     ctx.spawn("tally", async move {
@@ -70,6 +72,7 @@ async fn server(ctx: Ctx) {
             waiting.notify_all();
         }
     });
+
     loop {
         let connection = listener.accept().await;
         let inner = ctx.clone();
