@@ -365,13 +365,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_image_only_waits() {
+    fn only_the_pause_image_is_treated_as_idle() {
         assert!(is_pause("registry.k8s.io/pause:3.10") && is_pause("pause"));
         assert!(!is_pause("shop/pause-button:1") && !is_pause("pause/web"));
     }
 
     #[test]
-    fn some_images_say_that_they_do_not_exist() {
+    fn obviously_missing_images_are_recognized_by_name() {
         for image in [
             "registry.invalid/web:1",
             "invalid.registry.k8s.io/invalid/alpine:3.1",

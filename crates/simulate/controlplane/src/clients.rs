@@ -146,8 +146,10 @@ impl Group {
 
     async fn run_replica(self: Rc<Self>, replica: usize) {
         let Self { ctx, clients, .. } = &*self;
+        // The replicas start evenly spread over the rollout.
         let start = clients.from + clients.rollout.mul_f64(replica as f64 / clients.pace.replicas as f64);
         ctx.sleep_until(Instant::START + start).await;
+
         let transport = Transport::new(ctx, &self.servers);
         let scope = ListScope {
             namespace: clients.namespace.clone(),
@@ -158,21 +160,25 @@ impl Group {
                 Text::default()
             },
         };
+
         if clients.verb == Verb::Watch {
             let client = Client::new(ctx, &transport, &clients.name, QPS, BURST);
             client.set_watch_list(self.streams_lists);
             Informer::start(ctx, &client, &clients.resource, scope);
             return;
         }
+
         let mut next = None;
         loop {
             let change = clients.then.map(|(at, _)| Instant::START + at).filter(|at| *at > ctx.now());
-            let due = self.period().map(|(period, waits)| {
+            let next_request = self.period().map(|(period, waits)| {
+                // The first request comes at a random point of the period, so that replicas do not send in step.
                 let phase =
                     || ctx.now() + ctx.choose_duration("client-phase", &clients.name, Duration::ZERO, period);
                 (next.unwrap_or_else(phase).max(ctx.now()), period, waits)
             });
-            match (due.filter(|(due, ..)| change.is_none_or(|change| *due < change)), change) {
+
+            match (next_request.filter(|(due, ..)| change.is_none_or(|change| *due < change)), change) {
                 (Some((due, period, waits)), _) => {
                     ctx.sleep_until(due).await;
                     next = Some(due + period);

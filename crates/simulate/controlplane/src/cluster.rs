@@ -1,10 +1,10 @@
 //! Cluster configuration, the startup of its processes, and the handle that scenarios and tests use.
 
-use crate::attacher;
+mod start;
+
 use crate::bugs::Mutants;
 use crate::constants::{
-    CONTROLLER_MANAGER_PORT, KCM_BURST, KCM_QPS, MIN_REQUEST_TIMEOUT, RENEW_DEADLINE, SCHEDULER_PORT,
-    SERVER_POLL,
+    CONTROLLER_MANAGER_PORT, KCM_BURST, KCM_QPS, MIN_REQUEST_TIMEOUT, RENEW_DEADLINE, SERVER_POLL,
 };
 use crate::controllers::{CONTROLLERS, ControllerContext};
 use crate::dataplane::{self, DataPlaneConfig, Role};
@@ -17,10 +17,9 @@ use crate::kinds::NAMESPACES;
 use crate::kubelet::{self, NodeConfig};
 use crate::machinery::{Client, Election, LeaderElector, Transport};
 use crate::observed_behaviour::infer_behaviours;
-use crate::program::{Component, ComponentOptions, Hosting, Program, ProgramContext, Programs};
-use crate::provisioner::{self, StorageConfig};
+use crate::program::{ComponentOptions, Hosting, Program, ProgramContext, Programs};
+use crate::provisioner::StorageConfig;
 use crate::scheduler;
-use crate::server::{self, ServerConfig};
 use crate::world::{PortGuard, World};
 use apiserver::{ServerOptions, StorageLocator};
 use object::{ObjectExt, Text, Time, Value, value};
@@ -30,7 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
-use store::{Indexes, Snapshot, Store};
+use store::Snapshot;
 
 /// The configuration of a simulated cluster.
 #[derive(Clone)]
@@ -199,166 +198,6 @@ impl Cluster {
         Ok(cluster)
     }
 
-    pub(crate) fn with_healthy_containers(config: ClusterConfig) -> Result<Self, ClusterError> {
-        let mut gates = FeatureGates::of(config.version);
-        for (name, on) in &config.gates {
-            gates.set(name, *on)?;
-        }
-        for name in config.controllers.iter().flatten().chain(&config.without_controllers) {
-            if !CONTROLLERS.iter().any(|controller| controller.name == name) {
-                let known = CONTROLLERS.iter().map(|controller| controller.name).collect();
-                return Err(ClusterError::Controller { name: name.clone(), known });
-            }
-        }
-        let world = World::new();
-        world.faults.borrow_mut().one_lag_for_all = config.mutants.one_lag_for_all_informers;
-        world.work.costs.set(config.costs);
-        world.bugs.replace(config.bugs.clone());
-        world.records_events.set(config.records_events);
-        let sim = Sim::new(config.sim.clone());
-        sim.set_world(world.clone());
-        let start = Time::from_nanos(config.sim.epoch_unix_ns);
-        let version_of = |server: usize| config.api_versions.get(server).copied().unwrap_or(config.version);
-        let count = config.apiservers.max(config.api_versions.len()).max(1);
-        let apis: BTreeMap<KubernetesVersion, Rc<apiserver::Server>> = (0..count)
-            .map(version_of)
-            .map(|version| {
-                (version, Rc::new(apiserver::Server::new(version).with_options(config.api.clone())))
-            })
-            .collect();
-        let mut known_nodes: Vec<Value> = Vec::new();
-        if config.nodes_rest {
-            world.idle.allow();
-        }
-        if config.state.is_none() {
-            world.taken_over_at.set(start);
-        }
-        if let Some(state) = config.state {
-            known_nodes.extend(state.list("nodes", None).cloned());
-            *world.disk.borrow_mut() =
-                Store::from_snapshot(state, Indexes::kubernetes(), store::Limits::default());
-        }
-        let (_, newest) = apis.last_key_value().expect("there is one");
-        load(&world, newest, &config.objects, start)?;
-        *world.owners_elsewhere.borrow_mut() = config.owners_elsewhere;
-        let disk = world.clone();
-        let times = config.etcd;
-        sim.spawn_process(etcd::NAME, move |ctx| etcd::run(ctx, disk.clone(), times));
-        let servers: Rc<[String]> = (0..count).map(|i| format!("kube-apiserver-{i}")).collect();
-        *world.servers.borrow_mut() = servers.to_vec();
-        let gates = Rc::new(gates);
-        let spare = config.spare_apiserver.then_some((0, crate::SPARE_SERVER));
-        for (i, name) in servers.iter().map(String::as_str).enumerate().chain(spare) {
-            let served = ServerConfig {
-                gates: gates.clone(),
-                api: apis[&version_of(i)].clone(),
-                in_flight_max: 600,
-                keeps_past: config.keeps_past,
-                min_request_timeout: config.min_request_timeout,
-            };
-            let world = world.clone();
-            sim.spawn_process(name, move |ctx| server::run(ctx, world.clone(), served.clone()));
-        }
-        let given = config.objects.iter().filter(|o| o.kind() == "Node");
-        let is_to_be_made = |node: &Value| config.nodes.iter().any(|made| *made.name == *node.name());
-        let given = known_nodes.iter().chain(given).filter(|node| !is_to_be_made(node));
-        // A node that is unreachable in the dump stays unreachable.
-        let is_alive = |node: &&Value| matches!(node.condition("Ready")["status"].str(), "True" | "False");
-        let living = given.filter(is_alive).map(adopt_node);
-        let living: Vec<NodeConfig> = living.collect();
-        let nodes: Vec<NodeConfig> =
-            if config.kubelets { living.into_iter().chain(config.nodes).collect() } else { Vec::new() };
-        let plane = &config.data_plane;
-        let ingress = (0..plane.ingress_controllers).map(Role::Ingress);
-        for role in ingress.chain((0..plane.dns_servers).map(Role::Dns)) {
-            spawn_agent(&sim, &world, &servers, role);
-        }
-        if config.provisioner {
-            let servers = servers.clone();
-            let storage = config.storage.clone();
-            sim.spawn_process(provisioner::NAME, move |ctx| {
-                let transport = Transport::new(&ctx, &servers);
-                provisioner::run(ctx, transport, storage.clone())
-            });
-        }
-        if config.attacher {
-            let servers = servers.clone();
-            let storage = config.storage.clone();
-            sim.spawn_process(attacher::NAME, move |ctx| {
-                let transport = Transport::new(&ctx, &servers);
-                attacher::run(ctx, transport, storage.clone())
-            });
-        }
-        let has_node_proxies = plane.node_proxies;
-        let mut cluster =
-            Self { sim, world, servers, storage: config.storage, has_node_proxies, nodes: Vec::new() };
-        for node in nodes {
-            cluster.add_node(node);
-        }
-        let mut options = ComponentOptions {
-            component: None,
-            gates: config.gates.clone(),
-            elect: false,
-            controllers: config.controllers.clone(),
-            without_controllers: config.without_controllers.clone(),
-            keeps_volumes: !config.force_detach,
-        };
-        if config.root_ca.is_none() {
-            // Without a CA certificate there is nothing to publish, and `--root-ca-file` is not set.
-            options.without_controllers.push("root-ca-certificate-publisher-controller".to_owned());
-        }
-        for i in 0..config.controller_managers {
-            let name = format!("{}-{i}", Component::ControllerManager.name());
-            let elect = config.leader_elect || config.controller_managers > 1;
-            if let Some(program) = config.programs.of(Component::ControllerManager, &name) {
-                let component = Some(Component::ControllerManager);
-                let options = ComponentOptions { component, elect, ..options.clone() };
-                cluster.spawn_program(&name, program, options, Hosting::default());
-                continue;
-            }
-            let manager = ControllerManager {
-                world: cluster.world.clone(),
-                servers: cluster.servers.clone(),
-                version: config.version,
-                gates: gates.clone(),
-                wanted: config.controllers.clone(),
-                without: config.without_controllers.clone(),
-                elect,
-                mutants: config.mutants,
-                force_detach: config.force_detach,
-                root_ca: config.root_ca.clone(),
-            };
-            cluster.sim.spawn_process(&name, move |ctx| manager.clone().run(ctx));
-        }
-        for i in 0..config.schedulers {
-            let servers = cluster.servers.clone();
-            let elect = config.schedulers > 1;
-            let name = format!("{}-{i}", Component::Scheduler.name());
-            if let Some(program) = config.programs.of(Component::Scheduler, &name) {
-                let component = Some(Component::Scheduler);
-                let options = ComponentOptions { component, elect, ..options.clone() };
-                cluster.spawn_program(&name, program, options, Hosting::default());
-                continue;
-            }
-            let world = cluster.world.clone();
-            let version = config.version;
-            let gates = gates.clone();
-            cluster.sim.spawn_process(&name, move |ctx| {
-                let health = world.listen(SCHEDULER_PORT);
-                run_scheduler(ctx, servers.clone(), (version, gates.clone()), elect, health)
-            });
-        }
-        for (name, program) in config.programs.others() {
-            if cluster.sim.control().find(name).is_some() {
-                return Err(ClusterError::Taken(name.to_owned()));
-            }
-            let hosting = config.programs.hosting(name);
-            cluster.world.serving.borrow_mut().insert(name.to_owned(), hosting.service.clone());
-            cluster.spawn_program(name, program.clone(), options.clone(), hosting);
-        }
-        Ok(cluster)
-    }
-
     /// Starts a program as a process.
     fn spawn_program(
         &self,
@@ -482,13 +321,13 @@ fn spawn_agent(sim: &Sim, world: &Rc<World>, servers: &Rc<[String]>, role: Role)
 fn adopt_node(node: &Value) -> NodeConfig {
     let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
     // The cause of a pressure or NotReady condition is unknown, so the condition persists.
-    let troubles =
+    let unhealthy =
         [("MemoryPressure", "True"), ("DiskPressure", "True"), ("PIDPressure", "True"), ("Ready", "False")];
-    let troubles = troubles.into_iter().filter(|(kind, status)| node.condition(kind)["status"] == *status);
+    let unhealthy = unhealthy.into_iter().filter(|(kind, status)| node.condition(kind)["status"] == *status);
     NodeConfig {
         capacity: node["status"]["allocatable"].clone(),
         labels: node.labels().clone(),
-        conditions: troubles.map(|(kind, _)| kind.into()).collect(),
+        conditions: unhealthy.map(|(kind, _)| kind.into()).collect(),
         status: Some(node["status"].clone()).filter(|status| !status["addresses"].is_empty()),
         ..NodeConfig::new(node.name(), version)
     }

@@ -139,9 +139,9 @@ impl Shell {
             }
             "false" => code = 1,
             "set" => {
-                let sets =
+                let has_option =
                     |letter: char| arguments.iter().any(|set| set.starts_with('-') && set.contains(letter));
-                self.ends_at_failure |= sets('e');
+                self.ends_at_failure |= has_option('e');
             }
             "echo" => self.write(arguments, |words| {
                 let (words, end) =
@@ -155,6 +155,7 @@ impl Shell {
             idle if IDLE.contains(&idle) => {}
             _ => return None,
         }
+
         self.script.code = code;
         Some(true)
     }
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_command_plainly_says_is_done() {
+    fn simple_shell_commands_are_interpreted() {
         let exits = |seconds: f64, code: i32| {
             let after = Duration::from_secs_f64(seconds);
             Some(ExitBehaviour::Exits { after: DurationRange::new(after, after), code })
@@ -264,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn what_it_says_is_written_when_it_is_its_turn() {
+    fn command_output_is_logged_at_the_time_of_its_statement() {
         for (command, expected) in [
             (value!(["echo", "a;  b", "c"]), vec![(0, "a;  b c\n")]),
             (value!(["sh", "-c", "echo 'a  b' \"c\"; sleep 2; echo -n d"]), vec![(0, "a  b c\n"), (2, "d")]),

@@ -343,8 +343,8 @@ impl Etcd {
             self.pump();
             let revision = self.world.disk.borrow().revision();
             for watcher in self.watchers.borrow_mut().iter_mut() {
-                let is_news = std::mem::replace(&mut watcher.notified, revision) != revision;
-                if is_news || !self.world.takes_shortcuts(&watcher.connection) {
+                let has_advanced = std::mem::replace(&mut watcher.notified, revision) != revision;
+                if has_advanced || !self.world.takes_shortcuts(&watcher.connection) {
                     let _ = watcher.connection.send(EtcdFrame::Progress(self.world.snapshot()), "progress");
                 }
             }

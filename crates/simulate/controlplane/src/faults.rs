@@ -264,7 +264,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_that_matters_is_counted_and_one_that_does_not_is_not() {
+    fn only_faults_that_have_an_effect_are_counted() {
         let mut faults = Faults::default();
         let pods = faults.add(
             Fault::PauseWatch { target: Target::new("kcm", "pods"), relist: Relist::Frozen },

@@ -60,11 +60,11 @@ impl Gateway {
         let client = self.known(program).client;
         self.open_requests.borrow_mut().insert(id, client.clone());
         let open_requests = self.open_requests.clone();
-        let listen = move |heard: crate::HttpEvent| {
-            if heard.is_last() {
+        let listen = move |event: crate::HttpEvent| {
+            if event.is_last() {
                 open_requests.borrow_mut().remove(&id);
             }
-            listener(heard);
+            listener(event);
         };
         client.send_request(id, request, Box::new(listen));
     }
@@ -115,13 +115,13 @@ impl Gateway {
         let process = if taken { format!("{NAMELESS}-{name}") } else { name.clone() };
         let inner = client.clone();
         let answering = answerer.clone();
-        let told = answers.clone();
+        let answers_of_process = answers.clone();
         let process = self.control.spawn_process(&process, move |ctx| {
             if ctx.incarnation() > 1 {
                 // The open requests of an earlier incarnation are lost.
                 inner.fail_all();
             }
-            ctx.spawn("serving", serve_webhooks(ctx.clone(), answering.clone(), told.clone()));
+            ctx.spawn("serving", serve_webhooks(ctx.clone(), answering.clone(), answers_of_process.clone()));
             inner.clone().keep_connected(ctx)
         });
         let known = ExternalProgram { client, process, answerer, answers };
@@ -167,7 +167,7 @@ mod tests {
     use super::name_of;
 
     #[test]
-    fn programs_are_named_by_what_they_call_themselves() {
+    fn programs_are_named_after_their_user_agent() {
         let names = [
             ("kubectl/v1.36.3 (linux/amd64) kubernetes/0123456", "kubectl"),
             ("Python-urllib/3.13", "Python-urllib"),

@@ -106,25 +106,30 @@ impl Holds {
         &self,
         client: &str,
         resource: &str,
-        is_it: &dyn Fn(&Holding) -> bool,
+        applies: &dyn Fn(&Holding) -> bool,
     ) -> Option<Rc<Holding>> {
         let all = self.all.borrow();
-        all.iter().find(|it| !it.is_over.get() && it.target.covers(client, resource) && is_it(it)).cloned()
+        all.iter().find(|it| !it.is_over.get() && it.target.covers(client, resource) && applies(it)).cloned()
     }
 
-    fn strike(&self, client: &str, resource: &str, is_it: &dyn Fn(&Holding) -> bool) -> Option<Rc<Holding>> {
-        self.find(client, resource, is_it).inspect(|holding| holding.fired.update(|fired| fired + 1))
+    fn strike(
+        &self,
+        client: &str,
+        resource: &str,
+        applies: &dyn Fn(&Holding) -> bool,
+    ) -> Option<Rc<Holding>> {
+        self.find(client, resource, applies).inspect(|holding| holding.fired.update(|fired| fired + 1))
     }
 
     /// Returns whether a change is hidden from a client.
     pub(crate) fn hides(&self, client: &Text, resource: &Text, event: &Event) -> bool {
-        let is_it = |it: &Holding| match &it.hold {
+        let applies = |it: &Holding| match &it.hold {
             Hold::Object { namespace, name } => {
                 name_fits(namespace, event.namespace()) && name_fits(name, event.name())
             }
             _ => false,
         };
-        let hides = self.strike(client, resource, &is_it).is_some();
+        let hides = self.strike(client, resource, &applies).is_some();
         self.missed.borrow_mut().extend(hides.then(|| (client.clone(), resource.clone())));
         hides
     }
@@ -142,8 +147,8 @@ impl Holds {
     /// Returns whether a server's cache is stalled before a revision. With `counts`, the hold is recorded as
     /// fired.
     pub(crate) fn stalls(&self, server: &str, resource: &str, revision: u64, counts: bool) -> bool {
-        let is_it = |it: &Holding| it.hold == Hold::Cache && revision > it.since;
-        if counts { self.strike(server, resource, &is_it) } else { self.find(server, resource, &is_it) }
+        let applies = |it: &Holding| it.hold == Hold::Cache && revision > it.since;
+        if counts { self.strike(server, resource, &applies) } else { self.find(server, resource, &applies) }
             .is_some()
     }
 

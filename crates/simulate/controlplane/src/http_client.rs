@@ -132,7 +132,7 @@ impl HttpClient {
     }
 
     fn dispatch(&self, frame: ServerFrame) {
-        let (id, heard) = match frame {
+        let (id, http_event) = match frame {
             ServerFrame::Http { id, response } => (id, HttpEvent::Response(response)),
             ServerFrame::Event { id, event } => (id, HttpEvent::Event(event)),
             ServerFrame::End { id } => (id, HttpEvent::End),
@@ -144,26 +144,26 @@ impl HttpClient {
             | ServerFrame::Followed(_) => return,
         };
         let mut listeners = self.listeners.borrow_mut();
-        if heard.is_last() {
+        if http_event.is_last() {
             let listener = listeners.remove(&id);
             drop(listeners);
             if let Some(mut listener) = listener {
-                listener(heard);
+                listener(http_event);
             }
         } else if let Some(listener) = listeners.get_mut(&id) {
-            listener(heard);
+            listener(http_event);
         }
     }
 }
 
 /// Waits for the next frame; `None` if the connection is closed or has timed out.
 async fn next(ctx: &Ctx, connection: &Connection) -> Option<ServerFrame> {
-    let heard = match ctx.timeout(HTTP2_READ_IDLE, connection.recv()).await {
-        Ok(heard) => heard,
+    let received = match ctx.timeout(HTTP2_READ_IDLE, connection.recv()).await {
+        Ok(received) => received,
         Err(_) => {
             connection.send(ClientFrame::Ping, "ping").ok()?;
             ctx.timeout(HTTP2_PING_TIMEOUT, connection.recv()).await.ok()?
         }
     };
-    heard.ok().map(|message| message.take::<ServerFrame>().receive(ctx))
+    received.ok().map(|message| message.take::<ServerFrame>().receive(ctx))
 }

@@ -48,7 +48,7 @@ impl NodeScope {
     }
 
     /// Returns the nodes whose heartbeats a process sends, passes on or judges.
-    fn heard_by(process: &str) -> Self {
+    fn heartbeats_handled_by(process: &str) -> Self {
         if process.starts_with("kube-controller-manager") { Self::All } else { Self::served_by(process) }
     }
 
@@ -131,7 +131,7 @@ impl World {
         match (meets_nodes, self.has_fast_paths()) {
             (false, _) => NodeScope::None,
             (true, false) => NodeScope::All,
-            (true, true) => NodeScope::of_fault(processes, NodeScope::heard_by),
+            (true, true) => NodeScope::of_fault(processes, NodeScope::heartbeats_handled_by),
         }
     }
 }

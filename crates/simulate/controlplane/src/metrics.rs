@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn running_pods_share_a_load_unless_they_say_what_they_use() {
+    fn running_pods_share_a_load_unless_they_declare_their_usage() {
         let pods = [pod("a", "Running"), pod("b", "Running"), pod("c", "Pending")];
         let mut metrics = Metrics::default();
         assert_eq!(metrics.of(&pods, "cpu"), None);

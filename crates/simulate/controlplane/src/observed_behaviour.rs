@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fails_everywhere_goes_on_failing() {
+    fn a_container_that_fails_in_every_pod_keeps_failing() {
         let crashed = || {
             let ended = value!({"terminated": {
                 "exitCode": 3, "startedAt": "2026-01-01T00:00:00Z", "finishedAt": "2026-01-01T00:00:40Z",

@@ -128,6 +128,7 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
         client: client.clone(),
         lost: RefCell::default(),
     });
+
     let queue = |name| WorkQueue::with_backoff(&ctx, name, PROVISIONER_RETRY_MIN, PROVISIONER_RETRY_MAX);
     let claims = queue("claims");
     let volumes = queue("volumes");
@@ -135,11 +136,13 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
     provisioner.claims.informer().handle(move |n| adding.add(ObjectKey::of(n.object())));
     let adding = volumes.clone();
     provisioner.volumes.informer().handle(move |n| adding.add(ObjectKey::of(n.object())));
+    // A claim may be waiting for its driver to be installed.
     let adding = claims.clone();
     let known = provisioner.claims.clone();
     provisioner.drivers.informer().handle(move |_| {
         known.list().iter().for_each(|claim| adding.add(ObjectKey::of(claim)));
     });
+
     let all = [
         &provisioner.claims,
         &provisioner.volumes,
@@ -154,14 +157,15 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
     if ctx.incarnation() == 1 {
         provisioner.record_stuck_claims();
     }
-    let making = provisioner.clone();
+
+    let for_claims = provisioner.clone();
     run_workers(&ctx, &claims, WORKERS, move |key| {
-        let provisioner = making.clone();
+        let provisioner = for_claims.clone();
         async move { provisioner.provision(&key).await }
     });
-    let deleting = provisioner.clone();
+    let for_volumes = provisioner.clone();
     run_workers(&ctx, &volumes, WORKERS, move |key: ObjectKey| {
-        let provisioner = deleting.clone();
+        let provisioner = for_volumes.clone();
         async move { provisioner.delete(&key.name).await }
     });
     std::future::pending::<()>().await;
@@ -180,8 +184,8 @@ impl Provisioner {
 
     /// Returns the driver and StorageClass with which to provision a PVC now, if any.
     fn provisioning_request<'a>(&self, claim: &'a Value) -> Option<(&'a str, Value)> {
-        let asked = claim.annotation(PROVISIONER).or_else(|| claim.annotation(PROVISIONER_BETA));
-        let driver = asked.filter(|driver| self.is_installed(driver))?;
+        let requested = claim.annotation(PROVISIONER).or_else(|| claim.annotation(PROVISIONER_BETA));
+        let driver = requested.filter(|driver| self.is_installed(driver))?;
         let class = self.classes.get("", class_of(claim))?;
         let waits = class["volumeBindingMode"] == "WaitForFirstConsumer" && selected_node(claim).is_none();
         let is_made = self.volumes.get("", &volume_name(claim)).is_some();
@@ -282,14 +286,14 @@ impl Provisioner {
     async fn delete(&self, name: &str) -> Result<(), DeleteError> {
         let Some(volume) = self.volumes.get("", name) else { return Ok(()) };
         let is_ours = volume.annotation(PROVISIONED_BY).is_some_and(|driver| self.is_installed(driver));
-        let is_wanted_gone =
+        let should_delete =
             volume.phase() == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
-        if !is_ours || !is_wanted_gone || (volume.is_deleting() && !volume.has_finalizer(FINALIZER)) {
+        if !is_ours || !should_delete || (volume.is_deleting() && !volume.has_finalizer(FINALIZER)) {
             return Ok(());
         }
         let attachments = self.attachments.list();
-        let is_its = |a: &&Value| a["spec"]["source"]["persistentVolumeName"] == name;
-        if let Some(attachment) = attachments.iter().find(is_its) {
+        let is_of_volume = |a: &&Value| a["spec"]["source"]["persistentVolumeName"] == name;
+        if let Some(attachment) = attachments.iter().find(is_of_volume) {
             let node = attachment.node_name().to_owned();
             return Err(DeleteError::Attached { volume: name.to_owned(), node });
         }

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use store::{Event, EventKind};
 
 /// The maximum number of changes tracked until they reach the client; older ones count as missed.
-const ON_THEIR_WAY_MAX: usize = 100_000;
+const IN_FLIGHT_MAX: usize = 100_000;
 
 /// Describes an event. Empty fields match everything.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -50,7 +50,7 @@ type Action = Box<dyn FnOnce(&Control)>;
 struct Waiting {
     trigger: Trigger,
     count: u64,
-    on_their_way: VecDeque<Event>,
+    in_flight: VecDeque<Event>,
     control: Control,
     then: Option<Action>,
     _armed: Rc<()>,
@@ -86,7 +86,7 @@ impl Trigger {
         let waiting = Waiting {
             trigger,
             count: 0,
-            on_their_way: VecDeque::new(),
+            in_flight: VecDeque::new(),
             control,
             then: Some(then),
             _armed: world.armed_triggers.clone(),
@@ -121,10 +121,10 @@ impl Waiting {
                 continue;
             }
             if self.trigger.is_at_client() {
-                if self.on_their_way.len() == ON_THEIR_WAY_MAX {
-                    self.on_their_way.pop_front();
+                if self.in_flight.len() == IN_FLIGHT_MAX {
+                    self.in_flight.pop_front();
                 }
-                self.on_their_way.push_back(event.clone());
+                self.in_flight.push_back(event.clone());
             } else {
                 self.happen();
             }
@@ -136,7 +136,7 @@ impl Waiting {
         if *receipt.client != **(if *answered { by } else { seen_by }) {
             return;
         }
-        let is_it = |event: &Event| match &receipt.what {
+        let is_received = |event: &Event| match &receipt.what {
             ReceiptKind::Event(seen) if !answered => {
                 seen.object.revision() == event.revision && seen.object.uid() == event.object.uid()
             }
@@ -148,8 +148,8 @@ impl Waiting {
             }
             _ => false,
         };
-        if let Some(at) = self.on_their_way.iter().position(is_it) {
-            self.on_their_way.remove(at);
+        if let Some(at) = self.in_flight.iter().position(is_received) {
+            self.in_flight.remove(at);
             self.happen();
         }
     }

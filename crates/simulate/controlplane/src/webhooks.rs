@@ -37,17 +37,17 @@ pub struct WebhookResponse(pub u16, pub String);
 
 /// Returns client-go's error text for an unsuccessful HTTP status (`NewGenericServerResponse` of
 /// `k8s.io/apimachinery/pkg/api/errors`).
-pub fn status_error_text(code: u16, said: &str) -> String {
+pub fn status_error_text(code: u16, body: &str) -> String {
     let text = match code {
         400 => "the server rejected our request for an unknown reason",
         401 => "the server has asked for the client to provide credentials",
-        403 | 415 => said,
+        403 | 415 => body,
         404 => "the server could not find the requested resource",
         405 => "the server does not allow this method on the requested resource",
-        406 if said.is_empty() || said == "unknown" => {
+        406 if body.is_empty() || body == "unknown" => {
             "the server was unable to respond with a content type that the client supports"
         }
-        406 => said,
+        406 => body,
         409 => "the server reported a conflict",
         422 => "the server rejected our request due to an error in our request",
         429 => "the server has received too many requests and has asked us to try again later",
@@ -56,7 +56,7 @@ pub fn status_error_text(code: u16, said: &str) -> String {
             "the server was unable to return a response in the time allotted, but may still be processing the request"
         }
         500.. => {
-            return format!("an error on the server ({said:?}) has prevented the request from succeeding");
+            return format!("an error on the server ({body:?}) has prevented the request from succeeding");
         }
         code => {
             return format!(
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_that_are_none_are_worded_as_client_go_words_them() {
+    fn http_error_texts_match_client_go() {
         let check = |code: u16, expected: &str| assert_eq!(status_error_text(code, "no \"x\""), expected);
         check(404, "the server could not find the requested resource");
         check(403, "no \"x\"");
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_does_what_its_pod_says() {
+    fn a_simulated_webhook_follows_the_annotations_of_its_pod() {
         let review =
             value!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"uid": "u"}});
         let program = |answer: &str, delay: &str| {

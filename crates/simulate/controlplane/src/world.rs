@@ -359,7 +359,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn who_only_renews_a_lease_has_changed_nothing() {
+    fn lease_renewals_do_not_count_as_writes() {
         let world = World::new();
         let write = |resource: &str, name: &str| {
             let object = value!({"metadata": {"namespace": "default", "name": name}});

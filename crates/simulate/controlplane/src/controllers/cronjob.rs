@@ -219,19 +219,21 @@ impl CronJobController {
                     if is_active(&fresh, job.uid()) {
                         work.reread = Some(fresh);
                     } else {
-                        let why =
+                        let message =
                             format!("Saw a job that the controller did not create or forgot: {}", job.name());
-                        self.client.record(work.cronjob(), "", EventType::Warning, "UnexpectedJob", why);
+                        self.client.record(work.cronjob(), "", EventType::Warning, "UnexpectedJob", message);
                     }
                 }
                 continue;
             }
+
             if is_active_now {
                 work.remove_active(job.uid());
                 let condition = if has_condition(job, "Complete") { "Complete" } else { "Failed" };
-                let seen = format!("Saw completed job: {}, condition: {condition}", job.name());
-                self.client.record(work.cronjob(), "", EventType::Normal, "SawCompletedJob", seen);
+                let message = format!("Saw completed job: {}, condition: {condition}", job.name());
+                self.client.record(work.cronjob(), "", EventType::Normal, "SawCompletedJob", message);
             }
+
             let completed = &job["status"]["completionTime"];
             let last = work.cronjob()["status"]["lastSuccessfulTime"].str().to_owned();
             let is_later = last.is_empty() || Time::parse(completed.str()).ok() > Time::parse(&last).ok();
@@ -240,10 +242,17 @@ impl CronJobController {
                 work.is_dirty = true;
             }
         }
+
+        self.forget_missing_jobs(work, jobs).await
+    }
+
+    /// Removes the Jobs that no longer exist from the active list.
+    async fn forget_missing_jobs(&self, work: &mut CronJobSync, jobs: &[Value]) -> Result<(), SyncError> {
         for entry in work.active().to_vec() {
             if jobs.iter().any(|job| entry["uid"] == job.uid()) || self.context.has_bug("k8s-37957") {
                 continue;
             }
+
             // A slow watch must not make a Job look gone.
             match self.client.get(&JOBS, entry["namespace"].str(), entry["name"].str()).await {
                 Err(error) if error.is_not_found() => {
@@ -274,8 +283,9 @@ impl CronJobController {
             || Time::parse(cronjob["status"]["lastScheduleTime"].str()) == Ok(scheduled);
         let is_forbidden = cronjob["spec"]["concurrencyPolicy"] == "Forbid" && !work.active().is_empty();
         if !is_made && is_forbidden {
-            let why = "Not starting job because prior execution is running and concurrency policy is Forbid";
-            self.client.record(cronjob, "", EventType::Normal, "JobAlreadyActive", why);
+            let message =
+                "Not starting job because prior execution is running and concurrency policy is Forbid";
+            self.client.record(cronjob, "", EventType::Normal, "JobAlreadyActive", message);
         }
         !is_made && !is_forbidden
     }

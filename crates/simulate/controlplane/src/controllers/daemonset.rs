@@ -246,9 +246,9 @@ impl DaemonSetController {
             let is_owned = |pod: &Value| {
                 pod.namespace() == ds.namespace() && crate::indexes::controller(pod)["name"] == ds.name()
             };
-            let is_there = pods.iter().any(is_owned);
+            let has_pod = pods.iter().any(is_owned);
             let is_misplaced = ds["status"]["numberMisscheduled"].int() > 0;
-            if is_there && (!placement.may_stay || is_misplaced) || !is_there && placement.should_run {
+            if has_pod && (!placement.may_stay || is_misplaced) || !has_pod && placement.should_run {
                 self.queue.add(ObjectKey::of(&ds));
             }
         }

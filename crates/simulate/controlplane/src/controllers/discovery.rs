@@ -81,7 +81,7 @@ mod tests {
     use schema::KubernetesVersion;
 
     #[test]
-    fn definitions_add_resources_once_they_are_established() {
+    fn crds_add_resources_once_they_are_established() {
         let names = value!({"plural": "ships", "kind": "Ship"});
         let version = |name: &str, served: bool| value!({"name": name, "served": served});
         let mut definition = value!({

@@ -91,35 +91,43 @@ impl EndpointsController {
                 _ => Ok(()),
             };
         };
+
+        // The Endpoints of a Service without a selector belong to its user.
         let selector = &service["spec"]["selector"];
         if service["spec"]["type"] == "ExternalName" || selector.is_empty() {
             return Ok(());
         }
-        let held = self.endpoints.get_key(&key);
-        let (subsets, is_cut, trigger) =
+
+        let current = self.endpoints.get_key(&key);
+        let (subsets, is_truncated, trigger) =
             self.pods.read_matching(service.namespace(), &Selector::from_map(selector), |pods| {
-                subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, held.as_ref())
+                subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, current.as_ref())
             });
         let subsets = Value::from((!subsets.is_empty()).then_some(subsets));
         let labels = labels(&service);
-        if held.as_ref().is_some_and(|held| held["subsets"] == subsets && *held.labels() == labels) {
+        if current
+            .as_ref()
+            .is_some_and(|current| current["subsets"] == subsets && *current.labels() == labels)
+        {
             return Ok(());
         }
-        let exists = held.is_some();
-        let mut wanted = held.unwrap_or_else(|| {
+
+        let exists = current.is_some();
+        let mut desired = current.unwrap_or_else(|| {
             let metadata = value!({"name": service.name(), "namespace": service.namespace()});
             value!({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata})
         });
-        wanted.set(&["metadata", "labels"], labels);
-        wanted.set_or_omit(&["subsets"], subsets);
-        annotate(&mut wanted, trigger, is_cut);
+        desired.set(&["metadata", "labels"], labels);
+        desired.set_or_omit(&["subsets"], subsets);
+        annotate(&mut desired, trigger, is_truncated);
+
         if !exists {
-            return match self.client.create(&ENDPOINTS, &wanted).await {
+            return match self.client.create(&ENDPOINTS, &desired).await {
                 Err(error) if !error.is_namespace_terminating() => Err(error),
                 _ => Ok(()),
             };
         }
-        self.client.update(&ENDPOINTS, &wanted).await.map(drop)
+        self.client.update(&ENDPOINTS, &desired).await.map(drop)
     }
 }
 
@@ -147,20 +155,25 @@ fn subsets(
     backends: &mut Backends,
     service: &Value,
     pods: &[&Value],
-    held: Option<&Value>,
+    current: Option<&Value>,
 ) -> (Vec<Value>, bool, Option<Time>) {
     const LISTS: [(&str, bool); 2] = [("addresses", true), ("notReadyAddresses", false)];
-    let held = held.into_iter().flat_map(|held| held["subsets"].items());
-    let held = held.flat_map(|subset| LISTS.iter().flat_map(|(list, _)| subset[*list].items()));
-    let trigger = backends.refresh((service, 0), pods, held, |pod, held| address(pod, service, held));
-    let publishes = service["spec"]["publishNotReadyAddresses"].bool();
-    let mut serving: Vec<&Backend> = backends.iter().filter(|pod| publishes || !pod.is_deleting).collect();
-    let is_cut = serving.len() > ENDPOINTS_MAX;
+    let current = current.into_iter().flat_map(|current| current["subsets"].items());
+    let current = current.flat_map(|subset| LISTS.iter().flat_map(|(list, _)| subset[*list].items()));
+    let trigger =
+        backends.refresh((service, 0), pods, current, |pod, current| address(pod, service, current));
+
+    let publishes_not_ready = service["spec"]["publishNotReadyAddresses"].bool();
+    let mut serving: Vec<&Backend> =
+        backends.iter().filter(|pod| publishes_not_ready || !pod.is_deleting).collect();
+    let is_truncated = serving.len() > ENDPOINTS_MAX;
     serving.truncate(ENDPOINTS_MAX);
     serving.sort_unstable_by_key(|pod| (&pod.ip, &pod.uid));
+
     // Each port with the positions of its pods. Ports with the same pods share a subset.
     let mut by_port: Vec<(Value, Vec<usize>)> = Vec::new();
     let none = [Value::Null];
+    // A headless Service without ports still lists its addresses.
     let is_portless = service["spec"]["ports"].is_empty() && service["spec"]["clusterIP"] == "None";
     for (at, pod) in serving.iter().enumerate() {
         for port in if is_portless { &none[..] } else { pod.ports.items() } {
@@ -172,6 +185,7 @@ fn subsets(
         }
     }
     by_port.sort_by_cached_key(|(port, _)| object::json::to_string(port));
+
     let mut subsets: Vec<(Vec<usize>, Value)> = Vec::new();
     for (port, members) in by_port {
         if let Some((_, subset)) = subsets.iter_mut().find(|(known, _)| *known == members) {
@@ -180,8 +194,10 @@ fn subsets(
         }
         let mut subset = Value::map();
         for (list, is_ready) in LISTS {
-            let pods =
-                members.iter().map(|at| serving[*at]).filter(|pod| (publishes || pod.is_ready) == is_ready);
+            let pods = members
+                .iter()
+                .map(|at| serving[*at])
+                .filter(|pod| (publishes_not_ready || pod.is_ready) == is_ready);
             let addresses: Value = pods.map(|pod| pod.entry.clone()).collect();
             subset.set_or_omit(&[list], addresses);
         }
@@ -190,7 +206,8 @@ fn subsets(
         }
         subsets.push((members, subset));
     }
-    (subsets.into_iter().map(|(_, subset)| subset).collect(), is_cut, trigger)
+
+    (subsets.into_iter().map(|(_, subset)| subset).collect(), is_truncated, trigger)
 }
 
 fn address(pod: &Value, service: &Value, held: &Value) -> Value {
@@ -214,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_grouped_by_the_ports_at_which_they_serve() {
+    fn addresses_are_grouped_by_their_ports() {
         let pod = |name: &str, ip: &str, ready: &str, port: i64| {
             value!({
                 "metadata": {"name": name, "namespace": "shop", "uid": name},

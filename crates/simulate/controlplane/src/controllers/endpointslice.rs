@@ -162,13 +162,13 @@ impl EndpointSliceController {
         }
         let Some(service) = slice.label(SERVICE_LABEL) else { return };
         let key = ObjectKey::new(slice.namespace(), service);
-        let is_news = match notification {
+        let needs_sync = match notification {
             Notification::Add(slice) => self.tracker.is_newer(slice),
             Notification::Update(_, slice) => self.tracker.is_newer(slice) || slice.is_deleting(),
             // A slice that something else deleted must be recreated.
             Notification::Delete(slice) => !self.tracker.forget(slice),
         };
-        if is_news {
+        if needs_sync {
             self.queue.add(key);
         }
     }

@@ -96,30 +96,33 @@ impl Autoscaler {
         let (resource, mut scale) = match self.scale_of(&autoscaler).await {
             Ok(found) => found,
             Err(error) => {
-                let why = format!("the HPA controller was unable to get the target's current scale: {error}");
-                self.condition(&mut autoscaler, "AbleToScale", false, "FailedGetScale", &why);
+                let message =
+                    format!("the HPA controller was unable to get the target's current scale: {error}");
+                self.condition(&mut autoscaler, "AbleToScale", false, "FailedGetScale", &message);
                 self.write_status(stored, &autoscaler).await?;
                 return Err(error);
             }
         };
-        let why = "the HPA controller was able to get the target's current scale";
-        self.condition(&mut autoscaler, "AbleToScale", true, "SucceededGetScale", why);
+        let message = "the HPA controller was able to get the target's current scale";
+        self.condition(&mut autoscaler, "AbleToScale", true, "SucceededGetScale", message);
+
         let current = scale["spec"]["replicas"].int();
         let now = self.context.now();
         self.memories.borrow_mut().entry(key.clone()).or_insert_with(|| ScaleHistory::new(current, now));
+
         let spec = autoscaler["spec"].clone();
-        let least = spec["minReplicas"].as_i64().unwrap_or(1);
-        let most = spec["maxReplicas"].int();
+        let min_replicas = spec["minReplicas"].as_i64().unwrap_or(1);
+        let max_replicas = spec["maxReplicas"].int();
         let mut statuses = Value::Null;
         let mut deciding_metric = String::new();
         let desired = if current == 0 {
-            let why = "scaling is disabled since the replica count of the target is zero";
-            self.condition(&mut autoscaler, "ScalingActive", false, "ScalingDisabled", why);
+            let message = "scaling is disabled since the replica count of the target is zero";
+            self.condition(&mut autoscaler, "ScalingActive", false, "ScalingDisabled", message);
             0
-        } else if current > most {
-            most
-        } else if current < least {
-            least
+        } else if current > max_replicas {
+            max_replicas
+        } else if current < min_replicas {
+            min_replicas
         } else {
             let measured = self.recommend(&mut autoscaler, &scale, &mut statuses);
             let recommended = match measured {
@@ -136,31 +139,34 @@ impl Autoscaler {
             };
             let mut memories = self.memories.borrow_mut();
             let memory = memories.entry(key.clone()).or_insert_with(|| ScaleHistory::new(current, now));
-            let limited = memory.limit(&spec, now, current, recommended, (least, most));
-            for (condition, on, reason, why) in limited.conditions {
-                self.condition(&mut autoscaler, condition, on, reason, why);
+            let limited = memory.limit(&spec, now, current, recommended, (min_replicas, max_replicas));
+            for (condition, on, reason, message) in limited.conditions {
+                self.condition(&mut autoscaler, condition, on, reason, message);
             }
             limited.replicas
         };
+
         if desired != current {
             if let Err(error) = self.rescale(&resource, &mut scale, desired).await {
-                let why = format!("the HPA controller was unable to update the target scale: {error}");
-                self.condition(&mut autoscaler, "AbleToScale", false, "FailedUpdateScale", &why);
-                let shown = autoscaler["status"]["desiredReplicas"].int();
-                rebuild_status(&mut autoscaler, current, shown, statuses);
+                let message = format!("the HPA controller was unable to update the target scale: {error}");
+                self.condition(&mut autoscaler, "AbleToScale", false, "FailedUpdateScale", &message);
+                let last_desired = autoscaler["status"]["desiredReplicas"].int();
+                rebuild_status(&mut autoscaler, current, last_desired, statuses);
                 self.write_status(stored, &autoscaler).await?;
                 return Err(error.into());
             }
+
             let reason = self.reason(&autoscaler, current, desired, &deciding_metric);
             let message = format!("New size: {desired}; reason: {reason}");
             self.client.record(stored, "", EventType::Normal, "SuccessfulRescale", message);
-            let why = format!("the HPA controller was able to update the target scale to {desired}");
-            self.condition(&mut autoscaler, "AbleToScale", true, "SucceededRescale", &why);
+            let message = format!("the HPA controller was able to update the target scale to {desired}");
+            self.condition(&mut autoscaler, "AbleToScale", true, "SucceededRescale", &message);
             if let Some(memory) = self.memories.borrow_mut().get_mut(key) {
                 memory.scaled(&spec, now, current, desired);
             }
             autoscaler.set(&["status", "lastScaleTime"], now);
         }
+
         rebuild_status(&mut autoscaler, current, desired, statuses);
         self.write_status(stored, &autoscaler).await
     }
@@ -201,13 +207,14 @@ impl Autoscaler {
         scale: &Value,
         statuses: &mut Value,
     ) -> Result<(i64, String), RecommendError> {
-        let text = scale["status"]["selector"].str();
-        if text.is_empty() {
-            let why = "the HPA target's scale is missing a selector";
-            self.condition(autoscaler, "ScalingActive", false, "InvalidSelector", why);
+        let selector_text = scale["status"]["selector"].str();
+        if selector_text.is_empty() {
+            let message = "the HPA target's scale is missing a selector";
+            self.condition(autoscaler, "ScalingActive", false, "InvalidSelector", message);
             return Err(RecommendError::MissingSelector);
         }
-        let selector = Selector::parse(text)?;
+
+        let selector = Selector::parse(selector_text)?;
         let pods = self.pods.matching(autoscaler.namespace(), &selector);
         let world = self.context.sim().world::<crate::World>();
         let now = self.context.now();
@@ -220,36 +227,38 @@ impl Autoscaler {
             replicas: scale["spec"]["replicas"].int(),
             tolerance: metrics::Tolerance::of(&autoscaler["spec"]["behavior"]),
         };
+
         let metrics = autoscaler["spec"]["metrics"].items().to_vec();
         let mut best: Option<metrics::Proposal> = None;
         let mut first_failure: Option<MetricFailure> = None;
         let mut failures = 0;
-        let mut shown = Vec::new();
+        let mut metric_statuses = Vec::new();
         for metric in &metrics {
             match source.propose(metric) {
                 Ok(proposal) => {
-                    shown.push(proposal.status.clone());
+                    metric_statuses.push(proposal.status.clone());
                     if best.as_ref().is_none_or(|best| proposal.replicas > best.replicas) {
                         best = Some(proposal);
                     }
                 }
                 Err(failure) => {
                     failures += 1;
-                    shown.push(value!({"type": ""}));
+                    metric_statuses.push(value!({"type": ""}));
                     first_failure.get_or_insert(failure);
                 }
             }
         }
-        *statuses = shown.into();
+        *statuses = metric_statuses.into();
+
         // With a metric missing, only scaling up is safe.
         let proposed = best.filter(|best| first_failure.is_none() || best.replicas >= source.replicas);
         match (proposed, first_failure) {
             (Some(best), _) => {
-                let why = format!(
+                let message = format!(
                     "the HPA was able to successfully calculate a replica count from {}",
                     best.metric
                 );
-                self.condition(autoscaler, "ScalingActive", true, "ValidMetricFound", &why);
+                self.condition(autoscaler, "ScalingActive", true, "ValidMetricFound", &message);
                 Ok((best.replicas, best.metric))
             }
             (None, Some(failure)) => {
@@ -260,8 +269,8 @@ impl Autoscaler {
                     failure.reason,
                     failure.error.to_string(),
                 );
-                let why = format!("the HPA was unable to compute the replica count: {}", failure.error);
-                self.condition(autoscaler, "ScalingActive", false, failure.reason, &why);
+                let message = format!("the HPA was unable to compute the replica count: {}", failure.error);
+                self.condition(autoscaler, "ScalingActive", false, failure.reason, &message);
                 Err(RecommendError::InvalidMetrics {
                     invalid: failures,
                     total: metrics.len(),
@@ -309,8 +318,8 @@ impl Autoscaler {
         }
     }
 
-    fn condition(&self, autoscaler: &mut Value, kind: &str, on: bool, reason: &str, why: &str) {
-        set_condition(autoscaler, kind, on, (reason, why), self.context.now());
+    fn condition(&self, autoscaler: &mut Value, kind: &str, on: bool, reason: &str, message: &str) {
+        set_condition(autoscaler, kind, on, (reason, message), self.context.now());
     }
 
     async fn write_status(&self, stored: &Value, autoscaler: &Value) -> Result<(), ScaleError> {
@@ -332,13 +341,13 @@ fn rebuild_status(autoscaler: &mut Value, current: i64, desired: i64, metrics: V
     autoscaler.set(&["status"], status);
 }
 
-fn set_condition(autoscaler: &mut Value, kind: &str, on: bool, (reason, why): (&str, &str), now: Time) {
+fn set_condition(autoscaler: &mut Value, kind: &str, on: bool, (reason, message): (&str, &str), now: Time) {
     let status = if on { "True" } else { "False" };
     let old = autoscaler.condition(kind).clone();
     let since =
         if old["status"] == status { old["lastTransitionTime"].clone() } else { now.rfc3339().into() };
     let condition = value!({
-        "type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": why,
+        "type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": message,
     });
     let mut conditions: Vec<Value> = autoscaler.conditions().to_vec();
     match conditions.iter_mut().find(|found| found["type"] == kind) {

@@ -60,7 +60,9 @@ impl RefManager {
     ) -> Result<Vec<Value>, ApiError> {
         let mut claimed = Vec::new();
         let mut may_adopt: Option<bool> = None;
+        // A failed adoption or release does not stop the others.
         let mut first_error = None;
+
         for object in candidates {
             let matches = is_member(&object);
             match object.controller_of() {
@@ -78,16 +80,18 @@ impl RefManager {
                     if owner.is_deleting() || !matches || object.is_deleting() {
                         continue;
                     }
+
                     // The owner may have been deleted or recreated, which only a live read shows
                     // (`canAdopt`).
-                    let may = match may_adopt {
-                        Some(may) => may,
+                    let is_allowed = match may_adopt {
+                        Some(is_allowed) => is_allowed,
                         None => self.may_adopt(owner).await?,
                     };
-                    may_adopt = Some(may);
-                    if !may {
+                    may_adopt = Some(is_allowed);
+                    if !is_allowed {
                         continue;
                     }
+
                     match self.adopt(&object, owner).await {
                         Ok(()) => claimed.push(object),
                         Err(error) if error.is_not_found() => {}
@@ -98,6 +102,7 @@ impl RefManager {
                 }
             }
         }
+
         first_error.map_or(Ok(claimed), Err)
     }
 

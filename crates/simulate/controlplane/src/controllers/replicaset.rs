@@ -16,7 +16,7 @@ use crate::indexes::{Orphans, controller};
 use crate::kinds::{PODS, REPLICASETS, REPLICATIONCONTROLLERS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
-    WorkQueue, is_pod_ready, selector_of, slow_start,
+    WorkQueue, is_pod_ready, is_pod_terminating, selector_of, slow_start,
 };
 use futures_util::future::join_all;
 use object::{GroupVersionResource, ObjectExt, Value};
@@ -71,7 +71,7 @@ struct ReplicaSetController {
     expectations: Rc<Expectations>,
     consistency: Rc<ConsistencyStore>,
     /// Whether the status has `terminatingReplicas`.
-    tells_terminating: bool,
+    reports_terminating: bool,
     /// Since when each status that is not written yet has been out of date.
     postponed: RefCell<Map<ObjectKey, Instant>>,
 }
@@ -104,7 +104,7 @@ async fn run_for(context: ControllerContext, kind: ReplicaKind) {
         queue: WorkQueue::new(&ctx, kind.queue),
         expectations: Rc::new(context.expectations()),
         consistency,
-        tells_terminating: kind.name == REPLICA_SET.name
+        reports_terminating: kind.name == REPLICA_SET.name
             && context.gates.enabled("DeploymentReplicaSetTerminatingReplicas"),
         postponed: RefCell::default(),
         replicasets,
@@ -225,20 +225,23 @@ impl ReplicaSetController {
             self.context.count("replicaset_controller_stale_sync_skips_total");
             return Ok(self.context.defer_stale_sync(&self.queue, key, stale)?);
         }
+
         let Some(rs) = self.replicasets.get_key(&key) else {
             self.expectations.forget(&key);
             self.consistency.clear(&key, "");
             self.postponed.borrow_mut().swap_remove(&key);
             return Ok(());
         };
+
         let may_act = self.expectations.satisfied(&key, self.context.sim().now()) && !rs.is_deleting();
         let selector = selector_of(&rs)?;
-        let wanted = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
+        let desired = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
+
         // The pods themselves are needed only to adopt, release or delete some.
         let tallied =
             self.pods.index::<Tallies>().borrow().counts(&rs, &selector, self.context.now()).filter(
                 |counts| {
-                    !(may_act && counts.active > wanted)
+                    !(may_act && counts.active > desired)
                         && self.pods.orphans(rs.namespace(), &selector).is_empty()
                 },
             );
@@ -246,28 +249,33 @@ impl ReplicaSetController {
         let mut terminating = 0;
         if tallied.is_none() {
             let candidates = self.pods.claimable(&rs, &selector);
-            let is_leaving = |pod: &&Value| status::is_terminating(pod) && selector.matches(pod.labels());
+            let is_leaving = |pod: &&Value| is_pod_terminating(pod) && selector.matches(pod.labels());
             terminating = candidates.iter().filter(is_leaving).count();
             pods = self.refs.claim_active_pods(candidates, &rs, &selector).await?;
         }
+
         let active = tallied.map_or(pods.len(), |counts| counts.active);
-        let change = active.abs_diff(wanted).min(REPLICASET_BURST);
+        let change = active.abs_diff(desired).min(REPLICASET_BURST);
         let managed = if !may_act || change == 0 {
             Ok(())
-        } else if active < wanted {
+        } else if active < desired {
             self.create_pods(&key, &rs, change).await
         } else {
             self.delete_pods(&key, &rs, &pods, change).await
         };
+
         let now = self.context.now();
         let counts = tallied.unwrap_or_else(|| PodCounts::of(&rs, &pods, terminating, now));
-        let fresh = status::compute(&rs, counts, self.tells_terminating, managed.as_ref().err(), now);
-        let updated = self.update_status(&key, &rs, fresh).await?;
+        let new_status = status::compute(&rs, counts, self.reports_terminating, managed.as_ref().err(), now);
+        let updated = self.update_status(&key, &rs, new_status).await?;
+        // A failure is returned only now, after the status has recorded it as ReplicaFailure.
         managed.map_err(|failure| failure.error)?;
-        let wanted = updated["spec"]["replicas"].int();
+
+        // No event marks the end of minReadySeconds, so the ReplicaSet is synced again then.
+        let desired = updated["spec"]["replicas"].int();
         let is_waiting = updated["spec"]["minReadySeconds"].int() > 0
-            && updated["status"]["readyReplicas"].int() == wanted
-            && updated["status"]["availableReplicas"].int() != wanted;
+            && updated["status"]["readyReplicas"].int() == desired
+            && updated["status"]["availableReplicas"].int() != desired;
         if is_waiting {
             let wait_s = updated["spec"]["minReadySeconds"].int().unsigned_abs();
             self.queue.add_after(key, std::time::Duration::from_secs(wait_s));
@@ -307,12 +315,12 @@ impl ReplicaSetController {
         count: usize,
     ) -> Result<(), status::ReplicaFailure> {
         let related = self.related_pods(rs);
-        let doomed = rank::pods_to_delete(pods, &related, count, self.context.now());
-        let names = doomed.iter().map(|pod| pod.full_name());
+        let to_delete = rank::pods_to_delete(pods, &related, count, self.context.now());
+        let names = to_delete.iter().map(|pod| pod.full_name());
         self.expectations.expect_deletions(key, names, self.context.sim().now());
-        let results = join_all(doomed.iter().map(|pod| self.control.delete(pod))).await;
+        let results = join_all(to_delete.iter().map(|pod| self.control.delete(pod))).await;
         let mut first_error = None;
-        for (pod, result) in doomed.iter().zip(results) {
+        for (pod, result) in to_delete.iter().zip(results) {
             if let Err(error) = result {
                 // A failed delete will never be observed. NotFound is not a failure.
                 self.expectations.named_deletion_observed(key, &pod.full_name());

@@ -118,13 +118,13 @@ impl QuotaController {
     }
 
     fn add(&self, quota: &Value) {
-        let is_unsaid = !is_same(&quota["spec"]["hard"], &quota["status"]["hard"]);
+        let has_spec_changed = !is_same(&quota["spec"]["hard"], &quota["status"]["hard"]);
         let mut limited = quota["status"]["hard"].entries();
         let is_unknown = limited.any(|(name, _)| {
             let used = &quota["status"]["used"][name.as_str()];
             used.is_null() && self.monitors.keys().any(|resource| counts(resource, name.as_str()))
         });
-        let queue = if is_unsaid || is_unknown { &self.priority_queue } else { &self.queue };
+        let queue = if has_spec_changed || is_unknown { &self.priority_queue } else { &self.queue };
         queue.add(ObjectKey::of(quota));
     }
 

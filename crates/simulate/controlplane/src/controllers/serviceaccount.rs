@@ -101,12 +101,12 @@ impl NamespaceDefaults {
         if held["data"] == self.wanted["data"] && described {
             return Ok(());
         }
-        let mut mended = held;
-        mended.set_or_omit(&["data"], &self.wanted["data"]);
-        mended.set(
+        let mut updated = held;
+        updated.set_or_omit(&["data"], &self.wanted["data"]);
+        updated.set(
             &["metadata", "annotations", DESCRIPTION],
             &self.wanted["metadata"]["annotations"][DESCRIPTION],
         );
-        self.client.update(self.resource, &mended).await.map(drop)
+        self.client.update(self.resource, &updated).await.map(drop)
     }
 }

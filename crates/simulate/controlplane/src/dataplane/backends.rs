@@ -62,9 +62,10 @@ pub(super) fn behind(
 ) -> Result<Vec<Backend>, Hop> {
     let name = port["name"].str();
     let mut ready = Vec::new();
-    let mut ending = Vec::new();
+    let mut terminating = Vec::new();
     let mut known = 0;
-    let mut elsewhere = 0;
+    let mut ready_without_port = 0;
+
     for slice in table.slices_of(service) {
         let number = slice["ports"].items().iter().find(|p| p["name"].str() == name);
         for endpoint in slice["endpoints"].items() {
@@ -73,27 +74,29 @@ pub(super) fn behind(
             // An unset condition counts as ready (`discovery/v1.EndpointConditions`).
             let is_ready = conditions["ready"] != false;
             let Some(number) = number else {
-                elsewhere += usize::from(is_ready);
+                ready_without_port += usize::from(is_ready);
                 continue;
             };
             if is_ready {
                 ready.push((endpoint, number["port"].int()));
             } else if conditions["serving"].bool() && conditions["terminating"].bool() {
-                ending.push((endpoint, number["port"].int()));
+                terminating.push((endpoint, number["port"].int()));
             }
         }
     }
+
     if ready.is_empty() && fallback == Fallback::Terminating {
-        ready = ending;
+        ready = terminating;
     }
     if ready.is_empty() {
-        let why = match (known, elsewhere) {
+        let message = match (known, ready_without_port) {
             (0, _) => "it has no endpoint".to_owned(),
             (_, 0) => format!("none of its {known} endpoints is ready"),
             (_, _) => format!("none of its pods has the target of port {}", port["port"].int()),
         };
-        return Err(Hop::of(service, why));
+        return Err(Hop::of(service, message));
     }
+
     let backend = |(endpoint, number): (&Value, i64)| {
         let address = endpoint["addresses"].items().first().map_or("", |address| address.str());
         let target = &endpoint["targetRef"];

@@ -19,21 +19,24 @@ impl Cluster {
             return RouteResult::new(RouteStatus::Refused, vec![no_agent("an Ingress controller")]);
         };
         let Some(found) = route::find(table.served(), host, path) else {
-            let said = format!("no rule for {host}{path}");
-            return RouteResult::new(RouteStatus::NoRule, vec![Hop::new("IngressController", "", "", said)]);
+            let decision = format!("no rule for {host}{path}");
+            return RouteResult::new(
+                RouteStatus::NoRule,
+                vec![Hop::new("IngressController", "", "", decision)],
+            );
         };
         let certificate = certificate(&table, found.ingress, host);
         let backend = &found.backend["service"];
         if backend.is_null() {
             let resource = &found.backend["resource"];
-            let said = format!("{} → {} {}", found.rule, resource["kind"].str(), resource["name"].str());
-            let chain = vec![Hop::of(found.ingress, said)];
+            let decision = format!("{} → {} {}", found.rule, resource["kind"].str(), resource["name"].str());
+            let chain = vec![Hop::of(found.ingress, decision)];
             return RouteResult { certificate, ..RouteResult::new(RouteStatus::Outside, chain) };
         }
         let name = backend["name"].str();
         let wanted = &backend["port"];
-        let said = format!("{} → Service {name}:{}", found.rule, port_text(wanted));
-        let chain = vec![Hop::of(found.ingress, said)];
+        let decision = format!("{} → Service {name}:{}", found.rule, port_text(wanted));
+        let chain = vec![Hop::of(found.ingress, decision)];
         let answer = self.pass_on(&table, found.ingress.namespace(), name, wanted, Fallback::None, chain);
         let status = match answer.status {
             RouteStatus::Refused => RouteStatus::BadGateway,
@@ -92,14 +95,15 @@ impl Cluster {
             return RouteResult::new(RouteStatus::NoEndpoint, chain);
         };
         if service["spec"]["type"] == "ExternalName" {
-            let said = format!("leads out of the cluster to {}", service["spec"]["externalName"].str());
-            chain.push(Hop::of(service, said));
+            let decision = format!("leads out of the cluster to {}", service["spec"]["externalName"].str());
+            chain.push(Hop::of(service, decision));
             return RouteResult::new(RouteStatus::Outside, chain);
         }
         let Some(port) = port(service, wanted) else {
             chain.push(Hop::of(service, format!("it has no port {}", port_text(wanted))));
             return RouteResult::new(RouteStatus::NoEndpoint, chain);
         };
+
         let plane = self.world.data_plane.borrow();
         let reach = |address: &str, number| plane.reach(self.sim.control(), address, number);
         let backends = match behind(table, service, port, fallback, &reach) {
@@ -109,9 +113,11 @@ impl Cluster {
                 return RouteResult::new(RouteStatus::NoEndpoint, chain);
             }
         };
+
         let count = backends.len();
-        let ending = if count == 1 { "" } else { "s" };
-        chain.push(Hop::of(service, format!("{count} endpoint{ending} ready")));
+        let plural = if count == 1 { "" } else { "s" };
+        chain.push(Hop::of(service, format!("{count} endpoint{plural} ready")));
+
         let is_any =
             |matches: fn(&Reachability) -> bool| backends.iter().any(|backend| matches(&backend.reach));
         let status = if is_any(|reach| matches!(reach, Reachability::Answers)) {

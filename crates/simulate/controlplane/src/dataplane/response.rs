@@ -56,22 +56,22 @@ pub struct Hop {
     pub kind: Text,
     pub object: ObjectKey,
     /// The decision, such as `shop.example.com/checkout → Service checkout:http`.
-    pub said: String,
+    pub decision: String,
 }
 
 impl Hop {
-    pub(super) fn new(kind: &str, namespace: &str, name: &str, said: impl Into<String>) -> Self {
-        Self { kind: kind.into(), object: ObjectKey::new(namespace, name), said: said.into() }
+    pub(super) fn new(kind: &str, namespace: &str, name: &str, decision: impl Into<String>) -> Self {
+        Self { kind: kind.into(), object: ObjectKey::new(namespace, name), decision: decision.into() }
     }
 
-    pub(super) fn of(object: &Value, said: impl Into<String>) -> Self {
-        Self::new(object.kind(), object.namespace(), object.name(), said)
+    pub(super) fn of(object: &Value, decision: impl Into<String>) -> Self {
+        Self::new(object.kind(), object.namespace(), object.name(), decision)
     }
 }
 
 impl fmt::Display for Hop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}: {}", self.kind, self.object, self.said)
+        write!(f, "{} {}: {}", self.kind, self.object, self.decision)
     }
 }
 
@@ -124,8 +124,8 @@ impl RouteResult {
         let last = self.chain.last().map_or_else(|| "nothing is there".to_owned(), ToString::to_string);
         let broken = self.backends.iter().find_map(|backend| match &backend.reach {
             Reachability::Answers => None,
-            Reachability::Refuses(why) | Reachability::Silent(why) => {
-                Some(format!("{}: {why}", backend.address))
+            Reachability::Refuses(reason) | Reachability::Silent(reason) => {
+                Some(format!("{}: {reason}", backend.address))
             }
         });
         match broken {

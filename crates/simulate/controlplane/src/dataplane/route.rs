@@ -27,6 +27,7 @@ pub(super) fn find<'a>(
     let mut best: Option<(Rank, &str, Match<'a>)> = None;
     let mut offer = |rank: Rank, found: Match<'a>| {
         let created = found.ingress["metadata"]["creationTimestamp"].str();
+        // Of equal matches, the older Ingress wins.
         let is_better = best
             .as_ref()
             .is_none_or(|(other, since, _)| rank > *other || (rank == *other && created < *since));
@@ -34,30 +35,34 @@ pub(super) fn find<'a>(
             best = Some((rank, created, found));
         }
     };
+
     for ingress in ingresses {
-        let mut knows_host = false;
+        let mut has_host = false;
         for rule in ingress["spec"]["rules"].items() {
-            let of_rule = rule["host"].str();
-            let Some(fit) = host_fits(of_rule, host) else { continue };
-            knows_host = true;
-            for of_path in rule["http"]["paths"].items() {
-                let wanted = of_path["path"].as_str().unwrap_or("/");
-                let is_exact = of_path["pathType"] == "Exact";
-                if if is_exact { wanted == path } else { has_prefix(path, wanted) } {
+            let rule_host = rule["host"].str();
+            let Some(fit) = host_fits(rule_host, host) else { continue };
+            has_host = true;
+            for path_rule in rule["http"]["paths"].items() {
+                let rule_path = path_rule["path"].as_str().unwrap_or("/");
+                let is_exact = path_rule["pathType"] == "Exact";
+                let matches = if is_exact { rule_path == path } else { has_prefix(path, rule_path) };
+                if matches {
                     // Any matching path takes precedence over a default backend.
-                    let rank = Rank { host: fit, length: wanted.len() + 1, is_exact };
-                    let shown = if of_rule.is_empty() { "*" } else { of_rule };
-                    let rule = format!("{shown}{wanted}");
-                    offer(rank, Match { ingress, backend: &of_path["backend"], rule });
+                    let rank = Rank { host: fit, length: rule_path.len() + 1, is_exact };
+                    let shown = if rule_host.is_empty() { "*" } else { rule_host };
+                    let rule = format!("{shown}{rule_path}");
+                    offer(rank, Match { ingress, backend: &path_rule["backend"], rule });
                 }
             }
         }
+
         let default = &ingress["spec"]["defaultBackend"];
-        if !default.is_null() && (knows_host || ingress["spec"]["rules"].is_empty()) {
-            let rank = Rank { host: 0, length: 0, is_exact: knows_host };
+        if !default.is_null() && (has_host || ingress["spec"]["rules"].is_empty()) {
+            let rank = Rank { host: 0, length: 0, is_exact: has_host };
             offer(rank, Match { ingress, backend: default, rule: "default backend".to_owned() });
         }
     }
+
     best.map(|(.., found)| found)
 }
 
@@ -102,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rule_that_fits_best_is_taken() {
+    fn the_most_specific_rule_wins() {
         let shop = value!([
             {"host": "shop.example", "http": {"paths": [
                 path("/", "Prefix", "web"), path("/api", "Prefix", "api"), path("/api", "Exact", "index"),

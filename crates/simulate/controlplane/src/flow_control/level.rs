@@ -124,15 +124,15 @@ impl PriorityLevel {
         if queues == 0 { u64::MAX } else { share.min(u64::from(nominal) / hand_size).max(1) }
     }
 
-    /// Waits for seats. Returns `None` if the level has no room for the request, or no seats within `patience`.
-    pub(crate) async fn acquire(self: &Rc<Self>, flow: u64, width: u32, patience: Duration) -> Option<Seats> {
+    /// Waits for seats. Returns `None` if the level has no room for the request, or no seats within `timeout`.
+    pub(crate) async fn acquire(self: &Rc<Self>, flow: u64, width: u32, timeout: Duration) -> Option<Seats> {
         let now = self.ctx.now();
         let (place, turn) = self.state.borrow_mut().arrive(now, flow, width)?;
         let seats = Seats { level: self.clone(), place };
         if let Some(turn) = turn {
             self.state.borrow_mut().dispatch(now);
             // The place shows whether it was dispatched.
-            let _ = self.ctx.timeout(patience, turn).await;
+            let _ = self.ctx.timeout(timeout, turn).await;
         }
         seats.place.started.get().map(|_| seats)
     }

@@ -185,6 +185,7 @@ impl Container {
         let draw = |site: &'static str, span: crate::behaviour::DurationRange| {
             ctx.choose_duration(site, entity, span.min, span.max)
         };
+
         let end = match behaviour.course {
             ExitBehaviour::Forever => None,
             ExitBehaviour::Exits { after, code } => {
@@ -195,20 +196,27 @@ impl Container {
                 Some((now + draw("container-run", after), ContainerExit { code: 137, reason: "OOMKilled" }))
             }
             ExitBehaviour::Hangs { after } => {
+                // Only a liveness probe notices a hang, after failureThreshold periods.
                 let probe = &self.spec["livenessProbe"];
                 (!probe.is_null()).then(|| {
                     let period = probe["periodSeconds"].as_i64().unwrap_or(10).unsigned_abs();
                     let failures = probe["failureThreshold"].as_i64().unwrap_or(3).unsigned_abs();
-                    let found = Duration::from_secs(period * failures);
-                    (now + draw("container-run", after) + found, ContainerExit { code: 137, reason: "Error" })
+                    let detection_time = Duration::from_secs(period * failures);
+                    (
+                        now + draw("container-run", after) + detection_time,
+                        ContainerExit { code: 137, reason: "Error" },
+                    )
                 })
             }
         };
+
+        // A container that reaches its memory limit is killed, unless it exits first.
         self.usage = behaviour.usage;
         let limit = Quantity::of(&self.spec["resources"]["limits"]["memory"]).unwrap_or_default().value();
         let killed = behaviour.usage.memory.reaches(limit).filter(|_| limit > 0);
         let killed = killed.map(|after| (now + after, ContainerExit { code: 137, reason: "OOMKilled" }));
         let end = end.into_iter().chain(killed).min_by_key(|(at, _)| *at);
+
         let probe = &self.spec["readinessProbe"];
         let ready_at = if probe.is_null() {
             Some(now)
@@ -218,6 +226,7 @@ impl Container {
                 now + draw("container-ready", span).max(delay)
             })
         };
+
         let since = Time::from_nanos(ctx.wall());
         self.id = container_id(&format!("{entity} {}", since.as_nanos()));
         self.state = ContainerState::Running { since, started: now, end, ready_at };

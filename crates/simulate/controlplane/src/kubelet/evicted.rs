@@ -28,7 +28,7 @@ impl PodWorker {
         let containers = self.containers.borrow();
         let amounts =
             containers.iter().map(|c| (c.name.clone(), used(c, resource, now), requested(c, resource)));
-        amounts.filter(|(_, used, asked)| used > asked).collect()
+        amounts.filter(|(_, used, request)| used > request).collect()
     }
 
     /// Returns a container that exceeds its ephemeral storage limit, and the limit.

@@ -193,11 +193,11 @@ fn choose(workers: &[Rc<PodWorker>], shortage: &Shortage, now: Instant) -> Optio
         bytes(shortage.threshold),
         bytes(shortage.available),
     );
-    for (name, used, asked) in first.excesses(resource, now) {
+    for (name, used, request) in first.excesses(resource, now) {
         message.push_str(&format!(
             "Container {name} was using {}, request is {}, has larger consumption of {}. ",
             bytes(used),
-            bytes(asked),
+            bytes(request),
             resource.name()
         ));
     }

@@ -22,8 +22,8 @@ impl PodWorker {
         // A support bundle may have redacted the registry in the name of a working image.
         let has_started =
             || self.kubelet.world.stand_ins().is_some_and(|copy| copy.has_started_image(&container.image));
-        if let Some(why) = name_error(&container.image).filter(|_| !has_started()) {
-            self.record_event(container, EventType::Warning, "InspectFailed", &why);
+        if let Some(invalid_name) = name_error(&container.image).filter(|_| !has_started()) {
+            self.record_event(container, EventType::Warning, "InspectFailed", &invalid_name);
             self.record_event(container, EventType::Warning, "Failed", "Error: InvalidImageName");
             self.set_waiting(at, "InvalidImageName");
             while !self.is_ending() {
@@ -85,8 +85,8 @@ impl PodWorker {
 
 /// Validates an image name and returns the kubelet's error message, if any.
 fn name_error(image: &str) -> Option<String> {
-    let why = reference_error(image)?;
-    Some(format!("Failed to apply default image tag {image:?}: couldn't parse image name {image:?}: {why}"))
+    let error = reference_error(image)?;
+    Some(format!("Failed to apply default image tag {image:?}: couldn't parse image name {image:?}: {error}"))
 }
 
 fn reference_error(image: &str) -> Option<String> {
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_no_registry_could_have_are_told() {
+    fn invalid_image_names_are_reported() {
         for image in [
             "nginx",
             "nginx:1.27",
@@ -129,7 +129,7 @@ mod tests {
         ] {
             assert_eq!(name_error(image), None, "{image}");
         }
-        for (image, why) in [
+        for (image, expected) in [
             ("Nginx", "invalid reference format: repository name (library/Nginx) must be lowercase"),
             ("team/Web:1", "invalid reference format: repository name (team/Web) must be lowercase"),
             ("nginx: 1.27", "invalid reference format"),
@@ -139,7 +139,7 @@ mod tests {
             ("registry.example/<tag>", "invalid reference format"),
         ] {
             assert!(
-                name_error(image).is_some_and(|said| said.ends_with(why)),
+                name_error(image).is_some_and(|message| message.ends_with(expected)),
                 "{image}: {:?}",
                 name_error(image)
             );

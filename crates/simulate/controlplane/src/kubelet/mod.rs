@@ -71,8 +71,8 @@ impl NodeConfig {
 }
 
 /// Returns the reason and message of a failed admission predicate (`pkg/kubelet/lifecycle/predicate.go`).
-fn failed(predicate: &str, why: &str) -> (String, String) {
-    (predicate.to_owned(), format!("Predicate {predicate} failed: {why}"))
+fn failed(predicate: &str, detail: &str) -> (String, String) {
+    (predicate.to_owned(), format!("Predicate {predicate} failed: {detail}"))
 }
 
 /// Shared by the tasks of the process.
@@ -111,12 +111,14 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
     if let Some(model) = world.capacity.get() {
         ctx.sleep_until(model.kubelet_start(number)).await;
     }
+
     // The containers of a dormant kubelet have survived its crash.
     world.data_plane.borrow_mut().sockets.open_deferred(&config.name);
     let agent = format!("kubelet/{}", config.name);
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
     let pressure = Pressure::new(&config.conditions);
     let machine = MachineInfo::new(&config, number);
+
     // The first kubelet of a restored node stands for one that has run all along, and knows what is stored.
     let takes_over = world.has_fast_paths() && ctx.incarnation() == 1;
     let stored = takes_over.then(|| world.snapshot().get("nodes", "", &config.name).cloned()).flatten();
@@ -130,6 +132,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         Some(node) => node,
         None => Box::pin(node::register(&ctx, &client, &config, &machine, &pressure)).await,
     };
+
     let idle = world.idle.of(&config.name);
     let feed = PodFeed::open(&world, &idle);
     let dormancy = match feed.as_ref().filter(|_| was_registered) {
@@ -143,6 +146,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         }
         None => (world.snapshot(), None, None, None),
     };
+
     let kubelet = Rc::new(Kubelet {
         ctx: ctx.clone(),
         client,
@@ -161,6 +165,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         number,
     });
     let _workers = WorkersGuard(kubelet.clone());
+
     ctx.spawn("lease", node::renew_lease(kubelet.clone(), was_registered, lease));
     if takes_over || feed.is_some() {
         kubelet.adopt_stored_pods(&state, takes_over, feed.is_some());
@@ -169,8 +174,11 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
     if feed.is_none() {
         kubelet.start_watch();
     }
+
     ctx.spawn("node-status", node::report_status(kubelet.clone(), was_registered, status));
     ctx.spawn("eviction", eviction::manage(kubelet.clone(), eviction));
+
+    // When the feed of pod changes ends, the kubelet goes on with an ordinary watch.
     if let Some(feed) = feed {
         while let Some(changes) = feed.next().await {
             for change in &changes {
@@ -179,6 +187,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         }
         kubelet.start_watch();
     }
+
     let known = kubelet.admitted();
     let pods = kubelet.pods.get().expect("the watch has begun");
     pods.informer().wait_for_sync().await;
@@ -271,20 +280,20 @@ impl Kubelet {
 
     /// Returns why the node rejects a pod, if it does.
     fn admission_rejection(&self, pod: &Value) -> Option<AdmissionRejection> {
-        let pressed = self.pressure.refuses(pod).map(|why| (EVICTED.to_owned(), why));
+        let under_pressure = self.pressure.refuses(pod).map(|detail| (EVICTED.to_owned(), detail));
         let admitted = self.admitted();
         let full = || {
             let reason = self.overflow(pod, &admitted)?;
-            let why = format!("Node didn't have enough resource: {}", &reason["OutOf".len()..]);
-            Some((reason, why))
+            let detail = format!("Node didn't have enough resource: {}", &reason["OutOf".len()..]);
+            Some((reason, detail))
         };
         let taken = || {
             // The first pod gets the port; pods that are not admitted yet hold none.
             let running = admitted.iter().filter(|other| !crate::machinery::is_pod_terminal(other));
             ports_clash(pod, running).then(|| failed("NodePorts", NO_PORTS))
         };
-        let (reason, why) = pressed.or_else(full).or_else(taken)?;
-        Some(AdmissionRejection { reason, message: format!("Pod was rejected: {why}") })
+        let (reason, detail) = under_pressure.or_else(full).or_else(taken)?;
+        Some(AdmissionRejection { reason, message: format!("Pod was rejected: {detail}") })
     }
 
     /// Returns why a pod's node selector or affinity excludes this node. Labels change, so the API server's
@@ -296,8 +305,8 @@ impl Kubelet {
         let node = self.client.get(&NODES, "", &self.config.name).await.ok()?;
         let fits = matches_node(pod, &node);
         self.node.replace(node);
-        let (reason, why) = failed("NodeAffinity", NO_MATCH);
-        (!fits).then(|| AdmissionRejection { reason, message: format!("Pod was rejected: {why}") })
+        let (reason, detail) = failed("NodeAffinity", NO_MATCH);
+        (!fits).then(|| AdmissionRejection { reason, message: format!("Pod was rejected: {detail}") })
     }
 
     /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).

@@ -32,7 +32,7 @@ const HEALTHY: [Condition; 4] = [
     ("PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
     ("Ready", "True", "KubeletReady", "kubelet is posting ready status"),
 ];
-const TROUBLED: [Condition; 4] = [
+const UNHEALTHY: [Condition; 4] = [
     ("MemoryPressure", "True", "KubeletHasInsufficientMemory", "kubelet has insufficient memory available"),
     ("DiskPressure", "True", "KubeletHasDiskPressure", "kubelet has disk pressure"),
     ("PIDPressure", "True", "KubeletHasInsufficientPID", "kubelet has insufficient PID available"),
@@ -41,9 +41,9 @@ const TROUBLED: [Condition; 4] = [
 
 /// Returns the desired conditions.
 fn wanted(pressure: &Pressure) -> [Condition; 4] {
-    let trouble =
-        |kind: &str| TROUBLED.into_iter().find(|(known, ..)| *known == kind && pressure.is_on(kind));
-    HEALTHY.map(|healthy| trouble(healthy.0).unwrap_or(healthy))
+    let unhealthy =
+        |kind: &str| UNHEALTHY.into_iter().find(|(known, ..)| *known == kind && pressure.is_on(kind));
+    HEALTHY.map(|healthy| unhealthy(healthy.0).unwrap_or(healthy))
 }
 
 /// Returns whether a Node has the desired conditions.

@@ -54,8 +54,8 @@ fn describe(container: &Container, now: Instant) -> Value {
     status.set_or_omit(&["containerID"], &container.id);
     // An adopted container keeps the fields that are not simulated: image digest, mounts and user.
     for (key, known) in container.found.entries() {
-        let is_told_better = matches!(key.as_str(), "image" | "imageID") && !known.is_empty();
-        if is_told_better || status.get(key.as_str()).is_none() {
+        let keeps_adopted = matches!(key.as_str(), "image" | "imageID") && !known.is_empty();
+        if keeps_adopted || status.get(key.as_str()).is_none() {
             status.set(&[key.as_str()], known);
         }
     }
@@ -65,7 +65,7 @@ fn describe(container: &Container, now: Instant) -> Value {
 /// Returns the status of an adopted pod that has not changed since. Only readiness is corrected, if another
 /// component changed it.
 pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
-    let set_right = |condition: &Value| {
+    let corrected = |condition: &Value| {
         let is_same = |known: &&Value| known["type"] == condition["type"];
         let known = found["conditions"].items().iter().find(is_same);
         match known.filter(|known| OWNED.iter().any(|kind| known["type"] == *kind)) {
@@ -76,7 +76,7 @@ pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
         }
     };
     let mut status = Value::map();
-    status.set_or_omit(&["conditions"], pod.conditions().iter().map(set_right).collect::<Value>());
+    status.set_or_omit(&["conditions"], pod.conditions().iter().map(corrected).collect::<Value>());
     status
 }
 
@@ -95,9 +95,9 @@ fn is_condition(condition: &Value, [status, reason, message]: [&str; 3], generat
 /// Computes the status, keeping the transition times of conditions that do not change.
 pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
     let StatusInputs { pod, containers, phase, now, .. } = report;
-    let (ephemeral, lasting): (Vec<&Container>, Vec<&Container>) =
+    let (ephemeral, regular): (Vec<&Container>, Vec<&Container>) =
         containers.iter().partition(|c| c.is_ephemeral);
-    let (init, main): (Vec<&Container>, Vec<&Container>) = lasting.into_iter().partition(|c| c.is_init);
+    let (init, main): (Vec<&Container>, Vec<&Container>) = regular.into_iter().partition(|c| c.is_init);
     let unready: Vec<&str> = main.iter().filter(|c| !c.is_ready(*now)).map(|c| &*c.name).collect();
     let uninitialised: Vec<&str> = init
         .iter()
@@ -110,7 +110,8 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
         })
         .map(|c| &*c.name)
         .collect();
-    let is_over = matches!(*phase, "Succeeded" | "Failed");
+
+    let is_terminal = matches!(*phase, "Succeeded" | "Failed");
     let gates = pod["spec"]["readinessGates"].items();
     let gated = gates.iter().any(|gate| pod.condition(gate["conditionType"].str())["status"] != "True");
     let ready = |blocked: bool| match () {
@@ -125,39 +126,23 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
         }
         () => ("True", None),
     };
-    let initialised = if uninitialised.is_empty() || is_over {
+
+    let initialised = if uninitialised.is_empty() || is_terminal {
         ("True", None)
     } else {
         let message = format!("containers with incomplete status: [{}]", uninitialised.join(" "));
         ("False", Some(("ContainersNotInitialized", message)))
     };
-    let sandbox = if report.sandbox && !is_over { "True" } else { "False" };
-    let judged = [(sandbox, None), initialised, ready(gated), ready(false)];
+
+    let sandbox = if report.sandbox && !is_terminal { "True" } else { "False" };
+    let states = [(sandbox, None), initialised, ready(gated), ready(false)];
     let generation = pod.generation();
-    let conditions = OWNED.iter().zip(judged).map(|(kind, (status, why))| {
-        let before = pod.condition(kind);
+    let conditions = OWNED.iter().zip(states).map(|(kind, (status, cause))| {
         let (reason, message) =
-            why.as_ref().map_or(("", ""), |(reason, message)| (*reason, message.as_str()));
-        if is_condition(before, [status, reason, message], generation) {
-            return before.clone();
-        }
-        let since: Value = if before["status"] == status {
-            before["lastTransitionTime"].clone()
-        } else {
-            report.wall.into()
-        };
-        let text = |text: &str| (!text.is_empty()).then(|| Value::from(text));
-        let fields = [
-            ("lastProbeTime", Some(Value::Null)),
-            ("lastTransitionTime", Some(since)),
-            ("message", text(message)),
-            ("observedGeneration", Some(generation.into())),
-            ("reason", text(reason)),
-            ("status", text(status)),
-            ("type", text(kind)),
-        ];
-        map_of(fields)
+            cause.as_ref().map_or(("", ""), |(reason, message)| (*reason, message.as_str()));
+        pod_condition(report, kind, [status, reason, message])
     });
+
     let foreign = pod.conditions().iter().filter(|c| !OWNED.iter().any(|kind| c["type"] == *kind));
     let statuses = |of: &[&Container]| of.iter().map(|c| container_status(c, *now)).collect::<Value>();
     let optional = |of: &[&Container]| (!of.is_empty()).then(|| statuses(of));
@@ -175,6 +160,29 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
         ("podIPs", report.sandbox.then(|| report.pod_ips.clone())),
         ("startTime", Some(report.start_time.clone())),
     ])
+}
+
+/// Builds one of the kubelet's conditions, reusing the pod's own if it is the same.
+fn pod_condition(report: &StatusInputs<'_>, kind: &str, [status, reason, message]: [&str; 3]) -> Value {
+    let generation = report.pod.generation();
+    let before = report.pod.condition(kind);
+    if is_condition(before, [status, reason, message], generation) {
+        return before.clone();
+    }
+
+    let since: Value =
+        if before["status"] == status { before["lastTransitionTime"].clone() } else { report.wall.into() };
+    let text = |text: &str| (!text.is_empty()).then(|| Value::from(text));
+    let fields = [
+        ("lastProbeTime", Some(Value::Null)),
+        ("lastTransitionTime", Some(since)),
+        ("message", text(message)),
+        ("observedGeneration", Some(generation.into())),
+        ("reason", text(reason)),
+        ("status", text(status)),
+        ("type", text(kind)),
+    ];
+    map_of(fields)
 }
 
 /// Builds a map of the fields that are present.

@@ -100,13 +100,14 @@ impl PodWorker {
         let status = &pod["status"];
         let is_restart = kubelet.ctx.incarnation() > 1;
         let wall = Time::from_nanos(kubelet.ctx.wall());
+
         let has_begun = !status["startTime"].is_null();
         if has_begun {
             let policy = pod["spec"]["restartPolicy"].str();
             let lists = ["initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses"];
-            for one in lists.iter().flat_map(|list| status[*list].items()) {
-                if let Some(container) = containers.iter_mut().find(|c| one["name"] == *c.name) {
-                    container.adopt(one, (now, wall), policy);
+            for container_status in lists.iter().flat_map(|list| status[*list].items()) {
+                if let Some(container) = containers.iter_mut().find(|c| container_status["name"] == *c.name) {
+                    container.adopt(container_status, (now, wall), policy);
                     if is_restart {
                         let behaviour =
                             kubelet.world.behaviours.borrow().of(pod, &container.spec, container.is_init);
@@ -116,15 +117,17 @@ impl PodWorker {
                 }
             }
         }
+
         let start_time = status["startTime"].as_time().unwrap_or(wall);
         // A restarted kubelet finishes starting its pods, and so does one that adopts a pod that was just
         // being created.
-        let is_being_made =
+        let is_being_created =
             wall.since(start_time) < MAKING_MAX && containers.iter().all(Container::is_being_created);
-        let is_adopted = has_begun && !(status["phase"] == "Pending" && (is_restart || is_being_made));
+        let is_adopted = has_begun && !(status["phase"] == "Pending" && (is_restart || is_being_created));
         if has_begun && !is_adopted && !is_restart {
             containers = containers_of(pod);
         }
+
         let address = status["podIP"].as_str().map_or_else(|| kubelet.address(), str::to_owned);
         let was_admitted = is_adopted || has_begun && !is_restart;
         let refused = if was_admitted { None } else { kubelet.admission_rejection(pod) };
@@ -132,6 +135,7 @@ impl PodWorker {
         if has_old_volumes {
             kubelet.volumes.one_more_unknown();
         }
+
         Rc::new(Self {
             kubelet: kubelet.clone(),
             pod: RefCell::new(pod.clone()),
@@ -201,7 +205,9 @@ impl PodWorker {
         if is_pod_terminal(&self.pod()) && !self.pod().is_deleting() {
             return self.wait_for_deletion().await;
         }
+
         if !self.is_adopted {
+            // Rare paths are boxed, so that they do not enlarge the future of every pod.
             if let Some(refusal) = Box::pin(self.kubelet.misplacement(&self.pod())).await {
                 return Box::pin(self.refuse(&refusal)).await;
             }
@@ -209,6 +215,7 @@ impl PodWorker {
                 return Box::pin(self.finish()).await;
             }
         }
+
         loop {
             if self.is_forgotten.get() {
                 return;
@@ -216,16 +223,19 @@ impl PodWorker {
             if self.pod().is_deleting() {
                 return Box::pin(self.finish()).await;
             }
+
             self.end_if_overdue();
             let reason = self.evicted.borrow().as_ref().map(|(reason, _)| *reason);
             if let Some(reason) = reason {
-                let own = self.pod()["spec"]["terminationGracePeriodSeconds"].int().unsigned_abs();
-                self.stop(if reason == EVICTED { EVICTION_GRACE } else { Duration::from_secs(own) }).await;
+                let grace_s = self.pod()["spec"]["terminationGracePeriodSeconds"].int().unsigned_abs();
+                self.stop(if reason == EVICTED { EVICTION_GRACE } else { Duration::from_secs(grace_s) })
+                    .await;
                 self.close_sockets();
                 self.unmount().await;
                 self.report().await;
                 return self.wait_for_deletion().await;
             }
+
             self.add_ephemeral();
             self.step();
             self.open_sockets();
@@ -236,6 +246,7 @@ impl PodWorker {
                     continue;
                 }
             }
+
             if self.has_ended() {
                 self.close_sockets();
                 self.unmount().await;
@@ -358,6 +369,7 @@ impl PodWorker {
         let pod = self.pod();
         let policy = pod["spec"]["restartPolicy"].str();
         let mut containers = self.containers.borrow_mut();
+
         for container in containers.iter_mut() {
             match container.state.clone() {
                 ContainerState::Waiting { due: Some(due), .. } | ContainerState::Frozen(_, Some(due))
@@ -393,10 +405,16 @@ impl PodWorker {
                 _ => {}
             }
         }
-        // An init container lets the next one start when it is done, or when it runs if it is a sidecar.
+
+        self.schedule_starts(&mut containers, now);
+    }
+
+    /// Sets the start time of the containers that may start next. An init container lets the next one start when
+    /// it is done, or when it runs if it is a sidecar.
+    fn schedule_starts(&self, containers: &mut [Container], now: Instant) {
         let mut may_start = true;
         let delay = self.draw("container-start", START_MIN, START_MAX);
-        for container in containers.iter_mut() {
+        for container in containers {
             let is_unstarted = matches!(
                 container.state,
                 ContainerState::Waiting { due: None, reason: "PodInitializing" | "ContainerCreating" }

@@ -16,9 +16,23 @@ pub fn is_pod_active(pod: &Value) -> bool {
     !is_pod_terminal(pod) && !pod.is_deleting()
 }
 
+/// Returns whether a pod is being deleted but has not finished yet.
+pub(crate) fn is_pod_terminating(pod: &Value) -> bool {
+    pod.is_deleting() && !is_pod_terminal(pod)
+}
+
 /// Returns whether a pod's condition `Ready` is true.
 pub fn is_pod_ready(pod: &Value) -> bool {
     pod.condition("Ready")["status"] == "True"
+}
+
+/// Returns a list of conditions with one replaced, or added at its end.
+pub(crate) fn with_condition(conditions: &Value, condition: &Value) -> Value {
+    let present = conditions.items();
+    let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
+    let replaced =
+        present.iter().map(|c| if c["type"] == condition["type"] { condition.clone() } else { c.clone() });
+    replaced.chain(is_new.then(|| condition.clone())).collect()
 }
 
 /// Returns the time since when a pod is ready, if it is and the time is known.

@@ -48,7 +48,7 @@ struct Link {
     session: Rc<RefCell<Weak<Session>>>,
     streams: RefCell<BTreeMap<u64, Stream>>,
     next: Cell<u64>,
-    heard: Cell<Instant>,
+    last_received: Cell<Instant>,
     broken: Cell<bool>,
     broke: Notify,
 }
@@ -126,7 +126,7 @@ impl Transport {
             session: Rc::default(),
             streams: RefCell::default(),
             next: Cell::new(1),
-            heard: Cell::new(self.ctx.now()),
+            last_received: Cell::new(self.ctx.now()),
             broken: Cell::new(false),
             broke: Notify::named("connection-broken"),
         });
@@ -154,18 +154,20 @@ impl Transport {
             // Connecting is rare, and would enlarge the future of every request.
             None => Box::pin(self.connect()).await?,
         };
+
         let mut session = None;
         if purpose != Purpose::Watch && link.session().is_some() {
             let hops = if matches!(request.verb, Verb::Get | Verb::List) { READ_HOPS } else { WRITE_HOPS };
             self.ctx.sleep(link.connection.draw_latency() * hops).await;
             session = link.session();
         }
+
         let id = link.next.replace(link.next.get() + 1);
         let request = request.clone();
         let by_reflector = purpose != Purpose::Answer;
         if let Some(session) = session.take() {
             if let Poll::Ready(response) = session.respond_now(id, request, by_reflector) {
-                link.heard.set(self.ctx.now());
+                link.last_received.set(self.ctx.now());
                 return Ok((response.ok_or(TransportError::Lost)?, None));
             }
         } else {
@@ -175,12 +177,13 @@ impl Transport {
                 return Err(TransportError::Lost);
             }
         }
-        let (answer, answered) = oneshot::channel();
+
+        let (response_sender, response_receiver) = oneshot::channel();
         let (events, received) =
             (purpose == Purpose::Watch).then(|| channel("watch-events", STREAM_BUFFER_MAX)).unzip();
-        link.streams.borrow_mut().insert(id, Stream::Waiting(answer, events));
+        link.streams.borrow_mut().insert(id, Stream::Waiting(response_sender, events));
         let guard = Cancel { link, id };
-        let response = answered.await.map_err(|_| TransportError::Lost)?;
+        let response = response_receiver.await.map_err(|_| TransportError::Lost)?;
         let events = received.map(|receiver| Events {
             receiver: RefCell::new(receiver),
             batch: RefCell::default(),
@@ -245,7 +248,7 @@ impl Events {
 
 async fn read(ctx: Ctx, link: Rc<Link>) {
     while let Ok(message) = link.connection.recv().await {
-        link.heard.set(ctx.now());
+        link.last_received.set(ctx.now());
         match message.take::<ServerFrame>().receive(&ctx) {
             ServerFrame::Response { id, response } => {
                 let waiting = link.streams.borrow_mut().remove(&id);
@@ -280,27 +283,29 @@ async fn watch_health(ctx: Ctx, link: Rc<Link>) {
         if world.has_fast_paths() && link.connection.is_clear() {
             futures_util::future::select(pin!(ctx.disturbance()), pin!(link.broke.notified())).await;
             // Every ping until now would have been answered.
-            let pings = whole_periods(ctx.now().since(link.heard.get()), HTTP2_READ_IDLE);
-            link.heard.set(link.heard.get() + HTTP2_READ_IDLE * pings);
+            let pings = whole_periods(ctx.now().since(link.last_received.get()), HTTP2_READ_IDLE);
+            link.last_received.set(link.last_received.get() + HTTP2_READ_IDLE * pings);
             continue;
         }
         if world.idle.wait_until_active(ctx.now()).await {
-            link.heard.set(ctx.now());
+            link.last_received.set(ctx.now());
         }
         // Responses to the requests that an idle node skips count as received.
-        let heard =
-            world.idle.last_renewal(node, ctx.now()).map_or(link.heard.get(), |of| of.max(link.heard.get()));
-        let idle_until = heard + HTTP2_READ_IDLE;
+        let last_received = world
+            .idle
+            .last_renewal(node, ctx.now())
+            .map_or(link.last_received.get(), |of| of.max(link.last_received.get()));
+        let idle_until = last_received + HTTP2_READ_IDLE;
         if ctx.now() < idle_until {
             ctx.sleep_until(idle_until).await;
             continue;
         }
-        let asked = ctx.now();
+        let pinged_at = ctx.now();
         if link.connection.send(ClientFrame::Ping, "ping").is_err() {
             break;
         }
         ctx.sleep(HTTP2_PING_TIMEOUT).await;
-        if link.heard.get() < asked {
+        if link.last_received.get() < pinged_at {
             ctx.trace("connection-dead", &ctx.process_name(), || "no answer to a ping".to_owned());
             break;
         }

@@ -138,18 +138,18 @@ impl<'a> PreFilter<'a> {
     /// Visits each requested resource that a node lacks, with whether even the empty node does
     /// (`noderesources/fit.go`).
     fn each_shortage(&self, node: &NodeInfo, mut visit: impl FnMut(&str, bool)) {
-        let asked = &self.requests.stated;
+        let requested = &self.requests.stated;
         let has = &node.allocatable;
         let used = &node.requested.stated;
-        let mut compare = |name: &str, asked: i64, has: i64, used: i64| {
-            if asked != 0 && asked > has - used {
-                visit(name, asked > has);
+        let mut compare = |name: &str, requested: i64, has: i64, used: i64| {
+            if requested != 0 && requested > has - used {
+                visit(name, requested > has);
             }
         };
-        compare("cpu", asked.cpu, has.cpu, used.cpu);
-        compare("memory", asked.memory, has.memory, used.memory);
-        for (name, asked) in &asked.others {
-            compare(name.as_str(), *asked, has.other(name.as_str()), used.other(name.as_str()));
+        compare("cpu", requested.cpu, has.cpu, used.cpu);
+        compare("memory", requested.memory, has.memory, used.memory);
+        for (name, requested) in &requested.others {
+            compare(name.as_str(), *requested, has.other(name.as_str()), used.other(name.as_str()));
         }
     }
 

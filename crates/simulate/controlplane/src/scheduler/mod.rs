@@ -22,7 +22,7 @@ use crate::kinds::{
 };
 use crate::machinery::{
     ApiError, Client, DeleteOptions, EventType, Informer, ListScope, Lister, Notification, Transport,
-    is_pod_terminal,
+    is_pod_terminal, with_condition,
 };
 use apiserver::{Request, Verb};
 use cache::SchedulerCache;
@@ -64,7 +64,7 @@ type Nominated = BTreeMap<NodeId, Vec<Value>>;
 
 /// Why a pod fits on no node, and what preemption can do about it.
 struct Unschedulable {
-    why: String,
+    message: String,
     /// `None` if preemption was not tried.
     preemption: Option<Result<Candidate, Reasons>>,
 }
@@ -116,6 +116,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
         ignores_bound_pods: Cell::new(ctx.world::<crate::World>().has_fast_paths()),
         client,
     });
+
     let handler = scheduler.clone();
     scheduler.nodes.informer().handle(move |n| handler.node_changed(n));
     let handler = scheduler.clone();
@@ -124,6 +125,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
         let handler = scheduler.clone();
         lister.informer().handle(move |_| handler.queue.retry_after(Change::Storage));
     }
+
     for lister in [
         &scheduler.pods,
         &scheduler.nodes,
@@ -137,6 +139,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
     ] {
         lister.informer().wait_for_sync().await;
     }
+
     loop {
         let (pod, moves) = scheduler.queue.next().await;
         scheduler.schedule(pod, moves).await;
@@ -244,8 +247,9 @@ impl Scheduler {
         if let Some(problem) = volumes.problem() {
             let mut reasons = Reasons::default();
             reasons.add(preempt::NOT_HELPFUL, all.len());
-            return Err(Unschedulable { why: problem.to_owned(), preemption: Some(Err(reasons)) });
+            return Err(Unschedulable { message: problem.to_owned(), preemption: Some(Err(reasons)) });
         }
+
         let matching = cache.matching(pod);
         let mut filter = PreFilter::new(pod, &cache, &matching, volumes);
         let claimed = self.nominated_elsewhere(pod, &cache);
@@ -254,10 +258,14 @@ impl Scheduler {
             // Capacity reserved for a nominated pod of higher priority is not given to another.
             claimed.get(&node.id).map_or(Ok(()), |others| filter.check(&node.with(others)))
         };
+
+        // A pod that has preempted others tries the node that it freed first.
         let nominated = cache.node(pod["status"]["nominatedNodeName"].str());
         if let Some(node) = nominated.filter(|node| check(node).is_ok()) {
             return Ok((node.name().to_owned(), volumes.bindings(node)));
         }
+
+        // In a large cluster, the search stops at a share of the nodes (`percentageOfNodesToScore`).
         let start = self.next_start.get() % all.len().max(1);
         let enough = order::feasible_enough(all.len());
         let mut feasible = Vec::with_capacity(enough);
@@ -271,11 +279,13 @@ impl Scheduler {
                 feasible.push(&cache.entries()[id]);
             }
         }
+
         // Every node gets the same chance to be evaluated.
         self.next_start.set((start + evaluated) % all.len().max(1));
         if feasible.is_empty() {
             return Err(self.diagnose(&mut filter, &claimed));
         }
+
         let scores = score::scores(&filter, &feasible, || self.default_selector(pod));
         let node = feasible[self.pick(pod, &scores)];
         Ok((node.name().to_owned(), volumes.bindings(node)))
@@ -286,7 +296,7 @@ impl Scheduler {
         let pod = filter.incoming.pod;
         let cache = filter.incoming.cache;
         let mut reasons = Reasons::default();
-        let mut promising = Vec::new();
+        let mut candidates = Vec::new();
         for node in cache.in_order().iter().map(|id| &cache.entries()[*id]) {
             let others = claimed.get(&node.id).filter(|_| filter.check(node).is_ok());
             let fuller = others.map(|others| node.with(others));
@@ -295,12 +305,12 @@ impl Scheduler {
                 .check(rejected)
                 .is_err_and(|rejection| filter.explain(rejected, rejection, &mut reasons))
             {
-                promising.push(node);
+                candidates.push(node);
             }
         }
         let may_preempt = pod["spec"]["preemptionPolicy"] != "Never" && !self.victims_are_leaving(pod);
-        let preemption = may_preempt.then(|| preempt::find(filter, &promising, &self.budgets, claimed));
-        Unschedulable { why: reasons.to_string(), preemption }
+        let preemption = may_preempt.then(|| preempt::find(filter, &candidates, &self.budgets, claimed));
+        Unschedulable { message: reasons.to_string(), preemption }
     }
 
     /// Returns the index of the winning score.
@@ -454,7 +464,7 @@ impl Scheduler {
         let mut message = if total == 0 {
             "no nodes available to schedule pods".to_owned()
         } else {
-            format!("0/{total} nodes are available: {}.", failure.why)
+            format!("0/{total} nodes are available: {}.", failure.message)
         };
         let mut nominated = None;
         match failure.preemption {
@@ -462,8 +472,8 @@ impl Scheduler {
             _ if pod["spec"]["preemptionPolicy"] == "Never" => {
                 message.push_str(" preemption: not eligible due to preemptionPolicy=Never.");
             }
-            Some(Err(why)) if total > 0 => message.push_str(&format!(
-                " no new claims to deallocate, preemption: 0/{total} nodes are available: {why}."
+            Some(Err(reasons)) if total > 0 => message.push_str(&format!(
+                " no new claims to deallocate, preemption: 0/{total} nodes are available: {reasons}."
             )),
             _ => {}
         }
@@ -515,7 +525,7 @@ impl Scheduler {
             "type": "PodScheduled", "observedGeneration": pod.generation(), "status": "False",
             "lastProbeTime": null, "lastTransitionTime": since, "reason": reason, "message": message,
         });
-        let mut status = value!({"conditions": with_condition(pod, condition)});
+        let mut status = value!({"conditions": with_condition(&pod["status"]["conditions"], &condition)});
         if let Some(node) = nominated {
             status.set(&["nominatedNodeName"], node);
         }
@@ -529,7 +539,11 @@ impl Scheduler {
             "lastProbeTime": null, "lastTransitionTime": now, "reason": "PreemptionByScheduler",
             "message": format!("{NAME}: preempting to accommodate a higher priority pod"),
         });
-        self.patch_status(victim, value!({"conditions": with_condition(victim, condition)})).await;
+        self.patch_status(
+            victim,
+            value!({"conditions": with_condition(&victim["status"]["conditions"], &condition)}),
+        )
+        .await;
         let options = DeleteOptions { uid: Some(victim.uid().into()), ..DeleteOptions::default() };
         if let Err(error) = self.client.delete(&PODS, victim.namespace(), victim.name(), &options).await {
             self.ctx.trace("preemption-failed", &victim.full_name(), || error.to_string());
@@ -543,13 +557,4 @@ impl Scheduler {
             self.ctx.trace("status-failed", &pod.full_name(), || error.to_string());
         }
     }
-}
-
-/// Returns a pod's conditions with one of them replaced or added.
-fn with_condition(pod: &Value, condition: Value) -> Value {
-    let present = pod.conditions();
-    let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
-    let replaced =
-        present.iter().map(|c| if c["type"] == condition["type"] { condition.clone() } else { c.clone() });
-    replaced.chain(is_new.then(|| condition.clone())).collect()
 }

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn of_equal_nodes_the_heap_decides() {
+    fn the_heap_breaks_ties_between_equal_nodes() {
         for (scores, expected) in [
             (&[7, 7, 7][..], 0),
             (&[5, 7, 7], 1),

@@ -27,9 +27,9 @@ pub(super) fn find(
     claimed: &Nominated,
 ) -> Result<Candidate, Reasons> {
     let mut reasons = Reasons::default();
-    let hopeless = filter.incoming.cache.in_order().len() - nodes.len();
-    if hopeless > 0 {
-        reasons.add(NOT_HELPFUL, hopeless);
+    let unresolvable = filter.incoming.cache.in_order().len() - nodes.len();
+    if unresolvable > 0 {
+        reasons.add(NOT_HELPFUL, unresolvable);
     }
     let priority = filter.incoming.pod["spec"]["priority"].int();
     let mut candidates = Vec::new();

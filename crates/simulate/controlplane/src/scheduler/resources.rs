@@ -54,10 +54,10 @@ pub(super) struct Requests {
 impl Requests {
     pub(super) fn of(pod: &Value) -> Self {
         let non_zero = requests_by(pod, |container| {
-            let mut asked = Resources::of(&container["resources"]["requests"]);
-            asked.0.entry(Key::new("cpu")).or_insert(DEFAULT_CPU_MILLI);
-            asked.0.entry(Key::new("memory")).or_insert(DEFAULT_MEMORY_BYTES);
-            asked
+            let mut requested = Resources::of(&container["resources"]["requests"]);
+            requested.0.entry(Key::new("cpu")).or_insert(DEFAULT_CPU_MILLI);
+            requested.0.entry(Key::new("memory")).or_insert(DEFAULT_MEMORY_BYTES);
+            requested
         });
         Self { stated: requests(pod).into(), non_zero: (non_zero.get("cpu"), non_zero.get("memory")) }
     }

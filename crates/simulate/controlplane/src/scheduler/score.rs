@@ -14,11 +14,12 @@ pub(super) fn scores(
     feasible: &[&NodeInfo],
     default_selector: impl FnOnce() -> Option<Selector>,
 ) -> Vec<i64> {
-    let asked = &*filter.requests;
+    let requested = &*filter.requests;
     // A pod without requests does not affect the balance.
-    let balances = asked.stated.cpu > 0 || asked.stated.memory > 0;
-    let by_resources =
-        |node: &&NodeInfo| least_allocated(node, asked) + if balances { balanced(node, asked) } else { 0 };
+    let balances = requested.stated.cpu > 0 || requested.stated.memory > 0;
+    let by_resources = |node: &&NodeInfo| {
+        least_allocated(node, requested) + if balances { balanced(node, requested) } else { 0 }
+    };
     let mut total: Vec<i64> = feasible.iter().map(by_resources).collect();
     let mut add = |weight: i64, scores: Vec<i64>| {
         for (sum, score) in total.iter_mut().zip(scores) {
@@ -58,24 +59,24 @@ fn preferred_nodes(terms: &[Value], node: &NodeInfo) -> i64 {
     matching.map(|term| term["weight"].int()).sum()
 }
 
-fn least_allocated(node: &NodeInfo, asked: &Requests) -> i64 {
+fn least_allocated(node: &NodeInfo, requested: &Requests) -> i64 {
     let free = |capacity: i64, used: i64| {
         if capacity == 0 || used > capacity { 0 } else { (capacity - used) * 100 / capacity }
     };
     let (cpu, memory) = node.requested.non_zero;
     i64::midpoint(
-        free(node.allocatable.cpu, cpu + asked.non_zero.0),
-        free(node.allocatable.memory, memory + asked.non_zero.1),
+        free(node.allocatable.cpu, cpu + requested.non_zero.0),
+        free(node.allocatable.memory, memory + requested.non_zero.1),
     )
 }
 
-fn balanced(node: &NodeInfo, asked: &Requests) -> i64 {
+fn balanced(node: &NodeInfo, requested: &Requests) -> i64 {
     let fraction =
         |capacity: i64, used: i64| if capacity == 0 { 1.0 } else { (used as f64 / capacity as f64).min(1.0) };
     let has = &node.allocatable;
     let used = &node.requested.stated;
-    let asked = &asked.stated;
+    let requested = &requested.stated;
     let difference =
-        fraction(has.cpu, used.cpu + asked.cpu) - fraction(has.memory, used.memory + asked.memory);
+        fraction(has.cpu, used.cpu + requested.cpu) - fraction(has.memory, used.memory + requested.memory);
     ((1.0 - (difference / 2.0).abs()) * 100.0) as i64
 }

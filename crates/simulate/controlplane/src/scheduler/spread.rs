@@ -188,23 +188,24 @@ pub(super) fn scores(
     feasible: &[&NodeInfo],
     default_selector: impl FnOnce() -> Option<Selector>,
 ) -> Vec<i64> {
-    let mut wanted = incoming.constraints("ScheduleAnyway");
+    let mut constraints = incoming.constraints("ScheduleAnyway");
     let is_default = incoming.pod["spec"]["topologySpreadConstraints"].is_empty();
     if is_default {
         let defaults = DEFAULTS.iter().filter(|(key, _)| incoming.cache.topology(key).domains > 0);
         if let Some(selector) = defaults.clone().next().and_then(|_| default_selector()) {
-            wanted.extend(
+            constraints.extend(
                 defaults.map(|(key, skew)| Constraint::new(incoming.cache, key, *skew, selector.clone())),
             );
         }
     }
-    if wanted.is_empty() {
+    if constraints.is_empty() {
         return Vec::new();
     }
-    let required = if is_default { &[][..] } else { &wanted };
+
+    let required = if is_default { &[][..] } else { &constraints };
     let mut raw: Vec<(NodeId, Option<f64>)> =
         feasible.iter().map(|node| (node.id, has_labels(required, node.id).then_some(0.0))).collect();
-    for constraint in &wanted {
+    for constraint in &constraints {
         let topology = &constraint.topology;
         let scored = raw.iter().filter(|(_, score)| score.is_some()).map(|(node, _)| *node);
         let (size, counts) = if constraint.is_by_host {
@@ -218,6 +219,8 @@ pub(super) fn scores(
                 incoming.count(constraint, topology.domains, domain),
             )
         };
+
+        // The weight grows with the number of domains (`topologyNormalizingWeight`).
         let weight = ((size + 2) as f64).ln();
         for (node, score) in &mut raw {
             if let Some((score, domain)) = score.as_mut().zip(topology.domain(*node)) {
@@ -226,16 +229,18 @@ pub(super) fn scores(
             }
         }
     }
+
+    // The node with the fewest matching pods gets the highest score.
     let rounded: Vec<Option<i64>> =
         raw.iter().map(|(_, score)| score.map(|score| score.round() as i64)).collect();
-    let least = rounded.iter().flatten().copied().min().unwrap_or(0);
-    let most = rounded.iter().flatten().copied().max().unwrap_or(0);
+    let lowest = rounded.iter().flatten().copied().min().unwrap_or(0);
+    let highest = rounded.iter().flatten().copied().max().unwrap_or(0);
     rounded
         .into_iter()
         .map(|score| match score {
             None => 0,
-            Some(score) if most == 0 || score == least => 100,
-            Some(score) => 100 * (most + least - score) / most,
+            Some(score) if highest == 0 || score == lowest => 100,
+            Some(score) => 100 * (highest + lowest - score) / highest,
         })
         .collect()
 }

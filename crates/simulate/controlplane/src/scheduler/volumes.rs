@@ -132,13 +132,14 @@ impl Grouping for AvailableByClass {
 
 /// Returns whether an available volume of its class satisfies a PVC.
 fn satisfies(volume: &Value, claim: &Value) -> bool {
-    let asked = Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default().value();
+    let requested =
+        Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default().value();
     let modes = volume["spec"]["accessModes"].items();
     let holder = &volume["spec"]["claimRef"];
     let is_free =
         holder.is_null() || (holder["name"] == claim.name() && holder["namespace"] == claim.namespace());
     is_free
-        && capacity(volume) >= asked
+        && capacity(volume) >= requested
         && claim["spec"]["accessModes"].items().iter().all(|mode| modes.contains(mode))
 }
 

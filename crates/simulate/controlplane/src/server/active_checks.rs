@@ -30,7 +30,7 @@ impl ApiServer {
         for (group, resource) in resources {
             states.push(self.cached(&GroupResource::new(group, resource), 0).await.ok()?);
         }
-        let said = match arguments[..] {
+        let output = match arguments[..] {
             ["ask", ref questions @ ..] => {
                 let line = |question: &&str| format!("{question}\t{}\n", self.check_url(&states, question));
                 questions.iter().map(line).collect()
@@ -43,12 +43,12 @@ impl ApiServer {
             ["look", ref folders @ ..] => folders.iter().map(|folder| format!("{folder}\t1 1\n")).collect(),
             _ => String::new(),
         };
-        Some(said)
+        Some(output)
     }
 
     /// Evaluates `reach=URL` or `miss=URL`.
     fn check_url(&self, states: &[Snapshot], question: &str) -> String {
-        let (wish, url) = question.split_once('=').unwrap_or_default();
+        let (expectation, url) = question.split_once('=').unwrap_or_default();
         let place = url.trim_start_matches("http://").trim_end_matches('/');
         let (host, port) = place.rsplit_once(':').unwrap_or((place, "80"));
         let port = port.parse().unwrap_or_default();
@@ -56,11 +56,11 @@ impl ApiServer {
         let control = self.ctx.control();
         let reach = |address: &str, port| plane.reach(&control, address, port);
         let services = states[0].list("services", None);
-        let is_meant = |service: &&Value| {
+        let is_target = |service: &&Value| {
             let name = format!("{}.{}.svc", service.name(), service.namespace());
             service["spec"]["clusterIP"] == host || name == host
         };
-        let met = match services.into_iter().find(is_meant) {
+        let reachability = match services.into_iter().find(is_target) {
             None => reach(host, port),
             Some(service) => {
                 let backends = of_service(&states[1], (service.namespace(), service.name()), port, &reach);
@@ -68,10 +68,10 @@ impl ApiServer {
                 first.unwrap_or_else(|| Reachability::Refuses("it has no endpoint".to_owned()))
             }
         };
-        match (met, wish) {
+        match (reachability, expectation) {
             (Reachability::Answers, "miss") => "it answers".to_owned(),
             (Reachability::Answers, _) | (_, "miss") => OK.to_owned(),
-            (Reachability::Refuses(why) | Reachability::Silent(why), _) => format!("connect: {why}"),
+            (Reachability::Refuses(reason) | Reachability::Silent(reason), _) => format!("connect: {reason}"),
         }
     }
 }

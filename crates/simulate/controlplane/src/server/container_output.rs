@@ -90,12 +90,12 @@ impl ApiServer {
         let now = Time::from_nanos(self.ctx.wall());
         let answer = self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now);
         let Some(script) = answer else {
-            let why = format!(
+            let message = format!(
                 "seaworthy: no program runs in a simulated container, and no scenario says what {:?} answers there \
                  (behaviours, exec)\n",
                 words.join(" ")
             );
-            if stream.send(WatchEvent::output(Channel::Output, &why)).await {
+            if stream.send(WatchEvent::output(Channel::Output, &message)).await {
                 stream.send(WatchEvent::end(NOT_FOUND)).await;
             }
             return;
@@ -132,6 +132,7 @@ impl ApiServer {
             .iter()
             .flat_map(|(after, text)| text.split_inclusive('\n').map(|line| (log.started + *after, line)));
         let lines: Vec<(Time, &str)> = lines.filter(|(at, _)| *at >= log.since).collect();
+
         let mut sent = None;
         let mut bytes_left = log.bytes_max;
         loop {
@@ -140,6 +141,7 @@ impl ApiServer {
                 pod.as_ref().map_or(Some(Time::UNIX_EPOCH), |pod| end_of_run(call.status(pod), log.started));
             let now = Time::from_nanos(self.ctx.wall());
             let written = lines.iter().filter(|(at, _)| *at <= ended.unwrap_or(now)).count();
+
             // `tailLines` applies only to the existing lines.
             let from = sent.unwrap_or_else(|| written.saturating_sub(log.lines_max));
             let mut text = String::new();
@@ -149,12 +151,14 @@ impl ApiServer {
                 }
                 text += line;
             }
+
             text.truncate(text.floor_char_boundary(bytes_left));
             bytes_left -= text.len();
             if !text.is_empty() && !stream.send(WatchEvent::output(Channel::Output, &text)).await {
                 return false;
             }
             sent = Some(written.max(from));
+
             if ended.is_some() || !log.follows || bytes_left == 0 {
                 return true;
             }

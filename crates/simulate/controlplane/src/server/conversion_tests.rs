@@ -66,7 +66,7 @@ fn play(user: impl AsyncFnOnce(Rc<Client>, Defect) + 'static) -> Option<Value> {
     let done = Rc::new(Cell::new(false));
     let once = RefCell::new(Some((user, defect.clone(), done.clone())));
     *cluster.world.external_webhooks.borrow_mut() =
-        Some(Box::new(move |call, asked| drop(asked.send(Ok(answer(&call.body, defect.get()))))));
+        Some(Box::new(move |call, responder| drop(responder.send(Ok(answer(&call.body, defect.get()))))));
     cluster.user("kubectl", move |ctx, client| {
         let (user, defect, done) = once.take().expect("it is started once");
         async move {
@@ -105,7 +105,7 @@ fn objects_are_stored_in_one_version_and_read_changed_and_watched_in_another() {
 }
 
 #[test]
-fn a_webhook_of_admission_gets_the_version_that_its_rule_names() {
+fn an_admission_webhook_gets_the_version_that_its_rule_names() {
     let stored = play(async |client, _| {
         let group = "admissionregistration.k8s.io";
         let configuration = value!({
@@ -130,10 +130,10 @@ fn a_conversion_that_fails_stores_nothing_and_ends_watches() {
         let v2 = ships("v2");
         let check = async |wrong: fn(&mut Value), expected: &str| {
             defect.set(wrong);
-            let said = client.create(&v2, &ship(3)).await.expect_err("it fails").to_string();
+            let error = client.create(&v2, &ship(3)).await.expect_err("it fails").to_string();
             assert!(
-                said.contains(&format!("conversion webhook for sea.io/v2, Kind=Ship {expected}")),
-                "{said}"
+                error.contains(&format!("conversion webhook for sea.io/v2, Kind=Ship {expected}")),
+                "{error}"
             );
         };
         check(|it| it.set(&["result"], value!({"status": "Failure", "message": "no"})), "failed: no").await;

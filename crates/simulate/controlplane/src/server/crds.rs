@@ -16,7 +16,7 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 /// Whether the CRD task is running, and whether it needs another pass.
 #[derive(Debug, Default)]
 pub(super) struct CrdTaskState {
-    is_under_way: Cell<bool>,
+    is_running: Cell<bool>,
     again: Cell<bool>,
 }
 
@@ -34,7 +34,7 @@ impl ApiServer {
             self.end_watches(&GroupResource::new(group, plural));
         }
         self.tending.again.set(true);
-        if !self.tending.is_under_way.replace(true) {
+        if !self.tending.is_running.replace(true) {
             self.ctx.spawn("definitions", self.clone().reconcile_crds());
         }
     }
@@ -48,7 +48,7 @@ impl ApiServer {
                 self.tending.again.set(true);
             }
         }
-        self.tending.is_under_way.set(false);
+        self.tending.is_running.set(false);
     }
 }
 
@@ -65,7 +65,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn watches_end_with_the_definition() {
+    fn watches_end_when_their_crd_is_deleted() {
         let config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
         let mut cluster = Cluster::new(config).expect("a cluster");
         let ended = Rc::new(Cell::new(None));

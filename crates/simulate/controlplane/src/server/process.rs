@@ -117,16 +117,19 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
         converting: RefCell::default(),
         tending: CrdTaskState::default(),
     });
+
     ctx.spawn("etcd-link", server.clone().keep_etcd_link());
     ctx.spawn("bookmarks", server.clone().tick_bookmarks());
     ctx.spawn("compaction", server.clone().compact_regularly());
     if let Some(limits) = &server.limits {
         ctx.spawn("limits", server.clone().keep_limits(limits.clone()));
     }
+
     // Real servers begin to serve once their caches are there.
     while server.seen.borrow().is_none() {
         server.advanced.notified().await;
     }
+
     let listener = ctx.listen(SERVER_PORT);
     loop {
         let connection = Rc::new(listener.accept().await);
@@ -231,8 +234,10 @@ impl ApiServer {
                 }
                 *self.seen.borrow_mut() = Some(state);
             }
+            // The server has already seen this revision.
             EtcdFrame::Events { .. } | EtcdFrame::Progress(_) => {}
         }
+
         self.advanced.notify_all();
     }
 
@@ -445,15 +450,21 @@ impl ApiServer {
     ) {
         let ctx = &self.ctx;
         let RequestInfo { client, resource, audience, .. } = info;
-        let _counted =
-            self.limits.as_ref().zip(audience).map(|(it, namespace)| it.count_watcher(&resource, namespace));
+        let _counted = self
+            .limits
+            .as_ref()
+            .zip(audience)
+            .map(|(limits, namespace)| limits.count_watcher(&resource, namespace));
+
         let timeout = match start.timeout_s {
             Some(seconds) => Duration::from_secs(seconds),
             None => {
-                let least = self.config.min_request_timeout;
-                ctx.choose_duration("watch-end", &resource, least, least * 2)
+                // Like a real server, choose a random timeout, so that watches do not all restart at once.
+                let min_timeout = self.config.min_request_timeout;
+                ctx.choose_duration("watch-end", &resource, min_timeout, min_timeout * 2)
             }
         };
+
         let config = WatcherConfig {
             stream: id,
             client: client.clone(),
@@ -467,6 +478,7 @@ impl ApiServer {
             is_silent: self.limits.as_ref().is_some_and(|limits| limits.discards(&client)),
             resumes: self.config.gates.enabled("WatchCacheStallResume"),
         };
+
         let frozen = self.world.faults.borrow_mut().frozen(&client, &resource);
         // A watch with initial events has no revision that could be too old.
         let expired = matches!(start.from, WatchFrom::After(_))
@@ -490,6 +502,7 @@ impl ApiServer {
                 }
             }
         };
+
         let initial = match initial {
             Some(Err(reached)) => {
                 let event = WatchEvent::error(&StatusError::future_revision(reached + 1, reached));
@@ -500,22 +513,10 @@ impl ApiServer {
             Some(Ok(state)) => Some(state),
             None => None,
         };
+
         let watcher = Watcher::new(ctx, &self.world, connection, config);
         self.with_cache(&group_resource, |cache| {
-            let after = match (&initial, start.from) {
-                (Some(state), WatchFrom::Initial(_)) => {
-                    for event in start.filter.initial(state) {
-                        watcher.push(event);
-                    }
-                    if start.initial_events_end {
-                        watcher.push(start.filter.initial_events_end(state.revision()));
-                    }
-                    state.revision()
-                }
-                (Some(state), _) => state.revision(),
-                (None, WatchFrom::After(revision)) => revision,
-                (None, _) => unreachable!("the state to start from was read"),
-            };
+            let after = send_initial_events(&watcher, &start, initial.as_ref());
             let is_kept = cache.after(after).is_some() && !expired;
             if is_kept {
                 for event in cache.after(after).expect("just looked") {
@@ -528,9 +529,28 @@ impl ApiServer {
                 watcher.expire(after, cache.oldest());
             }
         });
+
         let converter =
             start.filter.converts().then(|| RequestDriver::for_watch(self.clone(), client, &resource));
         watcher.run(converter).await;
+    }
+}
+
+/// Queues the initial events of a watch that requests them. Returns the revision after which the watch goes on.
+fn send_initial_events(watcher: &Rc<Watcher>, start: &WatchStart, initial: Option<&Snapshot>) -> u64 {
+    match (initial, start.from) {
+        (Some(state), WatchFrom::Initial(_)) => {
+            for event in start.filter.initial(state) {
+                watcher.push(event);
+            }
+            if start.initial_events_end {
+                watcher.push(start.filter.initial_events_end(state.revision()));
+            }
+            state.revision()
+        }
+        (Some(state), _) => state.revision(),
+        (None, WatchFrom::After(revision)) => revision,
+        (None, _) => unreachable!("the state to start from was read"),
     }
 }
 

@@ -272,9 +272,9 @@ impl Watcher {
     }
 
     /// Tells the client that its revision is too old.
-    pub(super) fn expire(&self, asked: u64, oldest: u64) {
+    pub(super) fn expire(&self, requested: u64, oldest: u64) {
         self.world.count("kube-apiserver", "watches_expired");
-        self.push(WatchEvent::expired(asked, oldest));
+        self.push(WatchEvent::expired(requested, oldest));
     }
 
     /// Adds an event beyond the buffer's capacity, and ends the watch if it is still overfull after `grace`.
@@ -361,51 +361,57 @@ impl Watcher {
     /// Sends buffered events until the watch ends or this future is dropped.
     pub(super) async fn run(self: Rc<Self>, converter: Option<RequestDriver>) {
         let _over = EndOnDrop(self.clone());
-        let mut held: VecDeque<(Instant, WatchEvent)> = VecDeque::new();
+        let mut pending: VecDeque<(Instant, WatchEvent)> = VecDeque::new();
+
         loop {
             // Events that a slow client has not acknowledged keep the rest in the bounded buffer.
             let is_behind = self.world.work.costs.get().is_some()
                 && !self.is_paused()
-                && held.front().is_some_and(|(due, _)| *due <= self.ctx.now());
-            if held.is_empty() || (self.config.window.is_open() && !is_behind) {
-                self.take_into(&mut held);
+                && pending.front().is_some_and(|(due, _)| *due <= self.ctx.now());
+            if pending.is_empty() || (self.config.window.is_open() && !is_behind) {
+                self.take_into(&mut pending);
             }
+
             if self.connection.closed().is_some() {
                 break;
             }
             let now = self.ctx.now();
-            if now >= self.deadline.get() || self.cut.get() || (self.over.get() && held.is_empty()) {
+            if now >= self.deadline.get() || self.cut.get() || (self.over.get() && pending.is_empty()) {
                 let _ = self.connection.send(ServerFrame::End { id: self.config.stream }, "watch-end");
                 break;
             }
+
             if self.is_paused() && !self.over.get() {
                 let wake = (now + PAUSE_POLL).min(self.deadline.get());
                 self.ctx.sleep_until(wake).await;
                 continue;
             }
-            match held.front() {
+
+            match pending.front() {
                 Some((due, _)) if *due > now => {
                     let wake = (*due).min(self.deadline.get());
                     self.ctx.sleep_until(wake).await;
                 }
                 // A client that is still too slow at the end never gets the rest.
-                Some(_) if !self.config.window.is_open() && self.over.get() => held.clear(),
+                Some(_) if !self.config.window.is_open() && self.over.get() => pending.clear(),
                 Some(_) if !self.config.window.is_open() => {
                     let left = self.deadline.get().since(now);
                     let _ = self.ctx.timeout(left, self.config.window.changed.notified()).await;
                 }
                 Some(_) => {
                     self.config.window.take();
-                    let (_, mut event) = held.pop_front().expect("just looked");
+                    let (_, mut event) = pending.pop_front().expect("just looked");
                     if let Some(driver) = &converter {
                         event = Box::pin(self.config.filter.convert(driver, event)).await;
                         // Nothing may follow an event that was lost.
                         self.cut.set(self.cut.get() || event.kind == WatchEventKind::Error);
                     }
+
                     let is_error = event.kind == WatchEventKind::Error;
                     if !is_error && event.kind != WatchEventKind::Bookmark {
-                        self.take_time(held.len()).await;
+                        self.take_time(pending.len()).await;
                     }
+
                     let WatcherConfig { client, resource, stream, .. } = &self.config;
                     let frame = ServerFrame::Event { id: *stream, event: event.clone() }
                         .with_receipt(&self.world, || Receipt::of_event(client, resource, event));

@@ -62,10 +62,10 @@ impl RequestDriver {
         let world = &self.server.world;
         let (host, port) = call.address.rsplit_once(':')?;
         let programs = world.serving.borrow();
-        let is_meant = matches!(host, "127.0.0.1" | "localhost")
+        let is_target = matches!(host, "127.0.0.1" | "localhost")
             && programs.len() == 1
             && world.external_webhooks.borrow().is_none();
-        Some((programs.keys().next().filter(|_| is_meant)?.clone(), port.parse().ok()?))
+        Some((programs.keys().next().filter(|_| is_target)?.clone(), port.parse().ok()?))
     }
 
     /// Returns the process behind a Service: a running one registered for it, or the sole program if the
@@ -114,8 +114,8 @@ impl RequestDriver {
         port: u16,
         call: &WebhookCall,
     ) -> Result<Value, WebhookError> {
-        let asked = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
-        asked.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
+        let response = self.server.ctx.timeout(call.timeout, self.post(process, port, call)).await;
+        response.unwrap_or_else(|_| Err(call.failed("context deadline exceeded")))
     }
 
     /// Sends a request to a process. Never returns if there is no response.
@@ -147,10 +147,10 @@ impl RequestDriver {
             // In a copy, the external webhooks of the real cluster allow everything.
             return PodWebhook::of(&Value::Null).answer(&call.body).ok_or_else(|| call.refused());
         }
-        let (asked, answer) = oneshot::channel();
+        let (responder, answer) = oneshot::channel();
         let lost = call.failed("EOF");
         match &*self.server.world.external_webhooks.borrow() {
-            Some(ask) => ask(call, asked),
+            Some(ask) => ask(call, responder),
             None => return Err(call.refused()),
         }
         answer.await.unwrap_or(Err(lost))

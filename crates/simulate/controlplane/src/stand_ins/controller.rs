@@ -45,59 +45,68 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     while client.get(&NAMESPACES, "", "default").await.is_err() {
         ctx.sleep(SERVER_POLL).await;
     }
+
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
     let pods = lister(&PODS);
     let nodes = lister(&NODES);
     let budgets = lister(&BUDGETS);
     let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
+
     let namespaces: Rc<WorkQueue<Text>> = WorkQueue::new(&ctx, "namespaces");
     let new_pods: Rc<WorkQueue<ObjectKey>> = WorkQueue::new(&ctx, "pods");
     let has_fast_paths = ctx.world::<crate::World>().has_fast_paths();
     let to_sync = controller.stand_ins.namespaces.iter();
     // The sync of a namespace without roles and PDBs does nothing.
-    let to_sync =
-        to_sync.filter(|(_, here)| !(has_fast_paths && here.roles.is_empty() && here.budgets.is_empty()));
+    let to_sync = to_sync.filter(|(_, in_namespace)| {
+        !(has_fast_paths && in_namespace.roles.is_empty() && in_namespace.budgets.is_empty())
+    });
     let to_sync: Vec<Text> = to_sync.map(|(namespace, _)| namespace.clone()).collect();
+
     let mut pinned: Map<Text, Vec<ObjectKey>> = Map::default();
-    for pod in controller.stand_ins.namespaces.values().flat_map(|here| here.pods.values()) {
+    for pod in controller.stand_ins.namespaces.values().flat_map(|in_namespace| in_namespace.pods.values()) {
         pinned.entry(text(&pod["spec"]["nodeName"])).or_default().push(ObjectKey::of(pod));
     }
-    let of_namespaces = namespaces.clone();
-    let of_pods = new_pods.clone();
+
+    let namespace_queue = namespaces.clone();
+    let pod_queue = new_pods.clone();
     let synced = to_sync.clone();
     controller.pods.informer().handle(move |notification| {
         let pod = notification.object();
         let namespace = text(&pod["metadata"]["namespace"]);
         if !has_fast_paths || synced.binary_search(&namespace).is_ok() {
-            of_namespaces.add(namespace);
+            namespace_queue.add(namespace);
         }
         let is_gone = pod.is_deleting() || matches!(notification, Notification::Delete(_));
         if is_gone || !is_pod_ready(pod) {
-            of_pods.add(ObjectKey::of(pod));
+            pod_queue.add(ObjectKey::of(pod));
         }
     });
-    let of_namespaces = namespaces.clone();
-    let of_pods = new_pods.clone();
+
+    let namespace_queue = namespaces.clone();
+    let pod_queue = new_pods.clone();
     controller.nodes.informer().handle(move |notification| {
+        // Only a node's spec matters here, as when it is cordoned; its status changes all the time.
         if !matches!(notification, Notification::Update(old, new) if old["spec"] == new["spec"]) {
             let pinned = pinned.get(notification.object().name()).map_or(&[][..], Vec::as_slice);
             let mut pinned = pinned.iter().peekable();
             for namespace in &to_sync {
-                of_namespaces.add(namespace.clone());
+                namespace_queue.add(namespace.clone());
                 while let Some(pod) = pinned.next_if(|pod| pod.namespace <= *namespace) {
-                    of_pods.add(pod.clone());
+                    pod_queue.add(pod.clone());
                 }
             }
-            pinned.for_each(|pod| of_pods.add(pod.clone()));
+            pinned.for_each(|pod| pod_queue.add(pod.clone()));
         }
     });
+
     for lister in [&controller.pods, &controller.nodes, &controller.budgets] {
         lister.informer().wait_for_sync().await;
     }
     // A pod that is already gone causes no event.
-    for pod in controller.stand_ins.namespaces.values().flat_map(|here| here.pods.values()) {
+    for pod in controller.stand_ins.namespaces.values().flat_map(|in_namespace| in_namespace.pods.values()) {
         new_pods.add(ObjectKey::of(pod));
     }
+
     let worker = controller.clone();
     run_workers(&ctx, &namespaces, WORKERS, move |namespace| {
         let controller = worker.clone();

@@ -105,20 +105,24 @@ impl StandIns {
             .collect();
         let services = dump.list_in("services", namespace).map(|service| &service["spec"]["selector"]);
         let services = services.filter(|labels| !labels.is_empty()).map(Selector::from_map);
-        let selectors: Vec<Selector> = services.chain(budgets.iter().map(|(_, of)| of.clone())).collect();
-        let mut here =
+        let selectors: Vec<Selector> =
+            services.chain(budgets.iter().map(|(_, budget_selector)| budget_selector.clone())).collect();
+
+        let mut stand_ins =
             NamespaceStandIns { roles: Roles::learn(dump, pods, &selectors, &budgets), ..Default::default() };
-        for roles in &here.roles {
+        for roles in &stand_ins.roles {
             self.note(StandIn::PodLabels, roles.workload());
         }
+
         let mut selecting = BySelector::default();
         for (at, selector) in selectors.iter().enumerate() {
             selecting.insert(namespace, selector, &at);
         }
         let first_budget = selectors.len() - budgets.len();
         let mut unscalable = Vec::new();
+
         for pod in pods {
-            self.learn_pod(dump, pod, &mut here);
+            self.learn_pod(dump, pod, &mut stand_ins);
             let owner = pod.controller_of().or_else(|| pod.owners().next());
             // Static pods belong to their node; a pod without an owner is only recreated if it exists for its node.
             let needs_owner = owner.map_or_else(
@@ -128,6 +132,7 @@ impl StandIns {
             if !needs_owner || pod.annotation("kubernetes.io/config.mirror").is_some() {
                 continue;
             }
+
             let selected_by = || selecting.matching(namespace, pod.labels());
             unscalable.extend(
                 selected_by().filter_map(|at| Some(ObjectKey::of(budgets[at.checked_sub(first_budget)?].0))),
@@ -135,27 +140,30 @@ impl StandIns {
             // A pod that runs to completion, such as a step of a pipeline, is not recreated.
             if pod["spec"]["restartPolicy"] == "Always" || selected_by().next().is_some() {
                 let workload = workload_name(pod);
-                let at = here.roles.binary_search_by(|roles| roles.workload().cmp(&workload));
-                let stripped = at.iter().fold(pod_to_create(pod), |pod, at| here.roles[*at].strip(pod));
+                let at = stand_ins.roles.binary_search_by(|roles| roles.workload().cmp(&workload));
+                let stripped = at.iter().fold(pod_to_create(pod), |pod, at| stand_ins.roles[*at].strip(pod));
                 self.note(StandIn::PodOwner, workload);
-                here.pods.insert(pod.name().to_owned(), stripped);
+                stand_ins.pods.insert(pod.name().to_owned(), stripped);
             }
         }
+
         for (budget, selector) in &budgets {
             let switches = |roles: &Roles| roles.switches_over_for(selector);
             match on_cordon(budget) {
-                Some(OnCordon::Release) => here.budgets.push(to_create(budget)),
-                Some(OnCordon::Switchover) if here.roles.iter().any(switches) => {}
+                Some(OnCordon::Release) => stand_ins.budgets.push(to_create(budget)),
+                Some(OnCordon::Switchover) if stand_ins.roles.iter().any(switches) => {}
                 _ => continue,
             }
             self.note(StandIn::Budget, budget.full_name());
         }
+
         let is_ephemeral = |volume: &Value| !volume["ephemeral"].is_null();
-        let needs_process = !(here.pods.is_empty() && here.roles.is_empty() && here.budgets.is_empty())
-            || here.fargate_node.is_some()
-            || pods.iter().any(|pod| pod["spec"]["volumes"].items().iter().any(is_ephemeral));
+        let needs_process =
+            !(stand_ins.pods.is_empty() && stand_ins.roles.is_empty() && stand_ins.budgets.is_empty())
+                || stand_ins.fargate_node.is_some()
+                || pods.iter().any(|pod| pod["spec"]["volumes"].items().iter().any(is_ephemeral));
         if needs_process {
-            self.namespaces.insert(namespace.into(), here);
+            self.namespaces.insert(namespace.into(), stand_ins);
         }
         unscalable
     }

@@ -24,26 +24,28 @@ fn question(verb: &str) -> Value {
 }
 
 #[test]
-fn a_role_adds_to_what_editors_may_do_while_it_is_there() {
+fn an_aggregated_role_extends_the_edit_role_while_it_exists() {
     let mut config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     config.api = ServerOptions::default();
     config.objects = initial_objects(Time::from_nanos(config.sim.epoch_unix_ns));
     let mut cluster = Cluster::new(config).expect("a cluster");
+
     let answers: Rc<RefCell<Vec<[bool; 2]>>> = Rc::default();
-    let heard = answers.clone();
+    let recorded = answers.clone();
     cluster.user("kubectl", move |ctx, client| {
-        let heard = heard.clone();
+        let recorded = recorded.clone();
         async move {
             let reviews = GroupVersionResource::new("authorization.k8s.io", "v1", "subjectaccessreviews");
-            let ask = async || {
+            let review_access = async || {
                 ctx.sleep(Duration::from_secs(5)).await;
                 let mut allowed = [false; 2];
                 for (allowed, verb) in allowed.iter_mut().zip(["sail", "sink"]) {
                     let review = client.create(&reviews, &question(verb)).await.expect("an answer");
                     *allowed = review["status"]["allowed"].bool();
                 }
-                heard.borrow_mut().push(allowed);
+                recorded.borrow_mut().push(allowed);
             };
+
             let binding = value!({
                 "apiVersion": RBAC, "kind": "RoleBinding", "metadata": {"name": "editors", "namespace": "shop"},
                 "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "edit"},
@@ -53,18 +55,21 @@ fn a_role_adds_to_what_editors_may_do_while_it_is_there() {
             client.create(&kinds::NAMESPACES, &shop).await.expect("created");
             let bindings = GroupVersionResource::new("rbac.authorization.k8s.io", "v1", "rolebindings");
             client.create(&bindings, &binding).await.expect("created");
-            ask().await;
+            review_access().await;
+
             let sailors = value!({
                 "apiVersion": RBAC, "kind": "ClusterRole",
                 "metadata": {"name": "sailors", "labels": {"rbac.authorization.k8s.io/aggregate-to-edit": "true"}},
                 "rules": [{"apiGroups": ["sea.io"], "resources": ["ships"], "verbs": ["sail"]}],
             });
             client.create(&kinds::CLUSTERROLES, &sailors).await.expect("created");
-            ask().await;
+            review_access().await;
+
             client.delete(&kinds::CLUSTERROLES, "", "sailors", &DeleteOptions::default()).await.expect("deleted");
-            ask().await;
+            review_access().await;
         }
     });
+
     cluster.sim.run_until(Instant::from_secs(60));
     assert_eq!(*answers.borrow(), [[false, false], [true, false], [false, false]]);
     // `edit` aggregates into `admin`, so the change and its removal propagated there too.

@@ -163,7 +163,7 @@ where
 }
 
 #[test]
-fn the_volume_of_a_lost_node_is_taken_away_after_six_minutes() {
+fn the_volume_of_a_lost_node_is_detached_after_six_minutes() {
     let mut cluster =
         lose_node(2, |client| async move { delete(&client, &kinds::PODS, "first", true).await });
     cluster.sim.run_until(seconds(130 + 359));
@@ -176,7 +176,7 @@ fn the_volume_of_a_lost_node_is_taken_away_after_six_minutes() {
 }
 
 #[test]
-fn the_volume_of_a_node_that_is_out_of_service_is_taken_away_at_once() {
+fn the_volume_of_an_out_of_service_node_is_detached_at_once() {
     let mut cluster = lose_node(3, |client| async move {
         let taint = value!({"key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute"});
         let node = client.get(&kinds::NODES, "", "n0").await.expect("it is there");
@@ -192,7 +192,7 @@ fn the_volume_of_a_node_that_is_out_of_service_is_taken_away_at_once() {
 }
 
 #[test]
-fn the_volume_of_a_node_that_was_deleted_is_taken_away_after_six_minutes_too() {
+fn the_volume_of_a_deleted_node_is_detached_after_six_minutes() {
     let mut cluster = lose_node(4, |client| async move {
         delete(&client, &kinds::NODES, "n0", false).await;
         delete(&client, &kinds::PODS, "first", true).await;
@@ -205,7 +205,7 @@ fn the_volume_of_a_node_that_was_deleted_is_taken_away_after_six_minutes_too() {
 }
 
 #[test]
-fn a_volume_that_one_node_may_have_is_refused_to_another() {
+fn a_read_write_once_volume_is_not_attached_to_a_second_node() {
     let mut cluster = with_first(config(5), "ReadWriteOnce", |ctx, client| async move {
         ctx.sleep_until(seconds(60)).await;
         create(&client, &kinds::PODS, pod("second", "n1")).await;
@@ -221,7 +221,7 @@ fn a_volume_that_one_node_may_have_is_refused_to_another() {
 }
 
 #[test]
-fn a_volume_that_many_nodes_may_have_is_attached_to_both() {
+fn a_multi_node_volume_is_attached_to_both_nodes() {
     let mut cluster = with_first(config(6), "ReadWriteMany", |ctx, client| async move {
         ctx.sleep_until(seconds(60)).await;
         create(&client, &kinds::PODS, pod("second", "n1")).await;
@@ -245,7 +245,7 @@ fn without_its_attacher_a_pod_waits() {
 }
 
 #[test]
-fn an_attacher_that_comes_back_finishes_what_waits() {
+fn a_restarted_attacher_finishes_pending_attachments() {
     let mut cluster = with_first(config(8), "ReadWriteOnce", |_, _| async {});
     cluster.sim.run_until(seconds(1));
     let control = cluster.sim.control().clone();
@@ -259,20 +259,20 @@ fn an_attacher_that_comes_back_finishes_what_waits() {
 }
 
 #[test]
-fn what_the_storage_fails_to_attach_is_told_and_tried_again() {
+fn a_failed_attach_is_reported_and_retried() {
     let mut config = config(9);
     config.storage.attach_failure_ppm = 800_000;
     let mut cluster = with_first(config, "ReadWriteOnce", |_, _| async {});
-    let told = Rc::new(Cell::new(false));
-    let seen = told.clone();
+    let error_shown = Rc::new(Cell::new(false));
+    let seen = error_shown.clone();
     cluster.world.observe(Box::new(move |commit| {
         let resource = kinds::ATTACHMENTS.group_resource();
         let mut all = commit.after.list(&resource, None);
-        let is_told = all.any(|a| a["status"]["attachError"]["message"].str().contains("failed to attach"));
-        seen.set(seen.get() || is_told);
+        let has_error = all.any(|a| a["status"]["attachError"]["message"].str().contains("failed to attach"));
+        seen.set(seen.get() || has_error);
     }));
     cluster.sim.run_until(seconds(1800));
-    assert!(told.get(), "somebody can see why");
+    assert!(error_shown.get(), "somebody can see why");
     assert_eq!(phase(&cluster, "first"), "Running");
 }
 
@@ -297,7 +297,7 @@ fn crash_manager_at(crash_at: u64) -> usize {
 }
 
 #[test]
-fn a_manager_that_crashes_amid_an_attach_leaves_one_attachment_and_a_pod_that_runs() {
+fn a_manager_crash_during_an_attach_leaves_one_attachment_and_a_running_pod() {
     for crash_at in [6, 8, 10, 12, 15, 18, 22] {
         assert_eq!(crash_manager_at(crash_at), 1, "crash at {crash_at} s");
     }
@@ -308,14 +308,14 @@ fn a_manager_that_crashes_amid_an_attach_leaves_one_attachment_and_a_pod_that_ru
 /// elsewhere (`GetNodesForAttachedVolume` counts only confirmed ones). Only the storage backend can still
 /// refuse.
 #[test]
-fn a_manager_that_crashes_amid_a_detach_may_attach_the_volume_to_both_nodes() {
+fn a_manager_crash_during_a_detach_may_attach_the_volume_to_both_nodes() {
     let most: Vec<usize> = (121..136).map(crash_manager_at).collect();
     assert!(most.contains(&2), "{most:?}");
     assert!(most.contains(&1), "{most:?}");
 }
 
 #[test]
-fn an_attachment_that_somebody_deletes_is_made_again() {
+fn a_deleted_attachment_is_recreated() {
     let mut cluster = with_first(config(11), "ReadWriteOnce", |ctx, client| async move {
         ctx.sleep_until(seconds(60)).await;
         let scope = controlplane::machinery::ListScope::default();

@@ -54,7 +54,7 @@ fn at(cluster: &mut Cluster, seconds: u64) -> (i64, Value) {
 }
 
 #[test]
-fn a_target_grows_with_its_load_and_shrinks_five_minutes_after_it() {
+fn a_target_scales_up_with_its_load_and_down_five_minutes_after_it() {
     let mut cluster = cluster();
     set_load(&cluster, 500);
     assert_eq!(at(&mut cluster, 400).0, 2);
@@ -70,7 +70,7 @@ fn a_target_grows_with_its_load_and_shrinks_five_minutes_after_it() {
 }
 
 #[test]
-fn without_metrics_the_autoscaler_says_so_and_scales_nothing() {
+fn an_hpa_without_metrics_reports_it_and_does_not_scale() {
     let mut cluster = cluster();
     let (replicas, autoscaler) = at(&mut cluster, 60);
     assert_eq!(replicas, 2);

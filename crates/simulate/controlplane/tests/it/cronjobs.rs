@@ -64,7 +64,7 @@ fn tick(cluster: &Cluster) -> Value {
 }
 
 #[test]
-fn each_minute_has_its_job_and_the_oldest_go() {
+fn a_job_is_created_each_minute_and_the_oldest_are_deleted() {
     let limits = [("successfulJobsHistoryLimit", value!(2))];
     let mut cluster = cluster(1, cronjob(&limits), false);
     cluster.sim.run_until(minutes(10));
@@ -76,16 +76,16 @@ fn each_minute_has_its_job_and_the_oldest_go() {
 }
 
 #[test]
-fn the_time_of_a_job_is_told_by_the_clocks_of_its_zone() {
+fn the_scheduled_time_of_a_job_uses_its_time_zone() {
     let mut cluster = cluster(6, cronjob(&[("timeZone", value!("Asia/Kolkata"))]), false);
     cluster.sim.run_until(minutes(1));
-    let told =
+    let scheduled_time =
         jobs(&cluster)[0].annotation("batch.kubernetes.io/cronjob-scheduled-timestamp").map(str::to_owned);
-    assert_eq!(told.as_deref(), Some("2026-01-01T05:31:00+05:30"));
+    assert_eq!(scheduled_time.as_deref(), Some("2026-01-01T05:31:00+05:30"));
 }
 
 #[test]
-fn a_job_whose_creation_was_never_answered_is_not_made_again() {
+fn a_job_is_not_created_twice_when_the_response_is_lost() {
     let mut cluster = cluster(2, cronjob(&[]), true);
     cluster.sim.run_until(Instant::from_secs(20));
     let lost = Fault::LoseResponse { target: Target::new(MANAGER, "jobs.batch"), ppm: 1_000_000 };
@@ -106,7 +106,7 @@ fn a_job_whose_creation_was_never_answered_is_not_made_again() {
 }
 
 #[test]
-fn after_a_long_absence_only_the_last_time_is_made_up_for() {
+fn after_a_long_outage_only_the_last_missed_schedule_runs() {
     let mut cluster = cluster(3, cronjob(&[]), true);
     cluster.sim.run_until(minutes(1));
     let before = jobs(&cluster).len();
@@ -128,14 +128,14 @@ fn check_policy(policy: &str, expected: usize) {
 }
 
 #[test]
-fn jobs_that_do_not_end_wait_for_each_other_or_not() {
+fn concurrency_policy_decides_whether_jobs_overlap() {
     check_policy("Allow", 4);
     check_policy("Forbid", 1);
     check_policy("Replace", 1);
 }
 
 #[test]
-fn an_ended_job_goes_with_its_pods_when_its_time_is_over_and_no_sooner() {
+fn a_finished_job_and_its_pods_are_deleted_only_after_its_ttl() {
     let job = value!({
         "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "once", "namespace": "default"},
         "spec": job_spec().with(&["ttlSecondsAfterFinished"], 100),

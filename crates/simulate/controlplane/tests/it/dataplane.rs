@@ -29,7 +29,10 @@ fn service(name: &str, selector: &str, target: Value) -> Value {
 }
 
 fn objects() -> Vec<(&'static GroupVersionResource, Value)> {
-    let path = |path: &str, service: &str, port: Value| value!({"path": path, "pathType": "Prefix", "backend": {"service": {"name": service, "port": port}}});
+    let path = |path: &str, service: &str, port: Value| {
+        let backend = value!({"service": {"name": service, "port": port}});
+        value!({"path": path, "pathType": "Prefix", "backend": backend})
+    };
     let by_number = value!({"number": 80});
     let ingress = value!({
         "apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "front", "namespace": "default"},
@@ -48,6 +51,7 @@ fn objects() -> Vec<(&'static GroupVersionResource, Value)> {
         .with(&["metadata", "name"], "foreign")
         .with(&["spec", "ingressClassName"], "nobody")
         .with(&["spec", "rules"], value!([{"host": "foreign.example"}]));
+
     let external = value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": "out", "namespace": "default"},
         "spec": {"type": "ExternalName", "externalName": "erp.example"},
@@ -57,6 +61,7 @@ fn objects() -> Vec<(&'static GroupVersionResource, Value)> {
         "apiVersion": "networking.k8s.io/v1", "kind": "IngressClass", "metadata": {"name": "nginx"},
         "spec": {"controller": "k8s.io/ingress-nginx"},
     });
+
     vec![
         (&kinds::DEPLOYMENTS, deployment("web", 3)),
         (&kinds::DEPLOYMENTS, deployment("sick", 1)),
@@ -87,13 +92,13 @@ fn cluster(seed: u64) -> Cluster {
 }
 
 #[track_caller]
-fn check(answer: &RouteResult, status: RouteStatus, why: &str) {
+fn check(answer: &RouteResult, status: RouteStatus, expected: &str) {
     assert_eq!(answer.status, status, "{answer}");
-    assert!(answer.why().contains(why), "{why:?} is not in {:?}", answer.why());
+    assert!(answer.why().contains(expected), "{expected:?} is not in {:?}", answer.why());
 }
 
 #[test]
-fn a_request_is_answered_by_the_first_object_that_fails_it() {
+fn a_failed_request_names_the_first_object_that_fails_it() {
     let mut cluster = cluster(1);
     check(&cluster.get("shop.example", "/"), RouteStatus::Refused, "Ingress controller does not run");
     cluster.sim.run_until(Instant::from_secs(60));
@@ -127,7 +132,7 @@ fn a_request_is_answered_by_the_first_object_that_fails_it() {
 }
 
 #[test]
-fn names_lead_to_addresses() {
+fn names_resolve_to_addresses() {
     let mut cluster = cluster(2);
     cluster.sim.run_until(Instant::from_secs(60));
     let resolve =
@@ -140,10 +145,11 @@ fn names_lead_to_addresses() {
 }
 
 #[test]
-fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
+fn a_dead_container_refuses_connections_until_its_endpoint_is_removed() {
     let mut cluster = cluster(3);
     cluster.sim.run_until(Instant::from_secs(60));
     check(&cluster.get("sick.example", "/"), RouteStatus::Answered, "1 endpoint ready");
+
     // From now on the program dies a minute after each start, and the Ingress controller hears nothing of it.
     let dies = Behaviour {
         course: ExitBehaviour::OomKilled { after: DurationRange::secs(60, 60) },
@@ -159,6 +165,7 @@ fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
     });
     cluster.sim.run_until(Instant::from_secs(90));
     check(&cluster.get("sick.example", "/"), RouteStatus::Answered, "1 endpoint ready");
+
     let target = Target::new("ingress-controller-0", "endpointslices.discovery.k8s.io");
     let lag = cluster.fault(Fault::PauseWatch { target, relist: Relist::Frozen });
     let mut refused = None;
@@ -173,22 +180,26 @@ fn a_container_that_dies_refuses_until_its_endpoint_is_taken_away() {
     let refused = refused.expect("the container dies once");
     check(&refused, RouteStatus::BadGateway, "0 of 1 endpoints answer");
     assert!(
-        matches!(&refused.backends[0].reach, Reachability::Refuses(why) if why.contains("listens on port 8080"))
+        matches!(&refused.backends[0].reach, Reachability::Refuses(reason) if reason.contains("listens on port 8080"))
     );
     assert_eq!(cluster.connect("n0", "default", "sick", 80).status, RouteStatus::Refused);
+
     // An hour later it is mostly in CrashLoopBackOff, and an up-to-date agent has no ready endpoint.
     cluster.sim.run_until(Instant::from_secs(3600));
     cluster.world.faults.borrow_mut().remove(lag);
-    let mut met = std::collections::BTreeSet::new();
+    let mut statuses = std::collections::BTreeSet::new();
     for second in 3600..4200 {
         cluster.sim.run_until(Instant::from_secs(second));
-        met.insert(cluster.get("sick.example", "/").status);
+        statuses.insert(cluster.get("sick.example", "/").status);
     }
-    assert!(met.contains(&RouteStatus::NoEndpoint) && met.contains(&RouteStatus::Answered), "{met:?}");
+    assert!(
+        statuses.contains(&RouteStatus::NoEndpoint) && statuses.contains(&RouteStatus::Answered),
+        "{statuses:?}"
+    );
 }
 
 #[test]
-fn a_dead_machine_is_silent_until_its_endpoints_are_taken_away() {
+fn requests_to_a_dead_node_time_out_until_its_endpoints_are_removed() {
     let mut cluster = cluster(4);
     cluster.sim.run_until(Instant::from_secs(60));
     let control = cluster.sim.control().clone();

@@ -26,7 +26,7 @@ fn held(cluster: &Cluster, resource: &GroupVersionResource) -> usize {
 }
 
 #[test]
-fn a_definition_is_served_and_takes_its_objects_along() {
+fn a_crd_is_served_and_its_deletion_removes_its_objects() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let config = ClusterConfig::new(version, sim::Config::with_seed(1));
     let mut cluster = Cluster::new(config).expect("a cluster");
@@ -56,7 +56,7 @@ fn a_definition_is_served_and_takes_its_objects_along() {
 }
 
 #[test]
-fn custom_resources_own_others_and_lie_in_namespaces() {
+fn garbage_collection_and_namespace_deletion_handle_custom_resources() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let config = ClusterConfig::new(version, sim::Config::with_seed(2));
     let mut cluster = Cluster::new(config).expect("a cluster");
@@ -68,23 +68,26 @@ fn custom_resources_own_others_and_lie_in_namespaces() {
             client.create(&kinds::NAMESPACES, &namespace).await.expect("created");
         }
         ctx.sleep(Duration::from_secs(5)).await;
+
         for namespace in ["harbour", "yard"] {
             let ship = value!({
                 "apiVersion": "sea.io/v1", "kind": "Ship", "metadata": {"name": "s", "namespace": namespace},
             });
             let ship = client.create(&ships, &ship).await.expect("created");
-            let log = value!({
+            let owned = value!({
                 "apiVersion": "v1", "kind": "ConfigMap",
                 "metadata": {"name": "log", "namespace": namespace, "ownerReferences": [{
                     "apiVersion": "sea.io/v1", "kind": "Ship", "name": "s", "uid": (ship.uid()),
                 }]},
             });
-            client.create(&kinds::CONFIGMAPS, &log).await.expect("created");
+            client.create(&kinds::CONFIGMAPS, &owned).await.expect("created");
         }
+
         ctx.sleep_until(Instant::from_secs(60)).await;
         client.delete(&ships, "harbour", "s", &DeleteOptions::default()).await.expect("deleted");
         client.delete(&kinds::NAMESPACES, "", "yard", &DeleteOptions::default()).await.expect("deleted");
     });
+
     let logs = |cluster: &Cluster| {
         let maps = cluster.world.snapshot();
         maps.list(&kinds::CONFIGMAPS.group_resource(), None).filter(|map| map.name() == "log").count()
@@ -95,6 +98,7 @@ fn custom_resources_own_others_and_lie_in_namespaces() {
         (2, 2),
         "owners that are there keep what they own"
     );
+
     cluster.sim.run_until(Instant::from_secs(120));
     assert_eq!((logs(&cluster), held(&cluster, &ships())), (0, 0));
     let yard = cluster.world.snapshot().get(&kinds::NAMESPACES.group_resource(), "", "yard").cloned();

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Rolls out a Deployment of two pods and returns the source, reason and kind of each Event.
-fn told(records_events: bool, change: impl FnOnce(&mut ClusterConfig)) -> BTreeSet<String> {
+fn recorded_events(records_events: bool, change: impl FnOnce(&mut ClusterConfig)) -> BTreeSet<String> {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(1));
     change(&mut config);
@@ -50,21 +50,21 @@ const ROLLOUT: [&str; 7] = [
 ];
 
 #[test]
-fn a_rollout_is_told_by_all_who_take_part() {
-    assert_eq!(told(true, |_| ()), ROLLOUT.map(str::to_owned).into());
+fn every_component_of_a_rollout_records_events() {
+    assert_eq!(recorded_events(true, |_| ()), ROLLOUT.map(str::to_owned).into());
 }
 
 #[test]
-fn what_happens_at_the_same_moment_is_all_told() {
+fn simultaneous_events_are_all_recorded() {
     let without_latency = |config: &mut ClusterConfig| {
         let link = sim::LinkConfig::latency(Duration::ZERO, Duration::ZERO);
         (config.sim.network.link, config.sim.network.loopback) = (link, link);
         (config.etcd.write_min, config.etcd.write_max) = (Duration::ZERO, Duration::ZERO);
     };
-    assert_eq!(told(true, without_latency), ROLLOUT.map(str::to_owned).into());
+    assert_eq!(recorded_events(true, without_latency), ROLLOUT.map(str::to_owned).into());
 }
 
 #[test]
-fn nothing_is_told_where_nobody_looks() {
-    assert_eq!(told(false, |_| ()), BTreeSet::new());
+fn no_events_are_recorded_when_recording_is_off() {
+    assert_eq!(recorded_events(false, |_| ()), BTreeSet::new());
 }

@@ -58,7 +58,7 @@ fn has_taint(node: &Value, key: &str) -> bool {
 }
 
 #[test]
-fn the_pod_that_uses_most_beyond_its_request_goes_and_the_node_shows_why() {
+fn the_pod_furthest_above_its_request_is_evicted_and_the_node_reports_pressure() {
     let mut cluster = Cluster::new(config(1, 1)).expect("a cluster");
     uses(&cluster, "modest", ByteUsage::steady(2 * GI), ByteUsage::default());
     uses(
@@ -109,7 +109,7 @@ fn the_pod_that_uses_most_beyond_its_request_goes_and_the_node_shows_why() {
 }
 
 #[test]
-fn a_full_disk_evicts_and_what_is_evicted_is_made_again_elsewhere() {
+fn disk_pressure_evicts_pods_which_are_recreated_elsewhere() {
     let mut cluster = Cluster::new(config(2, 2)).expect("a cluster");
     uses(
         &cluster,
@@ -146,7 +146,7 @@ fn a_full_disk_evicts_and_what_is_evicted_is_made_again_elsewhere() {
 }
 
 #[test]
-fn a_container_beyond_its_own_limits_is_killed_or_evicted_whatever_the_node_has() {
+fn a_container_over_its_limits_is_killed_or_evicted_without_node_pressure() {
     let mut cluster = Cluster::new(config(3, 1)).expect("a cluster");
     let grows = ByteUsage { start_bytes: 0, growth_bytes_per_s: 4 * MI, bytes_max: GI };
     uses(&cluster, "leak", grows, ByteUsage::default());
@@ -172,7 +172,7 @@ fn a_container_beyond_its_own_limits_is_killed_or_evicted_whatever_the_node_has(
 }
 
 #[test]
-fn a_node_that_was_short_of_something_in_a_dump_stays_so() {
+fn a_node_under_pressure_in_a_dump_stays_under_pressure() {
     let mut config = config(4, 0);
     let condition = |kind: &str, status: &str| value!({"type": kind, "status": status});
     config.objects = vec![value!({

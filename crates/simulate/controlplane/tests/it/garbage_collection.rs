@@ -64,7 +64,7 @@ fn count(cluster: &Cluster, resource: &GroupVersionResource) -> usize {
 }
 
 #[test]
-fn pods_go_although_the_controller_manager_crashed_after_their_owner_went() {
+fn pods_are_collected_despite_a_manager_crash_after_their_owner_is_deleted() {
     let mut cluster = cluster(1);
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;
@@ -93,7 +93,7 @@ fn pods_go_although_the_controller_manager_crashed_after_their_owner_went() {
 }
 
 #[test]
-fn an_old_cache_costs_nothing_that_an_owner_made_anew_took_over() {
+fn a_stale_cache_does_not_delete_what_a_recreated_owner_adopted() {
     let mut cluster = cluster(2);
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;
@@ -128,7 +128,7 @@ fn an_old_cache_costs_nothing_that_an_owner_made_anew_took_over() {
 }
 
 #[test]
-fn an_owner_made_anew_is_another() {
+fn a_recreated_owner_is_a_different_owner() {
     let mut cluster = cluster(6);
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;
@@ -146,14 +146,14 @@ fn an_owner_made_anew_is_another() {
 }
 
 #[test]
-fn an_owner_added_at_the_last_moment_is_enough() {
+fn an_owner_added_just_before_collection_keeps_the_object() {
     let mut saved = 0;
     for seed in 0..100 {
         let mut cluster = cluster(seed);
         let was_added = Rc::new(Cell::new(false));
-        let told = was_added.clone();
+        let added_flag = was_added.clone();
         cluster.user("kubectl", move |ctx, client| {
-            let told = told.clone();
+            let added_flag = added_flag.clone();
             async move {
                 ctx.sleep_until(Instant::from_secs(5)).await;
                 let first = make(&client, config_map("default", "first", vec![])).await;
@@ -163,7 +163,7 @@ fn an_owner_added_at_the_last_moment_is_enough() {
                 delete(&client, &kinds::CONFIGMAPS, "first", "Background").await;
                 ctx.sleep(ctx.choose_duration("moment", "", Duration::ZERO, Duration::from_millis(20))).await;
                 let both = vec![owned_by(&first), owned_by(&second)];
-                told.set(set_owners(&client, "child", both).await);
+                added_flag.set(set_owners(&client, "child", both).await);
             }
         });
         cluster.sim.run_until(Instant::from_secs(30));
@@ -179,7 +179,7 @@ fn an_owner_added_at_the_last_moment_is_enough() {
 }
 
 #[test]
-fn an_owner_in_another_namespace_is_none() {
+fn an_owner_in_another_namespace_counts_as_absent() {
     let mut cluster = cluster(3);
     cluster.user("kubectl", |ctx, client| async move {
         let elsewhere = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "elsewhere"}});
@@ -214,7 +214,7 @@ fn an_owner_in_another_namespace_is_none() {
 }
 
 #[test]
-fn objects_that_own_each_other_end_all_the_same() {
+fn objects_that_own_each_other_are_still_deleted() {
     let mut cluster = cluster(4);
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;
@@ -233,7 +233,7 @@ fn objects_that_own_each_other_end_all_the_same() {
 }
 
 #[test]
-fn dependents_are_let_go_although_answers_are_lost() {
+fn dependents_are_orphaned_despite_lost_responses() {
     let mut cluster = cluster(5);
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;

@@ -44,9 +44,9 @@ impl Outside {
             body: body.map(json::to_vec).unwrap_or_default(),
             certificate_user: None,
         };
-        let heard = log.clone();
-        let listener = move |said: HttpEvent| {
-            let line = match said {
+        let listener_log = log.clone();
+        let listener = move |received: HttpEvent| {
+            let line = match received {
                 HttpEvent::Response(response) => match response.body {
                     HttpBody::Object(object) => format!("{} {}", response.code, object.name()),
                     _ => response.code.to_string(),
@@ -55,7 +55,7 @@ impl Outside {
                 HttpEvent::End => "end".to_owned(),
                 HttpEvent::Lost => "lost".to_owned(),
             };
-            heard.borrow_mut().push(line);
+            listener_log.borrow_mut().push(line);
         };
         self.gateway.send_request(id, program, request, Box::new(listener));
         (id, log)
@@ -69,7 +69,7 @@ impl Outside {
     }
 
     /// Sends a request and returns the events received within a second.
-    fn heard(&mut self, program: &str, method: &str, target: &str, body: Option<&Value>) -> Vec<String> {
+    fn round_trip(&mut self, program: &str, method: &str, target: &str, body: Option<&Value>) -> Vec<String> {
         let (_, log) = self.ask(program, method, target, body);
         self.wait(1);
         log.take()
@@ -81,26 +81,26 @@ fn config_map(name: &str) -> Value {
 }
 
 #[test]
-fn requests_are_answered_and_watches_told() {
+fn requests_get_responses_and_watches_get_events() {
     let mut outside = Outside::new();
     let (_, events) = outside.ask("watcher/1", "GET", &format!("{MAPS}?watch=true"), None);
-    assert_eq!(outside.heard("kubectl/v1.36", "POST", MAPS, Some(&config_map("a"))), ["201 a"]);
-    assert_eq!(outside.heard("kubectl/v1.36", "GET", &format!("{MAPS}/b"), None), ["404 "]);
+    assert_eq!(outside.round_trip("kubectl/v1.36", "POST", MAPS, Some(&config_map("a"))), ["201 a"]);
+    assert_eq!(outside.round_trip("kubectl/v1.36", "GET", &format!("{MAPS}/b"), None), ["404 "]);
     assert_eq!(events.take(), ["200", "Added a"]);
 }
 
 #[test]
-fn a_cancelled_watch_is_heard_no_more() {
+fn a_cancelled_watch_gets_no_more_events() {
     let mut outside = Outside::new();
     let (id, events) = outside.ask("watcher", "GET", &format!("{MAPS}?watch=true"), None);
     outside.wait(1);
     outside.gateway.cancel(id);
-    outside.heard("kubectl", "POST", MAPS, Some(&config_map("a")));
+    outside.round_trip("kubectl", "POST", MAPS, Some(&config_map("a")));
     assert_eq!(events.take(), ["200"]);
 }
 
 #[test]
-fn faults_strike_a_program_by_its_name() {
+fn faults_target_a_program_by_its_name() {
     let mut outside = Outside::new();
     let refuse = |client| Fault::Refuse {
         target: Target::new(client, "*"),
@@ -109,15 +109,19 @@ fn faults_strike_a_program_by_its_name() {
         ppm: 1_000_000,
     };
     outside.cluster.fault(refuse("kubectl"));
-    assert_eq!(outside.heard("kubectl/v1.36", "GET", &format!("{MAPS}/a"), None), ["503 "]);
-    assert_eq!(outside.heard("helm/4", "GET", &format!("{MAPS}/a"), None), ["404 "]);
+    assert_eq!(outside.round_trip("kubectl/v1.36", "GET", &format!("{MAPS}/a"), None), ["503 "]);
+    assert_eq!(outside.round_trip("helm/4", "GET", &format!("{MAPS}/a"), None), ["404 "]);
     outside.cluster.fault(Fault::LoseResponse { target: Target::new("helm", "configmaps"), ppm: 1_000_000 });
-    assert_eq!(outside.heard("helm/4", "POST", MAPS, Some(&config_map("a"))), ["lost"]);
-    assert_eq!(outside.heard("other", "GET", &format!("{MAPS}/a"), None), ["200 a"], "it was carried out");
+    assert_eq!(outside.round_trip("helm/4", "POST", MAPS, Some(&config_map("a"))), ["lost"]);
+    assert_eq!(
+        outside.round_trip("other", "GET", &format!("{MAPS}/a"), None),
+        ["200 a"],
+        "it was carried out"
+    );
 }
 
 #[test]
-fn whoever_waits_learns_that_a_server_died() {
+fn open_requests_fail_when_their_server_dies() {
     let mut outside = Outside::new();
     let (_, events) = outside.ask("watcher", "GET", &format!("{MAPS}?watch=true"), None);
     outside.wait(1);
@@ -125,10 +129,10 @@ fn whoever_waits_learns_that_a_server_died() {
     outside.cluster.sim.crash(server, CrashKind::Process);
     outside.wait(1);
     assert_eq!(events.take(), ["200", "lost"]);
-    assert_eq!(outside.heard("watcher", "GET", MAPS, None), ["lost"], "nobody listens");
+    assert_eq!(outside.round_trip("watcher", "GET", MAPS, None), ["lost"], "nobody listens");
     outside.cluster.sim.restart(server, std::time::Duration::ZERO);
     outside.wait(2);
-    assert_eq!(outside.heard("watcher", "GET", MAPS, None), ["200"]);
+    assert_eq!(outside.round_trip("watcher", "GET", MAPS, None), ["200"]);
 }
 
 #[test]
@@ -185,11 +189,11 @@ fn a_component_is_healthy_while_it_runs() {
 /// Creates the ConfigMap `a`, takes etcd down for five seconds, and returns what a cached read hears in the
 /// meantime.
 fn read_while_etcd_is_down(outside: &mut Outside) -> Vec<String> {
-    outside.heard("kubectl", "POST", MAPS, Some(&config_map("a")));
+    outside.round_trip("kubectl", "POST", MAPS, Some(&config_map("a")));
     let etcd = outside.cluster.sim.find("etcd").expect("it exists");
     outside.cluster.sim.restart(etcd, std::time::Duration::from_secs(5));
     outside.wait(1);
-    outside.heard("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None)
+    outside.round_trip("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None)
 }
 
 #[test]
@@ -198,7 +202,7 @@ fn a_cached_read_finds_its_object_while_etcd_is_down() {
 }
 
 #[test]
-fn no_watch_goes_on_over_a_restore_with_a_raised_revision() {
+fn no_watch_survives_a_restore_with_a_bumped_revision() {
     let mut outside = Outside::new();
     let backup = outside.cluster.world.snapshot();
     read_while_etcd_is_down(&mut outside);
@@ -206,6 +210,6 @@ fn no_watch_goes_on_over_a_restore_with_a_raised_revision() {
     outside.cluster.world.disk.borrow_mut().restore_as(backup, revision + 1_000);
     outside.wait(10);
     let watch = format!("{MAPS}?watch=true&resourceVersion={revision}");
-    assert_eq!(outside.heard("watcher", "GET", &watch, None), ["200", "Error ", "end"]);
-    assert_eq!(outside.heard("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None), ["404 "]);
+    assert_eq!(outside.round_trip("watcher", "GET", &watch, None), ["200", "Error ", "end"]);
+    assert_eq!(outside.round_trip("kubectl", "GET", &format!("{MAPS}/a?resourceVersion=0"), None), ["404 "]);
 }

@@ -16,11 +16,11 @@ fn run(deployment: Value, minutes: u64) -> Option<HotLoop> {
     let mut cluster = Cluster::new(config).expect("a cluster");
     let found = Rc::new(RefCell::new(None));
     let control = cluster.sim.control().clone();
-    let telling = found.clone();
+    let first_found = found.clone();
     let mut loops = HotLoops::default();
     cluster.world.observe(Box::new(move |commit| {
         if let Some(hot_loop) = loops.observe(commit) {
-            telling.borrow_mut().get_or_insert(hot_loop);
+            first_found.borrow_mut().get_or_insert(hot_loop);
             control.stop();
         }
     }));
@@ -43,16 +43,16 @@ fn without_defaults(replicas: i64) -> Value {
 }
 
 #[test]
-fn a_controller_that_answers_its_own_writes_is_named_with_the_object() {
+fn a_controller_in_a_hot_loop_is_reported_with_the_object() {
     let found = run(without_defaults(1), 60).expect("a loop");
-    let told = (&*found.component, found.resource.to_string(), found.object.to_string());
+    let reported = (&*found.component, found.resource.to_string(), found.object.to_string());
     let expected = ("kube-controller-manager-0/deployment-controller", "deployments.apps", "default/web");
-    assert_eq!((told.0, told.1.as_str(), told.2.as_str()), expected);
+    assert_eq!((reported.0, reported.1.as_str(), reported.2.as_str()), expected);
     assert!(found.to_string().contains("times in"), "{found}");
 }
 
 #[test]
-fn a_large_rollout_is_none() {
+fn a_large_rollout_is_not_a_hot_loop() {
     let server = apiserver::Server::new(KubernetesVersion::V1_36);
     let now = object::Time::from_unix_seconds(1_767_225_600);
     let deployment = server.restored(without_defaults(300), now).expect("it is complete then");

@@ -47,17 +47,17 @@ fn course_of_a_death(nodes_rest: bool, at: u64) -> [u64; 2] {
     let mut cluster = cluster(nodes_rest);
     create(&mut cluster, "web");
     let seen = Rc::new(RefCell::new([0; 2]));
-    let told = seen.clone();
+    let first_seen = seen.clone();
     cluster.world.observe(Box::new(move |commit| {
-        let mut told = told.borrow_mut();
+        let mut first_seen = first_seen.borrow_mut();
         for object in
             commit.events.iter().map(|event| &event.object).filter(|_| commit.at > Instant::from_secs(at))
         {
-            let is_silent = object.name() == "n0" && object.condition("Ready")["status"] == "Unknown";
+            let is_not_ready = object.name() == "n0" && object.condition("Ready")["status"] == "Unknown";
             let is_given_up =
                 object.kind() == "Pod" && object["spec"]["nodeName"] == "n0" && object.is_deleting();
-            for (first, is_so) in told.iter_mut().zip([is_silent, is_given_up]) {
-                if is_so && *first == 0 {
+            for (first, has_happened) in first_seen.iter_mut().zip([is_not_ready, is_given_up]) {
+                if has_happened && *first == 0 {
                     *first = commit.at.elapsed().as_secs();
                 }
             }
@@ -72,7 +72,7 @@ fn course_of_a_death(nodes_rest: bool, at: u64) -> [u64; 2] {
 }
 
 #[test]
-fn a_node_that_dies_at_rest_is_missed_as_soon_as_any_other() {
+fn an_idle_node_that_dies_is_detected_as_soon_as_any_other() {
     for at in [HOUR, HOUR + 4, HOUR + 8] {
         let awake = course_of_a_death(false, at);
         let resting = course_of_a_death(true, at);
@@ -85,7 +85,7 @@ fn a_node_that_dies_at_rest_is_missed_as_soon_as_any_other() {
 }
 
 #[test]
-fn a_day_at_rest_costs_nothing_and_ends_with_the_first_write() {
+fn an_idle_day_costs_nothing_and_ends_with_the_first_write() {
     let mut cluster = cluster(true);
     create(&mut cluster, "web");
     cluster.sim.run_until(Instant::from_secs(HOUR));

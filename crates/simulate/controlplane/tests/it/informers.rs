@@ -22,7 +22,10 @@ fn note(log: &Log, notification: &Notification) {
 
 /// Returns what a handler saw, and what a second one saw that the first added on seeing `c`.
 fn seen(has_fast_paths: bool) -> [Vec<String>; 2] {
-    let map = |name: &str| value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}});
+    let map = |name: &str| {
+        let metadata = value!({"name": name, "namespace": "default"});
+        value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    };
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(7));
     config.objects = vec![map("b"), map("a")];
@@ -31,6 +34,7 @@ fn seen(has_fast_paths: bool) -> [Vec<String>; 2] {
     if has_fast_paths {
         cluster.world.enable_fast_paths();
     }
+
     let logs = [Log::default(), Log::default()];
     let shared = logs.clone();
     cluster.user("admin", move |ctx, client| {
@@ -41,11 +45,13 @@ fn seen(has_fast_paths: bool) -> [Vec<String>; 2] {
             let log = first.clone();
             informer.handle(move |notification| {
                 note(&log, notification);
+                // The second handler is added while the informer is calling the first.
                 if notification.object().name() == "c" {
                     let second = second.clone();
                     same.handle(move |notification| note(&second, notification));
                 }
             });
+
             informer.wait_for_sync().await;
             assert_eq!(first.borrow().len(), 2, "the handler has seen the initial list");
             client.create(&kinds::CONFIGMAPS, &map("c")).await.expect("created");
@@ -59,6 +65,7 @@ fn seen(has_fast_paths: bool) -> [Vec<String>; 2] {
             ctx.sleep(Duration::from_secs(1)).await;
         }
     });
+
     cluster.sim.run_until(Instant::from_secs(10));
     logs.map(|log| log.take())
 }

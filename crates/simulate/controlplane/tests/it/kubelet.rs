@@ -55,7 +55,7 @@ fn pods_become_ready_on_their_nodes() {
 }
 
 #[test]
-fn a_container_that_is_killed_again_and_again_waits_ever_longer() {
+fn a_crash_looping_container_backs_off_longer_each_time() {
     let mut cluster = cluster(2, 1);
     let leak = Behaviour {
         course: ExitBehaviour::OomKilled { after: DurationRange::secs(20, 30) },
@@ -99,7 +99,7 @@ fn pods_leave_a_node_that_died() {
 }
 
 #[test]
-fn a_kubelet_that_starts_again_goes_on_with_its_pods() {
+fn a_restarted_kubelet_keeps_its_pods() {
     // The crash meets pods that wait for their images, pods that run, and pods that have ended.
     for crash_at in [6, 8, 11] {
         let mut cluster = cluster(4, 1);
@@ -135,7 +135,7 @@ fn a_kubelet_that_starts_again_goes_on_with_its_pods() {
 
 /// What `kubectl get nodes -o wide` and those who ask where a pod runs look at.
 #[test]
-fn a_node_tells_of_its_machine_and_its_pods_where_they_are() {
+fn node_status_reports_the_machine_and_pod_status_the_addresses() {
     let mut cluster = cluster(5, 2);
     create(&mut cluster, deployment("web", 4, value!({"name": "c", "image": "app:1"})));
     cluster.sim.run_until(Instant::from_secs(60));
@@ -174,7 +174,7 @@ fn a_node_tells_of_its_machine_and_its_pods_where_they_are() {
 
 /// `kubelet-host-network` in docs/DIVERGENCE.md.
 #[test]
-fn a_pod_in_its_nodes_network_has_an_address_of_its_own() {
+fn a_host_network_pod_has_an_address_of_its_own() {
     let mut cluster = cluster(6, 1);
     let agent = deployment("agent", 2, value!({"name": "c", "image": "agent:1"}))
         .with(&["spec", "template", "spec", "hostNetwork"], true);
@@ -218,7 +218,7 @@ fn pod(name: &str, spec: Value) -> (object::GroupVersionResource, Value) {
 }
 
 #[test]
-fn a_node_refuses_what_does_not_belong_there_and_ends_what_is_overdue() {
+fn a_kubelet_rejects_misplaced_pods_and_enforces_active_deadlines() {
     let with_port = || value!({"nodeName": "n0", "containers": [{"name": "c", "image": "app:1", "ports": [{"containerPort": 80, "hostPort": 80}]}]});
     let pods = run_with(
         5,
@@ -244,7 +244,7 @@ fn a_node_refuses_what_does_not_belong_there_and_ends_what_is_overdue() {
 }
 
 #[test]
-fn of_two_pods_that_need_the_same_room_one_gets_it() {
+fn only_one_of_two_pods_competing_for_capacity_gets_it() {
     let class = value!({
         "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 1000,
     });
@@ -275,7 +275,7 @@ fn replication_controllers_keep_their_pods() {
 }
 
 #[test]
-fn resources_that_somebody_adds_to_a_node_can_be_asked_for() {
+fn extended_resources_added_to_a_node_can_be_requested() {
     let mut cluster = cluster(8, 1);
     cluster.user("kubectl-patch", |ctx, client| async move {
         ctx.sleep(std::time::Duration::from_secs(5)).await;
@@ -289,7 +289,7 @@ fn resources_that_somebody_adds_to_a_node_can_be_asked_for() {
 }
 
 #[test]
-fn a_container_that_is_added_to_look_into_a_pod_changes_nothing_else_of_it() {
+fn an_ephemeral_container_changes_nothing_else_in_its_pod() {
     let mut cluster = cluster(9, 1);
     create(&mut cluster, deployment("web", 1, value!({"name": "c", "image": "app:1"})));
     cluster.sim.run_until(Instant::from_secs(30));

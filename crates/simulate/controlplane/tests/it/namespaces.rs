@@ -63,7 +63,7 @@ fn check(namespace: &Value, condition: &str, status: &str, message: &str) {
 }
 
 #[test]
-fn a_namespace_waits_for_what_has_finalizers_and_says_so() {
+fn a_namespace_waits_for_finalizers_and_reports_them() {
     let mut cluster = cluster(1, settings(&["example.io/hold"]));
     cluster.sim.run_until(Instant::from_secs(29));
     assert_eq!(held(&cluster), 6);
@@ -96,7 +96,7 @@ fn a_namespace_waits_for_what_has_finalizers_and_says_so() {
 }
 
 #[test]
-fn a_resource_that_cannot_be_deleted_keeps_the_namespace_and_nothing_else() {
+fn an_undeletable_resource_blocks_its_namespace_but_not_other_resources() {
     let mut cluster = cluster(2, settings(&[]));
     cluster.sim.run_until(Instant::from_secs(29));
     let fault = cluster.fault(Fault::Refuse {
@@ -115,7 +115,7 @@ fn a_resource_that_cannot_be_deleted_keeps_the_namespace_and_nothing_else() {
 }
 
 #[test]
-fn a_crash_in_the_midst_of_a_deletion_does_no_harm() {
+fn namespace_deletion_survives_a_crash() {
     let mut cluster = cluster(3, settings(&[]));
     cluster.sim.run_until(Instant::from_secs(29));
     let world = cluster.world.clone();
@@ -135,7 +135,7 @@ fn a_crash_in_the_midst_of_a_deletion_does_no_harm() {
 }
 
 #[test]
-fn every_namespace_has_its_account_and_certificate_also_when_somebody_deletes_them() {
+fn the_default_service_account_and_root_ca_are_recreated_when_deleted() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let config = ClusterConfig {
         root_ca: Some("a certificate".into()),
@@ -148,9 +148,9 @@ fn every_namespace_has_its_account_and_certificate_also_when_somebody_deletes_th
         ctx.sleep(Duration::from_secs(1)).await;
         let options = DeleteOptions::default();
         client.delete(&kinds::SERVICEACCOUNTS, "shop", "default", &options).await.expect("it was there");
-        let spoilt = value!({"data": {"ca.crt": "another"}});
+        let corrupted = value!({"data": {"ca.crt": "another"}});
         client
-            .merge_patch(&kinds::CONFIGMAPS, "shop", "kube-root-ca.crt", "", spoilt)
+            .merge_patch(&kinds::CONFIGMAPS, "shop", "kube-root-ca.crt", "", corrupted)
             .await
             .expect("it was there");
     });

@@ -27,7 +27,7 @@ fn pod(class: &str, name: &str) -> Value {
 }
 
 #[test]
-fn pods_that_made_room_give_way_to_a_more_important_one() {
+fn preempting_pods_yield_to_a_pod_of_higher_priority() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(1));
     let mut node = NodeConfig::new("n0", "v1.36.3");

@@ -41,7 +41,7 @@ fn used(cluster: &Cluster) -> String {
 }
 
 #[test]
-fn what_is_there_is_counted_and_what_goes_is_given_back() {
+fn quota_usage_follows_creations_and_deletions() {
     let mut cluster = cluster(1, 1);
     cluster.user("kubectl", |ctx, client| async move {
         for name in ["a", "b", "c"] {
@@ -75,7 +75,7 @@ fn what_is_there_is_counted_and_what_goes_is_given_back() {
 }
 
 #[test]
-fn a_pod_that_its_lost_node_never_ends_is_no_longer_charged() {
+fn a_pod_stuck_terminating_on_a_lost_node_is_no_longer_charged() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(2));
     config.without_controllers = vec!["pod-garbage-collector-controller".to_owned()];
@@ -119,7 +119,7 @@ fn most_pods(paused: bool) -> usize {
 }
 
 #[test]
-fn an_old_cache_of_pods_lets_more_in_than_the_quota_allows() {
+fn a_stale_pod_cache_admits_more_than_the_quota_allows() {
     assert_eq!(most_pods(false), 5);
     assert_eq!(
         most_pods(true),

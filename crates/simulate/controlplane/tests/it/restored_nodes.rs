@@ -133,7 +133,7 @@ fn talkers(cluster: &Cluster) -> Vec<&'static str> {
 const AT_REST: &str = "db Running True, web Running True, n0 True 1/1, n1 True 0/0, n2 True 0/0";
 
 #[test]
-fn only_the_kubelets_that_something_concerns_send_requests() {
+fn only_affected_kubelets_send_requests() {
     let mut cluster = restore(&stored(), true);
     assert_eq!((describe(&cluster).as_str(), talkers(&cluster)), (AT_REST, vec![]));
     act(&mut cluster, 60, async |client| delete(client, "web").await);
@@ -179,7 +179,7 @@ fn a_volume_follows_its_pod_to_another_node() {
 }
 
 #[test]
-fn restored_pods_take_room_on_their_node() {
+fn restored_pods_use_the_capacity_of_their_node() {
     let adds = |cluster: &mut Cluster| {
         act(cluster, 30, async |client| {
             for pod in [pod("large", "n1", "2"), pod("small", "n1", "500m")] {
@@ -192,7 +192,7 @@ fn restored_pods_take_room_on_their_node() {
 
 #[test]
 fn a_wrong_status_is_corrected() {
-    let lies = |cluster: &mut Cluster| {
+    let corrupt_status = |cluster: &mut Cluster| {
         act(cluster, 30, async |client| {
             let patch =
                 |status: &str| value!({"status": {"conditions": [{"type": "Ready", "status": status}]}});
@@ -203,11 +203,11 @@ fn a_wrong_status_is_corrected() {
             client.merge_patch(&kinds::NODES, "", "n2", "status", patch("Unknown")).await.expect("patched");
         });
     };
-    check(lies, AT_REST);
+    check(corrupt_status, AT_REST);
 }
 
 #[test]
-fn a_dead_node_is_missed_and_its_next_kubelet_recovers_the_pods() {
+fn a_dead_node_is_detected_and_its_next_kubelet_recovers_the_pods() {
     let dies = |cluster: &mut Cluster| {
         let control = cluster.sim.control().clone();
         let kubelet = control.find("kubelet-n1").expect("it runs");

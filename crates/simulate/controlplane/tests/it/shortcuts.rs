@@ -122,7 +122,7 @@ fn faults_of_the_api_and_of_etcd_are_not_bypassed() {
 }
 
 #[test]
-fn a_trigger_strikes_before_the_event_leaves_the_server() {
+fn a_trigger_fires_before_the_event_leaves_the_server() {
     let armed = RefCell::new(None);
     let begin = |it: &Cluster| {
         let world = it.world.clone();

@@ -50,7 +50,7 @@ fn find(cluster: &Cluster, resource: &object::GroupVersionResource, name: &str) 
 }
 
 #[test]
-fn a_pod_runs_on_the_volume_that_was_made_for_it_and_its_successor_where_the_volume_is() {
+fn a_pod_gets_a_provisioned_volume_and_its_replacement_follows_the_volume() {
     let mut cluster = cluster(1, Reach::Node);
     cluster.user("kubectl", |ctx, client| async move {
         client.create(&kinds::CLAIMS, &claim()).await.expect("created");
@@ -110,7 +110,7 @@ fn a_claim_in_use_stays_although_the_controllers_do_not_see_the_pod() {
 }
 
 #[test]
-fn a_pod_whose_claim_nobody_provisions_is_told_so_when_the_scheduler_gives_up_waiting() {
+fn a_pod_with_an_unprovisioned_claim_reports_the_binding_timeout() {
     let version = KubernetesVersion::parse("1.36").expect("known");
     let mut config = ClusterConfig::new(version, sim::Config::with_seed(4));
     config.nodes = vec![NodeConfig::new("n0", "v1.36.3")];

@@ -104,23 +104,23 @@ fn outage(seed: u64, more: Value) -> (i64, String, u64) {
     let state = cluster.world.snapshot();
     let set = state.list("replicasets.apps", Some("guard")).next().expect("the Deployment has one");
     let failure = set.condition("ReplicaFailure");
-    let said = format!("{}: {}", failure["reason"].str(), failure["message"].str());
-    (set["status"]["readyReplicas"].int(), said, cluster.sim.control().trace_hash())
+    let message = format!("{}: {}", failure["reason"].str(), failure["message"].str());
+    (set["status"]["readyReplicas"].int(), message, cluster.sim.control().trace_hash())
 }
 
 #[test]
-fn a_webhook_on_pods_whose_own_pods_are_gone_keeps_them_from_coming_back() {
-    let (ready, said, hash) = outage(1, value!({"failurePolicy": "Fail"}));
+fn a_pod_webhook_without_pods_blocks_its_own_recovery() {
+    let (ready, message, hash) = outage(1, value!({"failurePolicy": "Fail"}));
     assert_eq!(ready, 0);
     let begins = "FailedCreate: Internal error occurred: failed calling webhook \"guard.example.io\": failed to call \
                   webhook: Post \"https://guard.guard.svc:443/check?timeout=10s\": dial tcp 10.";
-    assert!(said.starts_with(begins), "{said}");
-    assert!(said.ends_with(":443: connect: connection refused"), "{said}");
+    assert!(message.starts_with(begins), "{message}");
+    assert!(message.ends_with(":443: connect: connection refused"), "{message}");
     assert_eq!(outage(1, value!({"failurePolicy": "Fail"})).2, hash, "the same seed gives the same run");
 }
 
 #[test]
-fn such_pods_come_back_if_failures_are_ignored_or_their_namespace_is_exempt() {
+fn webhook_pods_recover_if_failures_are_ignored_or_their_namespace_is_exempt() {
     assert_eq!(outage(1, value!({"failurePolicy": "Ignore"})).0, 2);
     let others = value!([{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["guard"]}]);
     assert_eq!(outage(1, value!({"namespaceSelector": {"matchExpressions": others}})).0, 2);
@@ -133,17 +133,17 @@ type Outcome = (Result<Value, ApiError>, Duration);
 fn ask(annotations: Value, more: Value, before: fn(&Ctx)) -> Outcome {
     let mut cluster = cluster(1);
     let outcome: Rc<RefCell<Option<Outcome>>> = Rc::default();
-    let told = outcome.clone();
+    let result_slot = outcome.clone();
     cluster.user("kubectl", move |ctx, client| {
         let annotations = annotations.clone();
         let configuration = configuration("configmaps", &more);
-        let told = told.clone();
+        let result_slot = result_slot.clone();
         async move {
             guard(&ctx, &client, annotations, &configuration).await;
             before(&ctx);
             let began = ctx.now();
             let created = client.create(&kinds::CONFIGMAPS, &config_map()).await;
-            *told.borrow_mut() = Some((created, ctx.now().since(began)));
+            *result_slot.borrow_mut() = Some((created, ctx.now().since(began)));
         }
     });
     run(&mut cluster, 120);
@@ -151,15 +151,15 @@ fn ask(annotations: Value, more: Value, before: fn(&Ctx)) -> Outcome {
 }
 
 #[track_caller]
-fn refused((created, _): &Outcome, why: &str) {
+fn refused((created, _): &Outcome, expected: &str) {
     let error = created.as_ref().expect_err("it is refused").to_string();
-    assert!(error.contains(why), "{error}");
+    assert!(error.contains(expected), "{error}");
 }
 
 const LATE: &str = "Post \"https://guard.guard.svc:443/check?timeout=3s\": context deadline exceeded";
 
 #[test]
-fn pods_answer_as_their_annotations_say() {
+fn webhook_pods_respond_according_to_their_annotations() {
     let answers = |answer: &str| value!({"webhook.seaworthy.dev/answer": answer});
     let allowed = ask(value!({}), value!({}), |_| ());
     assert!(allowed.0.is_ok() && allowed.1 < Duration::from_millis(200), "{allowed:?}");
@@ -177,7 +177,7 @@ fn pods_answer_as_their_annotations_say() {
 }
 
 #[test]
-fn a_webhook_that_cannot_be_reached_is_waited_for_as_long_as_it_may_take() {
+fn an_unreachable_webhook_fails_after_its_timeout() {
     fn cut(ctx: &Ctx) {
         let control = ctx.control();
         let ends = ["kube-apiserver-0", "kubelet-n0"].map(|name| control.find(name).expect("it runs"));
@@ -197,12 +197,12 @@ fn a_webhook_that_cannot_be_reached_is_waited_for_as_long_as_it_may_take() {
 }
 
 #[test]
-fn an_endpoint_without_a_pod_leads_out_of_the_cluster() {
+fn an_endpoint_without_a_pod_is_called_as_an_external_webhook() {
     let mut cluster = cluster(1);
-    let asked: Rc<RefCell<Vec<String>>> = Rc::default();
-    let heard = asked.clone();
+    let calls: Rc<RefCell<Vec<String>>> = Rc::default();
+    let recorded = calls.clone();
     *cluster.world.external_webhooks.borrow_mut() = Some(Box::new(move |call, answer| {
-        heard.borrow_mut().push(format!("{} at {}", call.url, call.address));
+        recorded.borrow_mut().push(format!("{} at {}", call.url, call.address));
         drop(answer.send(Err(apiserver::WebhookError::BadResponse { message: "no time".to_owned() })));
     }));
     cluster.user("kubectl", |ctx, client| async move {
@@ -226,5 +226,5 @@ fn an_endpoint_without_a_pod_leads_out_of_the_cluster() {
         assert!(error.to_string().ends_with("failed to call webhook: no time"), "{error}");
     });
     run(&mut cluster, 60);
-    assert_eq!(*asked.borrow(), ["https://guard.guard.svc:443/check?timeout=10s at 192.0.2.7:9443"]);
+    assert_eq!(*calls.borrow(), ["https://guard.guard.svc:443/check?timeout=10s at 192.0.2.7:9443"]);
 }

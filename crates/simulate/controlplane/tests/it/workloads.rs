@@ -28,6 +28,7 @@ fn check(has_fast_paths: bool) -> (String, usize) {
     if has_fast_paths {
         cluster.world.enable_fast_paths();
     }
+
     let writes = Rc::new(Cell::new(0));
     let counted = writes.clone();
     let last = Cell::new(0);
@@ -35,6 +36,7 @@ fn check(has_fast_paths: bool) -> (String, usize) {
         let newest = commit.after.list("replicasets.apps", None).map(ObjectExt::revision).max().unwrap_or(0);
         counted.set(counted.get() + usize::from(last.replace(newest) != newest));
     }));
+
     cluster.user("kubectl", |ctx, client| async move {
         ctx.sleep_until(Instant::from_secs(5)).await;
         let named = |api_version: &str, kind: &str, spec: Value| {
@@ -50,18 +52,21 @@ fn check(has_fast_paths: bool) -> (String, usize) {
         ] {
             client.create(resource, &object).await.expect("created");
         }
+
         ctx.sleep_until(Instant::from_secs(40)).await;
         let release = value!({"spec": {"template": {"metadata": {"annotations": {"release": "2"}}}}});
         client.merge_patch(&kinds::DEPLOYMENTS, "default", "web", "", release).await.expect("patched");
         let taint = value!({"spec": {"taints": [{"key": "broken", "effect": "NoExecute"}]}});
         client.merge_patch(&kinds::NODES, "", "n2", "", taint).await.expect("patched");
     });
+
     cluster.sim.run_until(Instant::from_secs(200));
     let state = cluster.world.snapshot();
     let first = |resource: &str| state.list(resource, Some("default")).last().expect("it exists").clone();
     let web = first("deployments.apps");
     let agent = first("daemonsets.apps");
-    let shown = format!(
+
+    let summary = format!(
         "{} replicas, {} available, {} terminating, {} of {} daemons, {} endpoints, {} addresses, {} disruptions, {}",
         web["status"]["replicas"],
         web["status"]["availableReplicas"],
@@ -73,7 +78,7 @@ fn check(has_fast_paths: bool) -> (String, usize) {
         first("poddisruptionbudgets.policy")["status"]["disruptionsAllowed"],
         first("resourcequotas")["status"]["used"]["requests.memory"].str(),
     );
-    (shown, writes.get())
+    (summary, writes.get())
 }
 
 #[test]

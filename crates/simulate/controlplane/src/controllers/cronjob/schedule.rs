@@ -31,42 +31,48 @@ fn most_recent(
     schedule: &Schedule,
     with_deadline: bool,
 ) -> Result<RecentSchedule, NeverDue> {
-    let read = |value: &Value| Time::parse(value.str()).ok();
-    let created = read(&cronjob["metadata"]["creationTimestamp"]).unwrap_or(now);
-    let mut earliest = read(&cronjob["status"]["lastScheduleTime"]).unwrap_or(created);
+    let parse_time = |value: &Value| Time::parse(value.str()).ok();
+    let created = parse_time(&cronjob["metadata"]["creationTimestamp"]).unwrap_or(now);
+    let mut earliest = parse_time(&cronjob["status"]["lastScheduleTime"]).unwrap_or(created);
     earliest = earliest.max(since);
     if let Some(seconds) = cronjob["spec"]["startingDeadlineSeconds"].as_i64().filter(|_| with_deadline) {
         earliest = earliest.max(now - Duration::from_secs(seconds.unsigned_abs()));
     }
+
     let first = schedule.next(earliest).ok_or(NeverDue)?;
     if now < first {
         return Ok(RecentSchedule { earliest, latest: None, has_missed: false });
     }
+
     let second = schedule.next(first).ok_or(NeverDue)?;
     if now < second {
         return Ok(RecentSchedule { earliest, latest: Some(first), has_missed: false });
     }
+
     // Both are whole seconds.
     let between_s = second.since(first).as_secs();
     if between_s < 1 {
         return Err(NeverDue);
     }
+
     // Irregular schedules are stepped through, starting one interval before the latest time that a regular
     // schedule would have.
     let intervals = now.since(first).as_secs() / between_s;
-    let back = if intervals == 0 {
+    let search_start = if intervals == 0 {
         first - Duration::from_secs(between_s)
     } else {
         first + Duration::from_secs((intervals - 1) * between_s)
     };
+
     let mut latest = None;
-    let mut at = back;
+    let mut at = search_start;
     for _ in 0..STEPS_MAX {
         match schedule.next(at).filter(|next| *next <= now) {
             Some(next) => (latest, at) = (Some(next), next),
             None => break,
         }
     }
+
     Ok(RecentSchedule { earliest, latest, has_missed: true })
 }
 
@@ -129,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_time_that_has_passed_is_due() {
+    fn the_most_recent_schedule_is_due() {
         check("* * * * *", "", None, "2026-01-01T00:00:30Z", ("", 30_100));
         check("* * * * *", "", None, "2026-01-01T00:01:00Z", ("2026-01-01T00:01:00Z", 60_100));
         check(
@@ -152,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_that_never_comes_is_an_error() {
+    fn a_schedule_that_never_fires_is_an_error() {
         let cronjob = value!({"metadata": {"creationTimestamp": "2026-01-01T00:00:10Z"}});
         let never = Schedule::parse("59 23 31 2 *").expect("well formed");
         let times = (Time::UNIX_EPOCH, Time::from_unix_seconds(1_790_000_000));
@@ -160,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_due_before_a_cluster_was_taken_over_is_not_made_up_for() {
+    fn schedules_missed_before_the_import_are_not_caught_up() {
         let cronjob = value!({"metadata": {"creationTimestamp": "2026-01-01T00:00:10Z"}});
         let daily = Schedule::parse("0 3 * * *").expect("well formed");
         let time = |text: &str| Time::parse(text).expect("a time");

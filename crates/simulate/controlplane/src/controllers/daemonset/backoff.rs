@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_deletion_waits_twice_as_long_as_the_one_before_until_all_is_quiet() {
+    fn deletion_backoff_doubles_and_resets_after_a_quiet_period() {
         let pods = FailedPodBackoff::default();
         let mut now = Instant::START;
         assert_eq!(pods.holding("a", now), None);

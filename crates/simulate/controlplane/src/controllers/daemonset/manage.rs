@@ -13,7 +13,7 @@ use object::{ObjectExt, Time, Value};
 #[derive(Default)]
 struct PodChanges {
     nodes: Vec<String>,
-    doomed: Vec<Value>,
+    to_delete: Vec<Value>,
 }
 
 impl DaemonSetController {
@@ -29,9 +29,9 @@ impl DaemonSetController {
         let elsewhere = open.by_node.iter().filter(|(name, _)| !open.nodes.contains_key(name.as_str()));
         let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod.node_name().is_empty());
         if !self.context.has_bug("k8s-71349") {
-            plan.doomed.extend(waiting.cloned());
+            plan.to_delete.extend(waiting.cloned());
         }
-        self.sync_nodes(sync, &plan.doomed, &plan.nodes).await
+        self.sync_nodes(sync, &plan.to_delete, &plan.nodes).await
     }
 
     fn plan_node(
@@ -45,7 +45,7 @@ impl DaemonSetController {
         let staying = |pod: &&Value| !pod.is_deleting();
         match pods {
             None if placement.should_run => plan.nodes.push(node.to_owned()),
-            Some(pods) if !placement.may_stay => plan.doomed.extend(pods.iter().filter(staying).cloned()),
+            Some(pods) if !placement.may_stay => plan.to_delete.extend(pods.iter().filter(staying).cloned()),
             None => {}
             Some(pods) => {
                 let mut running = Vec::new();
@@ -53,19 +53,19 @@ impl DaemonSetController {
                     match pod.phase() {
                         "Failed"
                             if !self.context.has_bug("k8s-65240") && self.waits_to_delete(sync, node) => {}
-                        "Failed" | "Succeeded" => plan.doomed.push(pod.clone()),
+                        "Failed" | "Succeeded" => plan.to_delete.push(pod.clone()),
                         _ => running.push(pod.clone()),
                     }
                 }
                 oldest_first(&mut running);
                 if max_surge(sync.ds, 1) == 0 {
-                    plan.doomed.extend(running.into_iter().skip(1));
+                    plan.to_delete.extend(running.into_iter().skip(1));
                 } else if running.is_empty() {
                     if placement.should_run {
                         plan.nodes.push(node.to_owned());
                     }
                 } else {
-                    prune_surge(sync, &running, now, &mut plan.doomed);
+                    prune_surge(sync, &running, now, &mut plan.to_delete);
                 }
             }
         }
@@ -92,14 +92,14 @@ impl DaemonSetController {
     pub(super) async fn sync_nodes(
         &self,
         sync: &DaemonSetSync<'_>,
-        doomed: &[Value],
+        to_delete: &[Value],
         nodes: &[String],
     ) -> Result<(), SyncError> {
         let key = ObjectKey::of(sync.ds);
-        let doomed = &doomed[..doomed.len().min(DAEMONSET_BURST)];
+        let to_delete = &to_delete[..to_delete.len().min(DAEMONSET_BURST)];
         let count = nodes.len().min(DAEMONSET_BURST);
         let now = self.context.sim().now();
-        self.expectations.set_expectations(&key, count as i64, doomed.len() as i64, now);
+        self.expectations.set_expectations(&key, count as i64, to_delete.len() as i64, now);
         let (successes, mut first_error) = slow_start(count, |i| async move {
             match self.control.create(&pod_for(sync.ds, &nodes[i], sync.hash), sync.ds).await {
                 // A terminating namespace rejects creates; that is not an error.
@@ -113,7 +113,7 @@ impl DaemonSetController {
         for _ in successes..count {
             self.expectations.creation_observed(&key);
         }
-        let results = join_all(doomed.iter().map(|pod| self.control.delete(pod))).await;
+        let results = join_all(to_delete.iter().map(|pod| self.control.delete(pod))).await;
         for error in results.into_iter().filter_map(Result::err) {
             self.expectations.deletion_observed(&key);
             if !error.is_not_found() {
@@ -126,13 +126,13 @@ impl DaemonSetController {
 
 /// During a surge, a node keeps its oldest new pod and its oldest old pod. The old one is deleted when it is
 /// no longer ready or the new one is available.
-fn prune_surge(sync: &DaemonSetSync<'_>, running: &[Value], now: Time, doomed: &mut Vec<Value>) {
+fn prune_surge(sync: &DaemonSetSync<'_>, running: &[Value], now: Time, to_delete: &mut Vec<Value>) {
     let (new, old): (Vec<&Value>, Vec<&Value>) =
         running.iter().partition(|pod| pod.label(HASH) == Some(sync.hash));
-    doomed.extend(new.iter().skip(1).chain(old.iter().skip(1)).map(|pod| (*pod).clone()));
+    to_delete.extend(new.iter().skip(1).chain(old.iter().skip(1)).map(|pod| (*pod).clone()));
     if let (Some(new), Some(old)) = (new.first(), old.first())
         && (!is_pod_ready(old) || sync.is_available(new, now))
     {
-        doomed.push((*old).clone());
+        to_delete.push((*old).clone());
     }
 }

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_daemon_runs_where_it_fits_and_stays_where_it_is_not_driven_out() {
+    fn a_daemon_pod_starts_on_eligible_nodes_and_stays_unless_evicted() {
         let taint = |key: &str, effect: &str| value!([{"key": key, "effect": effect}]);
         check(value!({}), value!([]), (true, true));
         check(value!({}), taint("k", "NoSchedule"), (false, true));
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_knows_its_node_before_it_is_bound() {
+    fn a_daemon_pod_has_a_target_node_before_it_is_bound() {
         let pod = pod_for(&daemon(value!({})), "n7", "h");
         assert_eq!(target_node(&pod), Some("n7"));
         assert_eq!(target_node(&pod.clone().with(&["spec", "nodeName"], "n8")), Some("n8"));

@@ -56,11 +56,11 @@ impl DaemonSetController {
         }
         let now = self.context.now();
         if surge == 0 {
-            let doomed = pods_to_replace(sync, &open.by_node, unavailable, now);
-            return self.sync_nodes(sync, &doomed, &[]).await;
+            let to_delete = pods_to_replace(sync, &open.by_node, unavailable, now);
+            return self.sync_nodes(sync, &to_delete, &[]).await;
         }
-        let (doomed, nodes) = self.surge(sync, &open, surge, count, now);
-        self.sync_nodes(sync, &doomed, &nodes).await
+        let (to_delete, nodes) = self.surge(sync, &open, surge, count, now);
+        self.sync_nodes(sync, &to_delete, &nodes).await
     }
 
     /// Chooses the pods to delete and the nodes that get a second pod.
@@ -74,14 +74,17 @@ impl DaemonSetController {
     ) -> (Vec<Value>, Vec<String>) {
         let should_run = |name: &str| open.nodes.get(name).is_some_and(|placement| placement.should_run);
         let is_available = |pod: &Value| sync.is_available(pod, now);
-        let mut doomed = Vec::new();
+
+        let mut to_delete = Vec::new();
         let mut leaving = Vec::new();
-        let mut needed = Vec::new();
+        let mut to_create = Vec::new();
         let mut candidates = Vec::new();
         let mut surging = 0;
         let mut available = open.serving;
+
         for (name, pods) in &open.by_node {
             let Some(NodePods { new, old }) = on_node(sync.ds, pods, sync.hash) else {
+                // A node with two old or two new pods counts against maxSurge.
                 surging += 1;
                 continue;
             };
@@ -90,9 +93,9 @@ impl DaemonSetController {
                 (None, _) => {}
                 (Some(old), None) if !is_available(old) => {
                     if should_run(name) {
-                        needed.push(name.clone());
+                        to_create.push(name.clone());
                     } else {
-                        doomed.push(old.clone());
+                        to_delete.push(old.clone());
                     }
                 }
                 (Some(old), None) => {
@@ -103,14 +106,16 @@ impl DaemonSetController {
                     }
                 }
                 (Some(_), Some(new)) if !is_available(new) => surging += 1,
-                (Some(old), Some(_)) => doomed.push(old.clone()),
+                (Some(old), Some(_)) => to_delete.push(old.clone()),
             }
         }
+
         // A pod on an ineligible node is deleted only once enough others are available.
-        doomed.extend(leaving.into_iter().take(usize::try_from(available - wanted).unwrap_or(0)));
-        let room = usize::try_from(max_surge - surging).unwrap_or(0);
-        needed.extend(candidates.into_iter().take(room));
-        (doomed, needed)
+        to_delete.extend(leaving.into_iter().take(usize::try_from(available - wanted).unwrap_or(0)));
+
+        let surge_left = usize::try_from(max_surge - surging).unwrap_or(0);
+        to_create.extend(candidates.into_iter().take(surge_left));
+        (to_delete, to_create)
     }
 }
 
@@ -123,13 +128,13 @@ fn pods_to_replace(
 ) -> Vec<Value> {
     let is_available = |pod: &Value| sync.is_available(pod, now);
     let mut unavailable = 0;
-    let mut doomed = Vec::new();
+    let mut to_delete = Vec::new();
     let mut candidates = Vec::new();
     for pods in by_node.values() {
         match on_node(sync.ds, pods, sync.hash) {
             Some(NodePods { new: Some(new), old: None }) => unavailable += i64::from(!is_available(new)),
             Some(NodePods { new: None, old: Some(old) }) if !is_available(old) => {
-                doomed.push(old.clone());
+                to_delete.push(old.clone());
                 unavailable += 1;
             }
             Some(NodePods { new: None, old: Some(old) }) => {
@@ -141,8 +146,9 @@ fn pods_to_replace(
             _ => unavailable += 1,
         }
     }
-    doomed.extend(candidates.into_iter().take(usize::try_from(max_unavailable - unavailable).unwrap_or(0)));
-    doomed
+    to_delete
+        .extend(candidates.into_iter().take(usize::try_from(max_unavailable - unavailable).unwrap_or(0)));
+    to_delete
 }
 
 impl DaemonSetSync<'_> {

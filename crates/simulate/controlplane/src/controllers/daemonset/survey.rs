@@ -63,35 +63,42 @@ impl Survey {
         let metadata = &ds["metadata"];
         let hash = Value::from(sync.hash);
         let basis = [&metadata["uid"], &ds["spec"], &metadata["annotations"], &hash].map(Value::clone);
+
         // A clock that is set back can make a pod unavailable again.
         if basis != self.basis || now < self.time {
             *self = Self { basis, ..Self::default() };
         }
         self.time = now;
+
         let nodes_before = std::mem::replace(&mut self.nodes, sync.nodes.clone());
         let pods_before = std::mem::replace(&mut self.pods, pods.clone());
         let mut touched = crate::hashed::Set::default();
+
         for (old, new) in changes(&nodes_before, sync.nodes) {
+            // Of a node, only the labels and taints decide where a daemon pod runs.
             let is_same = |(old, new): (&Value, &Value)| {
                 old.labels() == new.labels() && old["spec"]["taints"] == new["spec"]["taints"]
             };
             touched.extend(new.or(old).filter(|_| !old.zip(new).is_some_and(is_same)).map(ObjectExt::name));
         }
+
         for (old, new) in changes(&pods_before, &pods) {
             for (pod, is_added) in old.map(|pod| (pod, false)).into_iter().chain(new.map(|pod| (pod, true))) {
                 let name = target_node(pod).unwrap_or("");
                 touched.insert(name);
-                let here = self.pods_by_node.entry(name.into()).or_default();
+                let on_node = self.pods_by_node.entry(name.into()).or_default();
                 if is_added {
-                    here.push(pod.clone());
+                    on_node.push(pod.clone());
                 } else {
-                    here.retain(|other| other.name() != pod.name() || other.namespace() != pod.namespace());
+                    on_node
+                        .retain(|other| other.name() != pod.name() || other.namespace() != pod.namespace());
                 }
-                if here.is_empty() {
+                if on_node.is_empty() {
                     self.pods_by_node.swap_remove(name);
                 }
             }
         }
+
         for name in touched {
             self.evaluate(sync, name);
         }

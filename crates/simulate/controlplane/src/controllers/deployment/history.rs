@@ -125,12 +125,14 @@ impl DeploymentController {
         template.set(&["metadata", "labels", HASH], hash.as_str());
         let mut selector = deployment["spec"]["selector"].clone();
         selector.set(&["matchLabels", HASH], hash.as_str());
+
         let size = Self::new_size(rollout, 0);
         let mut name = format!("{}-{hash}", deployment.name());
         if self.context.mutants().deployments_name_at_random {
             let number = self.context.sim().choose("mutant-name", deployment.name(), 1 << 32);
             name = format!("{name}-{number}");
         }
+
         let mut rs = value!({
             "apiVersion": "apps/v1", "kind": "ReplicaSet",
             "metadata": {
@@ -142,6 +144,7 @@ impl DeploymentController {
         rs.set_or_omit(&["spec", "minReadySeconds"], &deployment["spec"]["minReadySeconds"]);
         annotate(&mut rs, &deployment, revision);
         scale::set_replicas_annotations(&mut rs, &deployment);
+
         let (created, existed) = match self.client.create(&REPLICASETS, &rs).await {
             Ok(created) => (created, false),
             Err(error) if error.is_already_exists() => {
@@ -149,10 +152,12 @@ impl DeploymentController {
             }
             Err(error) => return Err(self.note_failure(rollout, &rs, error).await),
         };
+
         if !existed && size > 0 {
             let message = format!("Scaled up replica set {} from 0 to {size}", created.name());
             self.client.record(&deployment, "", EventType::Normal, "ScalingReplicaSet", message);
         }
+
         let mut changed = self.set_revision(rollout, revision);
         if !existed && progress::has_deadline(&deployment) {
             let message = format!("Created new replica set {:?}", created.name());
@@ -161,6 +166,7 @@ impl DeploymentController {
             progress::set_condition(rollout.deployment.slot(&["status"]), condition);
             changed = true;
         }
+
         rollout.new = Some(created);
         if changed {
             rollout.deployment = self.client.update_status(&DEPLOYMENTS, &rollout.deployment).await?;

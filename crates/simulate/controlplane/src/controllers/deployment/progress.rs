@@ -84,7 +84,7 @@ pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
     let total = sum("replicas");
     let available = sum("availableReplicas");
     // Uses desired and not actual replicas: a pod that a quota rejects is unavailable too.
-    let asked: i64 = rollout.all().map(replicas).sum();
+    let desired: i64 = rollout.all().map(replicas).sum();
     // The number of terminating pods is known only when every ReplicaSet reports its own.
     let knows_terminating = rollout.all().all(|rs| !rs["status"]["terminatingReplicas"].is_null());
     let non_zero = |count: i64| Value::from((count != 0).then_some(count));
@@ -97,7 +97,7 @@ pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
         ("readyReplicas", non_zero(sum("readyReplicas"))),
         ("replicas", non_zero(total)),
         ("terminatingReplicas", knows_terminating.then(|| sum("terminatingReplicas")).into()),
-        ("unavailableReplicas", non_zero((asked - available).max(0))),
+        ("unavailableReplicas", non_zero((desired - available).max(0))),
         ("updatedReplicas", non_zero(rollout.new.as_ref().map_or(0, |rs| rs["status"]["replicas"].int()))),
     ];
     let mut set: Vec<_> = fields.into_iter().filter(|(_, value)| !value.is_empty()).collect();
@@ -121,9 +121,11 @@ pub(super) fn rollout_status(rollout: &Rollout, now: Time) -> Value {
     if !has_deadline(deployment) {
         remove_condition(&mut status, "Progressing");
     }
-    let present = find(&status, "Progressing").cloned();
+
+    let current = find(&status, "Progressing").cloned();
+    // A finished rollout keeps its condition, so that pods that fail later do not trip the deadline.
     let was_complete = status["replicas"].int() == status["updatedReplicas"].int()
-        && present.as_ref().is_some_and(|c| c["reason"] == "NewReplicaSetAvailable");
+        && current.as_ref().is_some_and(|c| c["reason"] == "NewReplicaSetAvailable");
     if has_deadline(deployment) && !was_complete {
         let subject = match &rollout.new {
             Some(rs) => format!("ReplicaSet {:?}", rs.name()),
@@ -137,13 +139,13 @@ pub(super) fn rollout_status(rollout: &Rollout, now: Time) -> Value {
             );
         } else if is_progressing(deployment, &status) {
             let message = format!("{subject} is progressing.");
-            let mut fresh = condition("Progressing", "True", "ReplicaSetUpdated", &message, now);
+            let mut renewed = condition("Progressing", "True", "ReplicaSetUpdated", &message, now);
             // Any progress renews the update time, regardless of the previous reason.
-            if let Some(present) = present.filter(|c| c["status"] == "True") {
-                fresh.set(&["lastTransitionTime"], &present["lastTransitionTime"]);
+            if let Some(current) = current.filter(|c| c["status"] == "True") {
+                renewed.set(&["lastTransitionTime"], &current["lastTransitionTime"]);
             }
             remove_condition(&mut status, "Progressing");
-            set_condition(&mut status, fresh);
+            set_condition(&mut status, renewed);
         } else if has_timed_out(deployment, &status, now) {
             let message = format!("{subject} has timed out progressing.");
             set_condition(
@@ -152,10 +154,12 @@ pub(super) fn rollout_status(rollout: &Rollout, now: Time) -> Value {
             );
         }
     }
+
     match replica_failure(rollout, now) {
         Some(failure) => set_condition(&mut status, failure),
         None => remove_condition(&mut status, "ReplicaFailure"),
     }
+
     status
 }
 

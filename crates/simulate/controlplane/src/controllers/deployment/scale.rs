@@ -86,17 +86,19 @@ fn proportion(rs: &Value, deployment: &Value, to_add: i64, added: i64) -> i64 {
 impl DeploymentController {
     /// Spreads the Deployment's size over its ReplicaSets.
     pub(super) async fn scale(&self, rollout: &mut Rollout) -> Result<(), ApiError> {
-        let wanted = replicas(&rollout.deployment);
+        let desired = replicas(&rollout.deployment);
         if let Some(rs) = active_or_latest(rollout) {
-            if replicas(&rs) != wanted {
-                self.resize(rollout, &rs, wanted).await?;
+            if replicas(&rs) != desired {
+                self.resize(rollout, &rs, desired).await?;
             }
             return Ok(());
         }
+
+        // Once the new ReplicaSet has all desired replicas available, the old ones are not needed.
         let is_saturated = rollout.new.as_ref().is_some_and(|rs| {
-            replicas(rs) == wanted
-                && annotated(rs, DESIRED) == Some(wanted)
-                && rs["status"]["availableReplicas"].int() == wanted
+            replicas(rs) == desired
+                && annotated(rs, DESIRED) == Some(desired)
+                && rs["status"]["availableReplicas"].int() == desired
         });
         if is_saturated {
             for rs in active(&rollout.old) {
@@ -104,18 +106,23 @@ impl DeploymentController {
             }
             return Ok(());
         }
+
         if !is_rolling(&rollout.deployment) {
             return Ok(());
         }
+
+        // In the middle of a rolling update, the change is shared among the ReplicaSets by their size.
         let mut sets = active(rollout.all());
-        let allowed = if wanted > 0 { wanted + max_surge(&rollout.deployment) } else { 0 };
+        let allowed = if desired > 0 { desired + max_surge(&rollout.deployment) } else { 0 };
         let to_add = allowed - sets.iter().map(replicas).sum::<i64>();
+
         // When growing the larger and newer come first, when shrinking the larger and older.
         by_age(&mut sets);
         if to_add > 0 {
             sets.reverse();
         }
         sets.sort_by_key(|rs| std::cmp::Reverse(replicas(rs)));
+
         let mut sizes = Vec::new();
         let mut added = 0;
         for rs in &sets {
@@ -123,11 +130,14 @@ impl DeploymentController {
             added += share;
             sizes.push(replicas(rs) + share);
         }
+
+        // The largest ReplicaSet takes what rounding has left over.
         if to_add != 0
             && let Some(first) = sizes.first_mut()
         {
             *first = (*first + to_add - added).max(0);
         }
+
         for (rs, size) in sets.iter().zip(sizes) {
             self.write_size(rollout, rs, size).await?;
         }
@@ -157,8 +167,9 @@ impl DeploymentController {
         next.set(&["spec", "replicas"], size);
         let updated = self.client.update(&REPLICASETS, &next).await?;
         if resized {
-            let way = if size > replicas(rs) { "up" } else { "down" };
-            let message = format!("Scaled {way} replica set {} from {} to {size}", rs.name(), replicas(rs));
+            let direction = if size > replicas(rs) { "up" } else { "down" };
+            let message =
+                format!("Scaled {direction} replica set {} from {} to {size}", rs.name(), replicas(rs));
             self.client.record(&rollout.deployment, "", EventType::Normal, "ScalingReplicaSet", message);
         }
         rollout.put(updated);

@@ -71,18 +71,9 @@ pub(super) fn plan(
     slices: &[Value],
     trigger: Option<Time>,
 ) -> SliceChanges {
-    // Endpoints that serve by the same ports share slices. The endpoints of a group are kept by UID.
-    let mut groups: Vec<(Value, Map<&str, &Value>)> = Vec::new();
-    for Backend { uid, ports, entry, .. } in backends.iter() {
-        let at = groups.iter().position(|(known, _)| known == ports).unwrap_or_else(|| {
-            groups.push((ports.clone(), Map::default()));
-            groups.len() - 1
-        });
-        groups[at].1.insert(uid, entry);
-    }
-    groups.sort_by_cached_key(|(ports, _)| object::json::to_string(ports));
-    let labels = labels(service);
-    let mut plan = SliceChanges::default();
+    let mut groups = group_by_ports(backends);
+
+    // Endpoints stay in the slice that they are in, so that few slices change.
     let mut spare: Vec<Value> = Vec::new();
     let mut used: Vec<Value> = Vec::new();
     for slice in slices {
@@ -91,7 +82,7 @@ pub(super) fn plan(
             spare.push(slice.clone());
             continue;
         };
-        let renewed = |held: &Value| wanted.swap_remove(held["targetRef"]["uid"].str());
+        let renewed = |current: &Value| wanted.swap_remove(current["targetRef"]["uid"].str());
         let kept: Vec<&Value> = slice["endpoints"].items().iter().filter_map(renewed).collect();
         if kept.is_empty() {
             spare.push(slice.clone());
@@ -101,6 +92,8 @@ pub(super) fn plan(
             used.push(slice.clone().with(&["endpoints"], kept.into_iter().cloned().collect::<Value>()));
         }
     }
+
+    // New endpoints fill the slices in use before another is added.
     for (ports, mut missing) in groups {
         missing.sort_unstable_keys();
         let mut missing = missing.into_values().cloned();
@@ -118,13 +111,46 @@ pub(super) fn plan(
             used.push(base.with(&["ports"], &ports).with(&["endpoints"], chunk.to_vec()));
         }
     }
+
     // A Service without endpoints keeps one empty placeholder slice, which distinguishes it from one not yet
     // synced.
     if used.is_empty() {
         let base = spare.pop().unwrap_or_else(|| new_slice(service));
         used.push(base.with(&["ports"], Value::Null).with(&["endpoints"], Value::Null));
     }
-    for mut slice in used {
+
+    let (create, update) = changed_slices(service, slices, used, trigger);
+    SliceChanges { create, update, delete: spare }
+}
+
+/// Groups the endpoints by their ports, because only endpoints with the same ports can share a slice. The
+/// endpoints of a group are keyed by UID.
+fn group_by_ports(backends: &Backends) -> Vec<(Value, Map<&str, &Value>)> {
+    let mut groups: Vec<(Value, Map<&str, &Value>)> = Vec::new();
+    for Backend { uid, ports, entry, .. } in backends.iter() {
+        let at = groups.iter().position(|(known, _)| known == ports).unwrap_or_else(|| {
+            groups.push((ports.clone(), Map::default()));
+            groups.len() - 1
+        });
+        groups[at].1.insert(uid, entry);
+    }
+
+    groups.sort_by_cached_key(|(ports, _)| object::json::to_string(ports));
+    groups
+}
+
+/// Returns which of the desired slices must be created and which updated, with their metadata filled in.
+fn changed_slices(
+    service: &Value,
+    slices: &[Value],
+    desired: Vec<Value>,
+    trigger: Option<Time>,
+) -> (Vec<Value>, Vec<Value>) {
+    let labels = labels(service);
+    let mut create = Vec::new();
+    let mut update = Vec::new();
+
+    for mut slice in desired {
         let before = slices.iter().find(|s| s.uid() == slice.uid() && !slice.uid().is_empty());
         let is_same = before.is_some_and(|before| {
             before["endpoints"] == slice["endpoints"]
@@ -134,6 +160,7 @@ pub(super) fn plan(
         if is_same {
             continue;
         }
+
         slice.set(&["metadata", "labels"], &labels);
         match trigger {
             Some(time) => slice.set(&["metadata", "annotations", TRIGGER], time.rfc3339_nanos()),
@@ -144,10 +171,10 @@ pub(super) fn plan(
                 }
             }
         }
-        if before.is_some() { plan.update.push(slice) } else { plan.create.push(slice) }
+        if before.is_some() { update.push(slice) } else { create.push(slice) }
     }
-    plan.delete = spare;
-    plan
+
+    (create, update)
 }
 
 fn new_slice(service: &Value) -> Value {

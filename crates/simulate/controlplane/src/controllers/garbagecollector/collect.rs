@@ -44,6 +44,8 @@ impl GarbageCollector {
         if node.is_being_deleted() && !node.is_deleting_dependents() {
             return Ok(());
         }
+
+        // The graph may be stale, so the decision is based on a live read.
         let latest = match self.get_object(node.identity()).await {
             Err(GcError::Api(error)) if error.is_not_found() => return self.found_absent(node),
             other => other?,
@@ -51,17 +53,21 @@ impl GarbageCollector {
         if latest.uid() != &*node.identity().uid {
             return self.found_absent(node);
         }
+
         if node.is_deleting_dependents() {
             return self.process_deleting_dependents(node).await;
         }
         if latest.owners().next().is_none() {
             return Ok(());
         }
+
         let owners = self.classify(node, &latest).await?;
+        // One owner that still exists keeps the object; only the references to the others are removed.
         if owners.solid > 0 {
             let gone: Vec<&str> = owners.dangling.iter().chain(&owners.waiting).map(String::as_str).collect();
             return if gone.is_empty() { Ok(()) } else { self.remove_owners(node, &gone).await };
         }
+
         let propagation = if !owners.waiting.is_empty() && node.has_dependents() {
             // Two objects that each wait for the other would wait forever.
             if node.dependents().iter().any(GraphNode::is_deleting_dependents) {
@@ -75,6 +81,7 @@ impl GarbageCollector {
         } else {
             "Background"
         };
+
         match self.delete_object(node.identity(), &latest, propagation).await {
             Err(GcError::Api(error)) if error.is_not_found() => self.found_absent(node),
             other => other,

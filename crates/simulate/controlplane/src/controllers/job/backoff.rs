@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn each_failure_doubles_the_wait_and_a_success_ends_it() {
+    fn each_failure_doubles_the_backoff_and_a_success_resets_it() {
         let none = Backoff::default();
         check(none, 100, 0);
         let one = none.after(&[], &[ended(100)]);

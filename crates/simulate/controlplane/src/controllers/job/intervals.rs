@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_beyond_the_completions_is_not_read() {
+    fn indexes_beyond_the_completions_are_ignored() {
         assert_eq!(Intervals::parse("0-2,5-9,12", 7).to_string(), "0-2,5,6");
         assert_eq!(Intervals::parse("1,x,3", 7).to_string(), "1,3");
     }

@@ -26,16 +26,16 @@ impl JobController {
     pub(super) async fn manage(&self, key: &ObjectKey, state: &mut JobSync) -> ManageResult {
         let active = state.active.len() as i64;
         if is_suspended(&state.job) {
-            let doomed = pods_to_remove(&state.job, &state.active, state.active.len());
-            return self.remove_pods(key, state, &doomed, active).await;
+            let to_delete = pods_to_remove(&state.job, &state.active, state.active.len());
+            return self.remove_pods(key, state, &to_delete, active).await;
         }
         let wanted = wanted_active(state, active);
         let surplus = usize::try_from(active - wanted).unwrap_or(0);
-        let mut doomed = pods_to_remove(&state.job, &state.active, surplus);
-        doomed.truncate(JOB_BURST);
-        if !doomed.is_empty() {
+        let mut to_delete = pods_to_remove(&state.job, &state.active, surplus);
+        to_delete.truncate(JOB_BURST);
+        if !to_delete.is_empty() {
             // A sync either deletes or creates pods, never both.
-            return self.remove_pods(key, state, &doomed, active).await;
+            return self.remove_pods(key, state, &to_delete, active).await;
         }
         let terminating = if replaces_only_failed(&state.job) { state.terminating } else { 0 };
         let missing = usize::try_from(wanted - terminating - active).unwrap_or(0);
@@ -53,12 +53,14 @@ impl JobController {
         active: i64,
     ) -> ManageResult {
         let now = self.context.now();
+        // With backoffLimitPerIndex, each index has its own backoff instead of the Job's.
         let has_own_limits = has_limit_per_index(&state.job);
         let wait = if has_own_limits { Duration::ZERO } else { state.backoff.remaining(now) };
         if !wait.is_zero() {
             self.queue.add_after(key.clone(), wait.max(JOB_SYNC_BATCH_PERIOD));
             return (active, Ok(()));
         }
+
         let mut pods = vec![new_pod(&state.job); count];
         if is_indexed(&state.job) {
             let mut indexes = state.pending_indexes(count);
@@ -74,6 +76,7 @@ impl JobController {
             let template = &pods[0];
             pods = indexes.into_iter().map(|index| indexed_pod(state, template, index)).collect();
         }
+
         let now = self.context.sim().now();
         self.expectations.set_expectations(key, pods.len() as i64, 0, now);
         let job = &state.job;
@@ -86,6 +89,7 @@ impl JobController {
             }
         })
         .await;
+
         // Skipped and failed creates will never be observed.
         for _ in successes..pods.len() {
             self.expectations.creation_observed(key);
@@ -159,27 +163,27 @@ fn wanted_active(state: &JobSync, active: i64) -> i64 {
 /// always chosen.
 fn pods_to_remove(job: &Value, active: &[Value], least: usize) -> Vec<Value> {
     let mut left: Vec<Value> = active.to_vec();
-    let mut doomed = Vec::new();
+    let mut to_delete = Vec::new();
     if is_indexed(job) {
         let mut by_index: BTreeMap<i64, Vec<Value>> = BTreeMap::new();
         for pod in left.drain(..) {
             match valid_index_of(job, &pod) {
                 Some(index) => by_index.entry(index).or_default().push(pod),
-                None => doomed.push(pod),
+                None => to_delete.push(pod),
             }
         }
         for (_, mut same) in by_index {
             same.sort_by(by_deletion_order);
             left.extend(same.pop());
-            doomed.extend(same);
+            to_delete.extend(same);
         }
     }
-    if doomed.len() < least {
+    if to_delete.len() < least {
         left.sort_by(by_deletion_order);
-        let more = least - doomed.len();
-        doomed.extend(left.into_iter().take(more));
+        let more = least - to_delete.len();
+        to_delete.extend(left.into_iter().take(more));
     }
-    doomed
+    to_delete
 }
 
 fn new_pod(job: &Value) -> Value {

@@ -1,6 +1,5 @@
 //! Reads completion indexes, termination and failure counts from a Job's pods (`pkg/controller/job`).
 
-use crate::machinery::is_pod_terminal;
 use object::{ObjectExt, Time, Value};
 use std::time::Duration;
 
@@ -36,11 +35,6 @@ pub(super) fn index_of(pod: &Value) -> Option<i64> {
 /// Returns a pod's completion index if the Job has such an index.
 pub(super) fn valid_index_of(job: &Value, pod: &Value) -> Option<i64> {
     index_of(pod).filter(|index| *index < job["spec"]["completions"].int())
-}
-
-/// Returns whether a pod is being deleted and is not yet terminal.
-pub(super) fn is_terminating(pod: &Value) -> bool {
-    pod.is_deleting() && !is_pod_terminal(pod)
 }
 
 /// Returns whether a pod counts as failed; one that is being deleted does, unless the Job waits for it to

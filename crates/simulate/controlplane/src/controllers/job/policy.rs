@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_rule_that_fits_decides() {
+    fn the_first_matching_rule_decides() {
         let on_codes = |action: &str, operator: &str, codes: Value| value!({"action": action, "onExitCodes": {"operator": operator, "values": codes}});
         let on_disruption =
             value!({"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]});

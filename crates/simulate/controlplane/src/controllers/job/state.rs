@@ -3,11 +3,10 @@
 use super::backoff::Backoff;
 use super::intervals::Intervals;
 use super::pods::{
-    FINALIZER, has_limit_per_index, index_of, is_failed, is_indexed, is_terminating, replaces_only_failed,
-    valid_index_of,
+    FINALIZER, has_limit_per_index, index_of, is_failed, is_indexed, replaces_only_failed, valid_index_of,
 };
 use super::{pods, policy};
-use crate::machinery::{is_pod_active, is_pod_ready};
+use crate::machinery::{is_pod_active, is_pod_ready, is_pod_terminating};
 use object::{ObjectExt, Text, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,7 +105,7 @@ impl JobSync {
             removing,
             uncounted: Uncounted::of(&job),
             kept_failed: BTreeMap::new(),
-            terminating: pods.iter().filter(|pod| is_terminating(pod)).count() as i64,
+            terminating: pods.iter().filter(|pod| is_pod_terminating(pod)).count() as i64,
             ready: active.iter().filter(|pod| is_pod_ready(pod)).count() as i64,
             finished: None,
             active,
@@ -190,7 +189,7 @@ impl JobSync {
         let active: Intervals = self.active.iter().filter_map(index_of).collect();
         let mut taken = self.succeeded_indexes.union(&active);
         if replaces_only_failed(&self.job) {
-            let going = self.pods.iter().filter(|pod| is_terminating(pod));
+            let going = self.pods.iter().filter(|pod| is_pod_terminating(pod));
             taken = taken.union(&going.filter_map(index_of).collect());
         }
         if let Some(failed) = &self.failed_indexes {

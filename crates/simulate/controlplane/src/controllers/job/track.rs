@@ -36,20 +36,25 @@ impl JobController {
         if is_indexed(&state.job) {
             state.pods.sort_by_key(|pod| index_of(pod).unwrap_or(-1));
         }
+
         let mut with_finalizer: BTreeSet<Text> =
             state.pods.iter().filter(|pod| state.is_tracked(pod)).map(|pod| pod.uid().into()).collect();
         let mut needs_write = count_released(&mut state.job, &with_finalizer) || needs_write;
-        let walk = list_ended(state, self.context.mutants().jobs_count_at_once);
-        needs_write |= walk.changed;
+        let scan = list_ended(state, self.context.mutants().jobs_count_at_once);
+        needs_write |= scan.changed;
         if is_indexed(&state.job) {
-            needs_write |= write_indexes(state, &walk.new_indexes);
+            needs_write |= write_indexes(state, &scan.new_indexes);
         }
         needs_write |= self.announce_end(state);
+
+        // A finished pod is recorded in the status before its finalizer is removed, and counted only after
+        // that, so that a crash between two writes neither loses it nor counts it twice.
         if needs_write {
             state.job = self.write_status(&state.job).await?;
             self.backoffs.borrow_mut().insert(key.clone(), state.backoff);
         }
-        let removed = self.release(key, state, &walk.released, &mut with_finalizer).await;
+
+        let removed = self.release(key, state, &scan.released, &mut with_finalizer).await;
         let mut needs_write = count_released(&mut state.job, &with_finalizer);
         if let Err(error) = removed {
             if needs_write {
@@ -57,7 +62,8 @@ impl JobController {
             }
             return Err(error);
         }
-        let ended = !walk.is_full && end(state);
+
+        let ended = !scan.is_full && end(state);
         needs_write |= ended;
         if needs_write {
             self.write_status(&state.job).await?;
@@ -136,28 +142,31 @@ fn list_ended(state: &mut JobSync, counts_at_once: bool) -> FinishedPodScan {
             job.push(path, uid);
         }
     };
-    let mut walk = FinishedPodScan::default();
+
+    let mut scan = FinishedPodScan::default();
     let mut listed = state.job["status"]["uncountedTerminatedPods"]["succeeded"].items().len()
         + state.job["status"]["uncountedTerminatedPods"]["failed"].items().len();
     for pod in state.pods.clone() {
         if !state.is_tracked(&pod) || !may_be_released(state, &pod) {
             continue;
         }
+
         let is_indexed = is_indexed(&state.job);
         let index = valid_index_of(&state.job, &pod);
         let fails_with_job = state.finished.is_some() && !state.ends_as("SuccessCriteriaMet");
         let was_failed = state.uncounted.failed.contains(pod.uid());
+
         if pod.phase() == "Succeeded" && !was_failed {
             if is_indexed {
                 // The index is enough to count a success once.
                 if let Some(index) = index.filter(|index| !state.counted_indexes.has(*index)) {
-                    walk.new_indexes.push(index);
-                    walk.changed = true;
+                    scan.new_indexes.push(index);
+                    scan.changed = true;
                 }
             } else if !state.uncounted.succeeded.contains(pod.uid()) {
                 note(&mut state.job, &SUCCEEDED, pod.uid());
                 listed += 1;
-                walk.changed = true;
+                scan.changed = true;
             }
         } else if (is_failed(&state.job, &pod) || fails_with_job)
             && !was_failed
@@ -166,16 +175,18 @@ fn list_ended(state: &mut JobSync, counts_at_once: bool) -> FinishedPodScan {
         {
             note(&mut state.job, &FAILED, pod.uid());
             listed += 1;
-            walk.changed = true;
+            scan.changed = true;
         }
-        walk.released.push(pod);
-        if walk.new_indexes.len() + listed >= JOB_UNCOUNTED_MAX {
+
+        scan.released.push(pod);
+        if scan.new_indexes.len() + listed >= JOB_UNCOUNTED_MAX {
             // The rest waits for the next sync, so that the status stays small.
-            walk.is_full = true;
+            scan.is_full = true;
             break;
         }
     }
-    walk
+
+    scan
 }
 
 /// Returns whether a pod's finalizer can be removed once the pod is listed in the status.

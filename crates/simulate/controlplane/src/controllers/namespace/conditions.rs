@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn conditions_say_what_is_left_and_why() {
+    fn conditions_report_remaining_content_and_errors() {
         let mut remaining = Remaining::default();
         remaining.by_resource.insert(GroupVersionResource::new("", "v1", "configmaps"), 2);
         remaining.by_resource.insert(GroupVersionResource::new("apps", "v1", "deployments"), 1);

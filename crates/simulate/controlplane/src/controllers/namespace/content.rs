@@ -120,9 +120,11 @@ impl NamespaceController {
             Ok(estimate_s) => deletion.estimate_s = estimate_s,
             Err(error) => return (deletion, Some(error.to_string())),
         }
+
         if let Err(error) = self.request_deletion(resource, verbs, name).await {
             return (deletion, Some(error.to_string()));
         }
+
         if !verbs.contains(&Verb::List) {
             return (deletion, None);
         }
@@ -133,10 +135,13 @@ impl NamespaceController {
         if left.is_empty() {
             return (Deletion::default(), None);
         }
+
         deletion.left = left.len();
         for finalizer in left.iter().flat_map(|object| object["metadata"]["finalizers"].items()) {
             *deletion.by_finalizer.entry(finalizer.str().to_owned()).or_default() += 1;
         }
+
+        // Objects may remain while they terminate gracefully or wait for finalizers, but for no other reason.
         if deletion.estimate_s > 0 {
             return (deletion, None);
         }
@@ -144,6 +149,7 @@ impl NamespaceController {
             deletion.estimate_s = NAMESPACE_FINALIZER_ESTIMATE_S;
             return (deletion, None);
         }
+
         let GroupVersionResource { group, version, resource } = resource;
         let error = format!(
             "unexpected items still remain in namespace: {name} for gvr: {group}/{version}, Resource={resource}"

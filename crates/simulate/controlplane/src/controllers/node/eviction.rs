@@ -131,8 +131,8 @@ impl Evictor {
         }
         for _ in 0..TRIES_MAX {
             let Some(pod) = self.pods.get_key(&key) else { return };
-            let why = ("DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint");
-            match disrupt(&self.client, &pod, why, self.context.now()).await {
+            let cause = ("DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint");
+            match disrupt(&self.client, &pod, cause, self.context.now()).await {
                 Ok(()) => return,
                 Err(error) if error.is_not_found() => return,
                 Err(_) => ctx.sleep(RETRY_PAUSE).await,

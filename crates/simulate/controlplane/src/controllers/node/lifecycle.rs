@@ -15,6 +15,7 @@ use crate::idle::whole_periods;
 use crate::kinds::{LEASES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Lister, Notification, ObjectKey, WorkQueue,
+    with_condition,
 };
 use object::{ObjectExt, Time, Value, value};
 use sim::Instant;
@@ -253,24 +254,27 @@ impl Lifecycle {
         let nodes = self.nodes_to_monitor();
         let resting = |(zone, nodes): (&str, usize)| (zone.into(), true, nodes);
         let mut observed: Vec<(Rc<str>, bool, usize)> = self.roster.borrow().resting().map(resting).collect();
+
         for node in &nodes {
             if !are_renewed && let Some(zone) = self.zone_if_healthy(node) {
                 self.let_rest(node, &zone);
                 observed.push((zone, true, 1));
                 continue;
             }
+
             match self.evaluate(node).await {
                 Ok((before, after)) => {
                     if after != "True" && before == "True" {
                         self.mark_pods_not_ready(node.name()).await;
                     }
+
                     let zone: Rc<str> = zone_of(node).into();
                     let needs_taint = self.plan_taint(node, &after);
-                    let is_well = before == "True" && after == "True" && !needs_taint;
+                    let is_healthy = before == "True" && after == "True" && !needs_taint;
                     if let Some(health) = self.health.borrow_mut().get_mut(node.name()) {
-                        health.well = is_well.then(|| (node.clone(), zone.clone()));
+                        health.well = is_healthy.then(|| (node.clone(), zone.clone()));
                     }
-                    if is_well {
+                    if is_healthy {
                         self.let_rest(node, &zone);
                     }
                     observed.push((zone, after == "True", 1));
@@ -281,6 +285,7 @@ impl Lifecycle {
                 }
             }
         }
+
         let states = states(observed.iter().map(|(zone, ready, nodes)| (&**zone, *ready, *nodes)));
         let all_full =
             states.values().all(|(state, _)| *state == ZoneState::Full) && !self.context.has_bug("k8s-24200");
@@ -405,7 +410,7 @@ impl Lifecycle {
             }
             let condition =
                 ready.clone().with(&["status"], "False").with(&["lastTransitionTime"], self.context.now());
-            let conditions = super::with_condition(&pod["status"]["conditions"], &condition);
+            let conditions = with_condition(&pod["status"]["conditions"], &condition);
             let patch = value!({"metadata": {"uid": pod.uid()}, "status": {"conditions": conditions}});
             let written = self.client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await;
             if let Err(error) = written {
@@ -529,5 +534,5 @@ fn set_unknown(conditions: &Value, kind: &str, node: &Value, now: Time) -> Value
         condition.set(&["lastTransitionTime"], now);
         condition
     };
-    super::with_condition(conditions, &condition)
+    with_condition(conditions, &condition)
 }

@@ -13,17 +13,8 @@ pub(super) use podgc::run as run_pod_garbage;
 pub(super) use ttl::run as run_ttl;
 
 use crate::kinds::PODS;
-use crate::machinery::{ApiError, Client, DeleteOptions};
+use crate::machinery::{ApiError, Client, DeleteOptions, with_condition};
 use object::{ObjectExt, Time, Value, value};
-
-/// Returns a list of conditions with one replaced, or added at its end.
-pub(super) fn with_condition(conditions: &Value, condition: &Value) -> Value {
-    let present = conditions.items();
-    let is_new = !present.iter().any(|c| c["type"] == condition["type"]);
-    let replaced =
-        present.iter().map(|c| if c["type"] == condition["type"] { condition.clone() } else { c.clone() });
-    replaced.chain(is_new.then(|| condition.clone())).collect()
-}
 
 /// Adds a `DisruptionTarget` condition to a pod and deletes it.
 async fn disrupt(

@@ -1,12 +1,13 @@
 //! The pod garbage collector: deletes pods that no kubelet will clean up
 //! (`pkg/controller/podgc/gc_controller.go`).
 
-use super::with_condition;
 use crate::constants::{POD_GC_PERIOD, POD_GC_QUARANTINE, POD_GC_THRESHOLD};
 use crate::controllers::ControllerContext;
 use crate::hashed::Map;
 use crate::kinds::{NODES, PODS};
-use crate::machinery::{ApiError, Client, DeleteOptions, Lister, StoreIndex, is_pod_terminal};
+use crate::machinery::{
+    ApiError, Client, DeleteOptions, Lister, StoreIndex, is_pod_terminal, with_condition,
+};
 use object::{ObjectExt, Text, Value, value};
 use sim::Instant;
 use std::collections::{BTreeMap, BTreeSet};
@@ -154,16 +155,16 @@ impl Collector {
         }
     }
 
-    async fn remove(&self, pod: &Value, why: Option<&str>) {
-        if let Err(error) = self.try_remove(pod, why).await {
+    async fn remove(&self, pod: &Value, disruption: Option<&str>) {
+        if let Err(error) = self.try_remove(pod, disruption).await {
             self.context.sim().trace("pod-gc-failed", &pod.full_name(), || error.to_string());
         }
     }
 
-    async fn try_remove(&self, pod: &Value, why: Option<&str>) -> Result<(), ApiError> {
+    async fn try_remove(&self, pod: &Value, disruption: Option<&str>) -> Result<(), ApiError> {
         if !is_pod_terminal(pod) {
             let mut status = value!({"phase": "Failed"});
-            if let Some(message) = why {
+            if let Some(message) = disruption {
                 let condition = value!({
                     "type": "DisruptionTarget", "observedGeneration": pod.generation(), "status": "True",
                     "lastProbeTime": null, "lastTransitionTime": self.context.now(), "reason": "DeletionByPodGC",

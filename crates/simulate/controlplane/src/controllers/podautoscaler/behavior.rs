@@ -50,27 +50,27 @@ impl ScaleHistory {
         range: (i64, i64),
     ) -> LimitedReplicas {
         let behavior = &spec["behavior"];
-        let (stable, why_stable) = if behavior.is_null() {
+        let (stable, stable_cause) = if behavior.is_null() {
             let within = self.within(now, HPA_DOWNSCALE_STABILIZATION);
             let highest = within.max().unwrap_or(wanted).max(wanted);
-            let why = "recent recommendations were higher than current one, applying the highest recent recommendation";
-            (highest, ("ScaleDownStabilized", why))
+            let message = "recent recommendations were higher than current one, applying the highest recent recommendation";
+            (highest, ("ScaleDownStabilized", message))
         } else {
             self.stabilized(behavior, now, current, wanted)
         };
         self.recommendations.push((now, wanted));
         forget(&mut self.recommendations, now);
-        let (replicas, why_limited) = if behavior.is_null() {
+        let (replicas, limit_cause) = if behavior.is_null() {
             by_rule(current, stable, range)
         } else {
             self.by_policies(behavior, now, current, stable, range)
         };
-        let (stable_reason, stable_why) = if stable == wanted { READY } else { why_stable };
+        let (stable_reason, stable_message) = if stable == wanted { READY } else { stable_cause };
         LimitedReplicas {
             replicas,
             conditions: [
-                ("AbleToScale", true, stable_reason, stable_why),
-                ("ScalingLimited", replicas != stable, why_limited.0, why_limited.1),
+                ("AbleToScale", true, stable_reason, stable_message),
+                ("ScalingLimited", replicas != stable, limit_cause.0, limit_cause.1),
             ],
         }
     }
@@ -95,14 +95,14 @@ impl ScaleHistory {
         let down = window(&behavior["scaleDown"], HPA_DOWNSCALE_STABILIZATION);
         let lowest = self.within(now, up).min().unwrap_or(wanted).min(wanted);
         let highest = self.within(now, down).max().unwrap_or(wanted).max(wanted);
-        let why = if wanted >= current {
-            let why = "recent recommendations were lower than current one, applying the lowest recent recommendation";
-            ("ScaleUpStabilized", why)
+        let cause = if wanted >= current {
+            let message = "recent recommendations were lower than current one, applying the lowest recent recommendation";
+            ("ScaleUpStabilized", message)
         } else {
-            let why = "recent recommendations were higher than current one, applying the highest recent recommendation";
-            ("ScaleDownStabilized", why)
+            let message = "recent recommendations were higher than current one, applying the highest recent recommendation";
+            ("ScaleDownStabilized", message)
         };
-        (current.max(lowest).min(highest), why)
+        (current.max(lowest).min(highest), cause)
     }
 
     fn by_policies(
@@ -115,15 +115,15 @@ impl ScaleHistory {
     ) -> (i64, (&'static str, &'static str)) {
         if wanted > current {
             let limit = self.limit_of(&behavior["scaleUp"], now, current, true).max(current);
-            let (allowed, why) = if most > limit { (limit, TOO_FAST_UP) } else { (most, TOO_MANY) };
+            let (allowed, cause) = if most > limit { (limit, TOO_FAST_UP) } else { (most, TOO_MANY) };
             if wanted > allowed {
-                return (allowed, why);
+                return (allowed, cause);
             }
         } else if wanted < current {
             let limit = self.limit_of(&behavior["scaleDown"], now, current, false).min(current);
-            let (allowed, why) = if least < limit { (limit, TOO_FAST_DOWN) } else { (least, TOO_FEW) };
+            let (allowed, cause) = if least < limit { (limit, TOO_FAST_DOWN) } else { (least, TOO_FEW) };
             if wanted < allowed {
-                return (allowed, why);
+                return (allowed, cause);
             }
         }
         (wanted, WITHIN)
@@ -175,11 +175,11 @@ fn forget(moments: &mut Vec<(Time, i64)>, now: Time) {
 
 fn by_rule(current: i64, wanted: i64, (least, most): (i64, i64)) -> (i64, (&'static str, &'static str)) {
     let fastest = (current * HPA_SCALE_UP_FACTOR).max(HPA_SCALE_UP_MIN);
-    let (allowed, why) = if most > fastest { (fastest, TOO_FAST_UP) } else { (most, TOO_MANY) };
+    let (allowed, cause) = if most > fastest { (fastest, TOO_FAST_UP) } else { (most, TOO_MANY) };
     if wanted < least {
         (least, TOO_FEW)
     } else if wanted > allowed {
-        (allowed, why)
+        (allowed, cause)
     } else {
         (wanted, WITHIN)
     }
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_behavior_it_grows_twofold_at_most_and_shrinks_after_five_minutes() {
+    fn default_behavior_at_most_doubles_replicas_and_scales_down_after_five_minutes() {
         let spec = value!({});
         let mut memory = ScaleHistory::new(5, at(0));
         let mut step =

@@ -66,22 +66,22 @@ impl MetricInputs<'_> {
                 let container = source["container"].str();
                 let measured = self.resource(name, container, &source["target"]);
                 let (replicas, current) = measured.map_err(fail("FailedGetContainerResourceMetric"))?;
-                let shown = value!({"name": name, "container": container, "current": &current});
-                let status = value!({"type": "ContainerResource", "containerResource": shown});
+                let source_status = value!({"name": name, "container": container, "current": &current});
+                let status = value!({"type": "ContainerResource", "containerResource": source_status});
                 Ok(Proposal { replicas, metric: describe_resource(name, container, &current), status })
             }
             "Pods" => {
                 let name = metric["pods"]["metric"]["name"].str();
-                let uses =
+                let usage =
                     (self.uses)(name).ok_or_else(|| MetricError::NoPodsMetric { metric: name.to_owned() });
-                let uses = uses.map_err(fail("FailedGetPodsMetric"))?;
+                let usage = usage.map_err(fail("FailedGetPodsMetric"))?;
                 let target = milli(&metric["pods"]["target"]["averageValue"]);
-                let computed = self.plain(uses, target, "");
+                let computed = self.plain(usage, target, "");
                 let (replicas, average) =
                     computed.map_err(MetricError::from).map_err(fail("FailedGetPodsMetric"))?;
                 let current = value!({"averageValue": quantity("", average)});
-                let shown = value!({"metric": &metric["pods"]["metric"], "current": current});
-                let status = value!({"type": "Pods", "pods": shown});
+                let source_status = value!({"metric": &metric["pods"]["metric"], "current": current});
+                let status = value!({"type": "Pods", "pods": source_status});
                 Ok(Proposal { replicas, metric: format!("pods metric {name}"), status })
             }
             "Object" => {
@@ -139,8 +139,8 @@ impl MetricInputs<'_> {
             .collect::<Result<_, CalculationError>>()?;
         let ratio = |uses: &BTreeMap<Text, i64>| {
             let used: i64 = uses.values().sum();
-            let asked: i64 = uses.keys().filter_map(|pod| requests.get(pod)).sum();
-            let percent = (used * 100).checked_div(asked).ok_or(CalculationError::NoMatchingPods)?;
+            let requested: i64 = uses.keys().filter_map(|pod| requests.get(pod)).sum();
+            let percent = (used * 100).checked_div(requested).ok_or(CalculationError::NoMatchingPods)?;
             Ok::<_, CalculationError>((
                 percent as f64 / target as f64,
                 percent,
@@ -148,7 +148,7 @@ impl MetricInputs<'_> {
             ))
         };
         let (measured, percent, average) = ratio(&grouped.uses)?;
-        let missing = |pod: &Text| requests.get(pod).map_or(0, |asked| asked * target.max(100) / 100);
+        let missing = |pod: &Text| requests.get(pod).map_or(0, |requested| requested * target.max(100) / 100);
         let replicas = self.settle(&grouped, measured, missing, |uses| Ok(ratio(uses)?.0))?;
         Ok((replicas, percent, average))
     }
@@ -181,14 +181,14 @@ impl MetricInputs<'_> {
             return Ok(if self.tolerance.covers(ratio) { self.replicas } else { wanted });
         }
         let uses = with_missing(grouped, ratio, missing);
-        let careful = again(&uses)?;
-        let turned = (ratio < 1.0 && careful > 1.0) || (ratio > 1.0 && careful < 1.0);
-        if self.tolerance.covers(careful) || turned {
+        let conservative = again(&uses)?;
+        let turned = (ratio < 1.0 && conservative > 1.0) || (ratio > 1.0 && conservative < 1.0);
+        if self.tolerance.covers(conservative) || turned {
             return Ok(self.replicas);
         }
-        let wanted = (careful * uses.len() as f64).ceil() as i64;
+        let wanted = (conservative * uses.len() as f64).ceil() as i64;
         let contradicts =
-            (careful < 1.0 && wanted > self.replicas) || (careful > 1.0 && wanted < self.replicas);
+            (conservative < 1.0 && wanted > self.replicas) || (conservative > 1.0 && wanted < self.replicas);
         Ok(if contradicts { self.replicas } else { wanted })
     }
 }
@@ -224,7 +224,7 @@ fn request(pod: &Value, container: &str, name: &str) -> Result<i64, CalculationE
                 container: c["name"].str().to_owned(),
                 pod: pod.name().to_owned(),
             }),
-            asked => Ok(milli(asked)),
+            requested => Ok(milli(requested)),
         })
         .sum()
 }

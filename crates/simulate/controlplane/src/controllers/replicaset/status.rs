@@ -1,6 +1,6 @@
 //! The status of a ReplicaSet (`pkg/controller/replicaset/replica_set_utils.go`).
 
-use crate::machinery::{ApiError, is_pod_available, is_pod_ready, is_pod_terminal};
+use crate::machinery::{ApiError, is_pod_available, is_pod_ready};
 use object::{ObjectExt, Time, Value, value};
 use std::time::Duration;
 
@@ -15,11 +15,6 @@ pub(super) struct ReplicaFailure {
     /// Whether pods were being created, not deleted.
     pub(super) creating: bool,
     pub(super) error: ApiError,
-}
-
-/// Returns whether a pod is terminating (`IsPodTerminating`).
-pub(super) fn is_terminating(pod: &Value) -> bool {
-    pod.is_deleting() && !is_pod_terminal(pod)
 }
 
 /// The numbers of a status.
@@ -73,7 +68,7 @@ pub(super) fn may_wait(rs: &Value, fresh: &Value) -> Duration {
 pub(super) fn compute(
     rs: &Value,
     counts: PodCounts,
-    tells_terminating: bool,
+    reports_terminating: bool,
     failure: Option<&ReplicaFailure>,
     now: Time,
 ) -> Value {
@@ -84,7 +79,7 @@ pub(super) fn compute(
         ("fullyLabeledReplicas", non_zero(counts.fully_labelled)),
         ("readyReplicas", non_zero(counts.ready)),
         ("availableReplicas", non_zero(counts.available)),
-        ("terminatingReplicas", tells_terminating.then_some(counts.terminating)),
+        ("terminatingReplicas", reports_terminating.then_some(counts.terminating)),
     ] {
         match count.map(Value::from) {
             Some(count) if status[field] == count => {}
@@ -92,9 +87,10 @@ pub(super) fn compute(
             None => drop(status.remove(&[field])),
         }
     }
-    let present = rs.condition("ReplicaFailure");
+
+    let current = rs.condition("ReplicaFailure");
     match failure {
-        Some(failure) if present.is_null() => {
+        Some(failure) if current.is_null() => {
             let reason = if failure.creating { "FailedCreate" } else { "FailedDelete" };
             let condition = value!({
                 "type": "ReplicaFailure", "status": "True", "reason": reason,
@@ -102,7 +98,7 @@ pub(super) fn compute(
             });
             status.push(&["conditions"], condition);
         }
-        None if !present.is_null() => {
+        None if !current.is_null() => {
             let kept: Vec<Value> = status["conditions"]
                 .items()
                 .iter()
@@ -113,5 +109,6 @@ pub(super) fn compute(
         }
         _ => {}
     }
+
     status
 }

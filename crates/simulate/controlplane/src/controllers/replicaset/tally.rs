@@ -1,9 +1,9 @@
 //! Running counts of each owner's pods, so that a sync need not read the pods that did not change.
 
-use super::status::{PodCounts, is_terminating};
+use super::status::PodCounts;
 use crate::hashed::Map;
 use crate::indexes::{controller, text};
-use crate::machinery::{StoreIndex, is_pod_active};
+use crate::machinery::{StoreIndex, is_pod_active, is_pod_terminating};
 use object::{ObjectExt, Selector, Text, Time, Value};
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ impl Tally {
         let is_active = is_pod_active(pod);
         alike.pods += times;
         alike.active += times * isize::from(is_active);
-        alike.terminating += times * isize::from(!is_active && is_terminating(pod));
+        alike.terminating += times * isize::from(!is_active && is_pod_terminating(pod));
         let ready = pod.condition("Ready");
         if is_active && ready["status"] == "True" {
             alike.ready += times;

@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_belongs_to_whoever_it_is_deleted_with() {
+    fn claim_owners_follow_the_retention_policy() {
         check(("Retain", "Retain"), 0, &[]);
         check(("Retain", "Delete"), 0, &["set"]);
         check(("Retain", "Delete"), 1, &["set"]);
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_that_somebody_else_manages_is_left_to_them() {
+    fn a_claim_with_another_controller_is_left_to_that_controller() {
         let set = set("Delete", "Delete");
         let pod = pod(0);
         let other =

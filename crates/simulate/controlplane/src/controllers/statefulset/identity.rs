@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_below_the_partition_is_made_of_the_current_revision() {
+    fn a_pod_below_the_partition_uses_the_current_revision() {
         let set = |image: &str| {
             value!({
                 "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "namespace": "n", "uid": "u"},

@@ -78,23 +78,27 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         changed: Notify::named("attach-detach"),
         context,
     });
+
     let handler = controller.clone();
     controller.pods.informer().handle(move |n| handler.pod_changed(n));
     let handler = controller.clone();
     controller.nodes.informer().handle(move |n| handler.node_changed(n));
+
     let queue = WorkQueue::new(&ctx, "pvcs");
-    let adding = queue.clone();
+    let claim_queue = queue.clone();
     controller.claims.informer().handle(move |notification| {
         if !matches!(notification, Notification::Delete(_)) {
-            adding.add(ObjectKey::of(notification.object()));
+            claim_queue.add(ObjectKey::of(notification.object()));
         }
     });
+
     if controller.context.world.has_fast_paths() {
         let handler = controller.clone();
         controller.attachments.informer().handle(move |notification| {
             handler.unverified.borrow_mut().insert(notification.object().node_name().into());
         });
     }
+
     let csi_nodes = controller.context.lister(&CSINODES);
     let all = [
         &controller.pods,
@@ -108,6 +112,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     for lister in all {
         lister.informer().wait_for_sync().await;
     }
+
+    // The reconciler compares the two states, so both must be complete before it starts.
     controller.populate_actual();
     controller.populate_desired();
     ctx.spawn("reconciler", controller.clone().reconcile_forever());
@@ -317,8 +323,8 @@ impl Controller {
         let uses = self.desired.borrow().uses();
         for used in uses {
             let present = self.pods.get(used.pod.namespace(), used.pod.name());
-            let is_there = present.is_some_and(|pod| pod.uid() == used.pod.uid() && !is_pod_terminal(&pod));
-            if !is_there || !needs_attach(self.driver_of(&used.volume).as_ref()) {
+            let is_live = present.is_some_and(|pod| pod.uid() == used.pod.uid() && !is_pod_terminal(&pod));
+            if !is_live || !needs_attach(self.driver_of(&used.volume).as_ref()) {
                 self.desired.borrow_mut().remove(used.pod.uid(), &used.volume, &used.node);
             }
         }

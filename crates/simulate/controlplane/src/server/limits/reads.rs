@@ -90,6 +90,7 @@ impl Listing {
         if request.verb != Verb::List && !(is_watch && options.send_initial_events.unwrap_or(is_unspecific)) {
             return None;
         }
+
         let is_exact = match &*options.resource_version_match {
             "" => !options.continue_token.is_empty() || is_paged && !is_unspecific,
             other => other == "Exact",
@@ -101,6 +102,7 @@ impl Listing {
             "" => Source::Etcd,
             _ => Source::Cache,
         };
+
         let model = &limits.model;
         let scope = Scope::of(request);
         let namespace = Some(&*request.namespace).filter(|namespace| !namespace.is_empty());
@@ -118,6 +120,7 @@ impl Listing {
                     as u64
             }),
         };
+
         let limit = is_paged.then_some(options.limit as u64);
         Some(Self {
             source,

@@ -116,16 +116,20 @@ impl ApiServer {
         let gates = &self.config.gates;
         let arrived = self.ctx.now();
         limits.work(model.capacity.server.reject, account).await;
+
         let identity = model.identity(&info.client);
         let (level, flow) = limits.flow_control.borrow().classify(&identity.user, request);
         account.stats.borrow_mut().priority_level = level.name.clone();
+
         let listing =
             Listing::of(request, &info.resource, limits, gates, (&self.known_state(), self.ctx.now()));
         let is_relist = listing.is_some() && !matches!(&*request.options.resource_version, "" | "0");
         account.stats.borrow_mut().relists += u64::from(is_relist);
+
         let mut width = 1;
         let mut lingers = Duration::ZERO;
         if limits.flow_control.borrow().has_priorities() {
+            // A write also pays for sending its event to the watchers: it holds more seats, for longer.
             let watchers =
                 if info.is_write() { limits.watchers(&info.resource, &request.namespace) } else { 0 };
             if watchers >= WATCHERS_PER_SEAT {
@@ -139,12 +143,14 @@ impl ApiServer {
                 width = listing.seats(gates).min(level.width_max());
             }
         }
+
         // A request may spend a quarter of its time in a queue (`filters/priority-and-fairness.go`).
-        let patience = (arrived + timeout / 4).since(self.ctx.now());
-        let Some(seats) = level.acquire(flow, width as u32, patience).await else {
+        let queue_timeout = (arrived + timeout / 4).since(self.ctx.now());
+        let Some(seats) = level.acquire(flow, width as u32, queue_timeout).await else {
             let seconds = if limits.flow_control.borrow().has_priorities() { level.reject() } else { 1 };
             return Err(Response { retry_after_s: Some(seconds), ..injected(429) });
         };
+
         let limits = limits.clone();
         let account = account.clone();
         let seats = Rc::new(seats);
@@ -201,6 +207,7 @@ impl ApiServer {
         if listing.source != Source::Etcd {
             self.wait_until_warm(limits, info).await?;
         }
+
         if matches!(listing.source, Source::FreshCache | Source::Etcd) {
             let Some(EtcdReply::Range(latest)) = self.call(EtcdRequest::Range { revision: None }).await
             else {
@@ -217,11 +224,13 @@ impl ApiServer {
                 if gates.enabled("ConsistentListFromCacheSkipTimeoutFallback") {
                     return Err(too_many_requests(too_old.to_status()["message"].str()));
                 }
+                // Without that gate, a list that times out waiting for the cache reads etcd instead.
                 self.world.count("kube-apiserver", "list_fallbacks");
                 ticket.account.stats.borrow_mut().fallbacks += 1;
                 listing.source = Source::Etcd;
             }
         }
+
         let work = listing.work(limits, gates);
         let is_streamed = work.is_streamed;
         let serving = serve(limits.clone(), work, ticket.account.clone(), ticket.seats.clone());

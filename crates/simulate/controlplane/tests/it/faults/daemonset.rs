@@ -54,7 +54,7 @@ fn stale(gate: bool, minutes: u64, mutants: Mutants) -> (usize, usize) {
 }
 
 #[test]
-fn k8s_134937_a_stale_pod_cache_makes_more_than_one_pod_for_a_node() {
+fn k8s_134937_a_stale_pod_cache_creates_several_pods_for_a_node() {
     for (minutes, most) in [(4, 1), (7, 2), (12, 3)] {
         assert_eq!(stale(false, minutes, Mutants::default()), (most, 3), "{minutes} min without the gate");
         assert_eq!(stale(true, minutes, Mutants::default()), (1, 3), "{minutes} min with the gate");
@@ -62,7 +62,7 @@ fn k8s_134937_a_stale_pod_cache_makes_more_than_one_pod_for_a_node() {
 }
 
 #[test]
-fn it_is_the_expiry_of_expectations_that_makes_them() {
+fn duplicate_pods_are_caused_by_expired_expectations() {
     let mutants = Mutants { expectations_never_expire: true, ..Mutants::default() };
     assert_eq!(stale(false, 12, mutants).0, 1);
 }

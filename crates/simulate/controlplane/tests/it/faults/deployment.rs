@@ -32,10 +32,11 @@ fn roll(cluster: &mut Cluster) {
 }
 
 /// The replicas that the ReplicaSets of a commit ask for together.
-fn asked_for(commit: &Commit) -> usize {
+fn desired_replicas(commit: &Commit) -> usize {
     let sets = kinds::REPLICASETS.group_resource();
-    let asked: i64 = commit.after.list(&sets, Some("default")).map(|set| set["spec"]["replicas"].int()).sum();
-    usize::try_from(asked).expect("a count")
+    let desired: i64 =
+        commit.after.list(&sets, Some("default")).map(|set| set["spec"]["replicas"].int()).sum();
+    usize::try_from(desired).expect("a count")
 }
 
 fn ready(commit: &Commit) -> usize {
@@ -48,7 +49,7 @@ fn a_crash_after_any_write_keeps_the_bounds_of_a_rollout() {
     let writes = at_every_write(|nth| {
         let mut cluster = Cluster::new(config(5, 2)).expect("a cluster");
         let crashed = crash_after_write(&cluster, "deployment-controller", nth);
-        let most = watch_most(&cluster, asked_for);
+        let most = watch_most(&cluster, desired_replicas);
         let least = Rc::new(Cell::new(usize::MAX));
         let seen = least.clone();
         cluster.world.observe(Box::new(move |commit| {

@@ -92,7 +92,7 @@ fn without_the_list_of_uncounted_pods_a_crash_counts_some_twice() {
 
 /// Without the finalizer, a pod that is deleted as it finishes would not be counted.
 #[test]
-fn a_pod_that_is_deleted_as_it_ends_is_counted() {
+fn a_pod_that_is_deleted_as_it_finishes_is_counted() {
     let mut config = config(4, 2);
     config.controller_managers = 1;
     let mut cluster = Cluster::new(config).expect("a cluster");

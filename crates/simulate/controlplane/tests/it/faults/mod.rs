@@ -65,7 +65,7 @@ fn crash_after_write(cluster: &Cluster, controller: &str, nth: u32) -> Rc<Cell<b
     let agent = format!("{MANAGER}/{controller}");
     let crashed = Rc::new(Cell::new(false));
     let seen = Cell::new(0);
-    let told = crashed.clone();
+    let crashed_flag = crashed.clone();
     cluster.world.observe(Box::new(move |commit| {
         if *commit.user_agent != *agent {
             return;
@@ -75,7 +75,7 @@ fn crash_after_write(cluster: &Cluster, controller: &str, nth: u32) -> Rc<Cell<b
             let manager = control.find(MANAGER).expect("it runs");
             control.crash(manager, CrashKind::Process);
             control.restart(manager, Duration::from_secs(1));
-            told.set(true);
+            crashed_flag.set(true);
         }
     }));
     crashed

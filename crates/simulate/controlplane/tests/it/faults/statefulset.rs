@@ -38,7 +38,7 @@ fn is_out_of_order(commit: &Commit) -> bool {
 }
 
 #[test]
-fn a_crash_after_any_write_makes_each_ordinal_once_and_in_order() {
+fn a_crash_after_any_write_creates_each_ordinal_once_and_in_order() {
     let writes = at_every_write(|nth| {
         let mut config = config(1, 3);
         config.storage.installed = vec![DRIVER.to_owned()];
@@ -75,6 +75,7 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
     config.apiservers = 2;
     config.gates.insert("WatchListClient".to_owned(), consistent_list);
     let mut cluster = Cluster::new(config).expect("a cluster");
+
     let lost = Rc::new(Cell::new(0));
     let seen = lost.clone();
     cluster.world.observe(Box::new(move |commit| {
@@ -82,10 +83,11 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
         let pods = kinds::PODS.group_resource();
         for event in commit.events.iter().filter(|event| is_manager && event.resource == pods) {
             let image = |pod: &Value| pod["spec"]["containers"].items()[0]["image"] == "db:2";
-            let is_new_and_going = event.object.is_deleting() && image(&event.object);
-            seen.set(seen.get() + usize::from(is_new_and_going));
+            let is_new_and_deleting = event.object.is_deleting() && image(&event.object);
+            seen.set(seen.get() + usize::from(is_new_and_deleting));
         }
     }));
+
     cluster.user("kubectl", |ctx, client| async move {
         client.create(&kinds::STATEFULSETS, &database("db:1")).await.expect("created");
         ctx.sleep_until(seconds(200)).await;
@@ -93,19 +95,21 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
         let patch = value!({"spec": {"template": template}});
         client.merge_patch(&kinds::STATEFULSETS, "default", "db", "", patch).await.expect("patched");
     });
+
     // Only etcd talks to the server that will lag.
     let control = cluster.sim.control().clone();
     let find = |name: &str| control.find(name).expect("it runs");
     let manager = find(MANAGER);
     let fresh = find("kube-apiserver-0");
-    let past = find("kube-apiserver-1");
+    let stale = find("kube-apiserver-1");
     cluster.sim.run_until(seconds(2));
     for client in control.processes() {
-        if ![fresh, past, find("etcd")].contains(&client) {
-            control.partition(client, past);
-            control.break_connections(client, past);
+        if ![fresh, stale, find("etcd")].contains(&client) {
+            control.partition(client, stale);
+            control.break_connections(client, stale);
         }
     }
+
     cluster.sim.run_until(seconds(190));
     let lag = Duration::from_secs(3600);
     let fault = cluster.fault(Fault::LagCache { target: Target::new("kube-apiserver-1", "pods"), lag });
@@ -114,10 +118,13 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
     let is_new = |pod: &Value| pod["spec"]["containers"].items()[0]["image"] == "db:2";
     assert!(updated.len() == 3 && updated.iter().all(is_new), "it is rolled out");
     assert_eq!(lost.get(), 0, "nothing that is new was deleted");
+
+    // The manager restarts, and can now reach only the server whose pod cache is stale.
     control.crash(manager, CrashKind::Process);
-    control.heal(manager, past);
+    control.heal(manager, stale);
     control.partition(manager, fresh);
     control.restart(manager, Duration::ZERO);
+
     cluster.sim.run_until(seconds(700));
     cluster.world.faults.borrow_mut().remove(fault);
     lost.get()
@@ -126,7 +133,7 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
 /// kubernetes#59848: pods are deleted by name and not by UID, so a cache from before the update mistakes the
 /// new pod for the old one. A consistent list prevents that.
 #[test]
-fn k8s_59848_a_manager_that_is_told_of_the_past_deletes_new_pods_unless_its_lists_are_consistent() {
+fn k8s_59848_a_manager_with_a_stale_list_deletes_new_pods_unless_lists_are_consistent() {
     assert!(restart_into_the_past(false) > 0);
     assert_eq!(restart_into_the_past(true), 0);
 }

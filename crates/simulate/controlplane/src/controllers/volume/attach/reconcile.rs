@@ -176,8 +176,8 @@ impl Controller {
         }
         if !is_to_be_verified {
             self.context.count("attachdetach_controller_forced_detaches");
-            let why = if is_over { "timeout" } else { "out-of-service" };
-            self.context.sim().trace("forced-detach", volume, || format!("from {node}: {why}"));
+            let cause = if is_over { "timeout" } else { "out-of-service" };
+            self.context.sim().trace("forced-detach", volume, || format!("from {node}: {cause}"));
         }
     }
 

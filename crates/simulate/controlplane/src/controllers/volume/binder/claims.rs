@@ -125,8 +125,9 @@ impl Binder {
     async fn request_provisioning(&self, claim: &Value) -> Result<(), ApiError> {
         let Some(class) = self.classes.get("", class_of(claim)) else { return Ok(()) };
         let provisioner = class["provisioner"].str();
-        let is_told = |key| claim.annotation(key) == Some(provisioner);
-        if provisioner.starts_with(BUILT_IN) || (is_told(PROVISIONER) && is_told(PROVISIONER_BETA)) {
+        let is_annotated = |key| claim.annotation(key) == Some(provisioner);
+        if provisioner.starts_with(BUILT_IN) || (is_annotated(PROVISIONER) && is_annotated(PROVISIONER_BETA))
+        {
             return Ok(());
         }
         let mut next = claim.clone();

@@ -46,7 +46,7 @@ impl Binder {
         let holder = &volume["spec"]["claimRef"];
         let namespace = holder["namespace"].str();
         let name = holder["name"].str();
-        let is_it = |claim: &Value| holder["uid"] == claim.uid();
+        let is_holder = |claim: &Value| holder["uid"] == claim.uid();
         let mut claim = self.known_claims.get(namespace, name);
         if claim.is_none() && is_released_or_failed(volume) {
             return Ok(None);
@@ -54,14 +54,14 @@ impl Binder {
         if claim.is_none() {
             claim = self.claims.get(namespace, name);
         }
-        if !claim.as_ref().is_some_and(is_it) {
+        if !claim.as_ref().is_some_and(is_holder) {
             claim = match self.client.get(&CLAIMS, namespace, name).await {
                 Ok(live) => Some(live),
                 Err(error) if error.is_not_found() => None,
                 Err(error) => return Err(error),
             };
         }
-        Ok(claim.filter(is_it))
+        Ok(claim.filter(is_holder))
     }
 
     /// Marks a PV as Released and applies its reclaim policy.

@@ -66,13 +66,13 @@ fn uses(pod: &Value, claim: &Value) -> bool {
     }
     pod["spec"]["volumes"].items().iter().any(|volume| {
         let is_named = volume["persistentVolumeClaim"]["claimName"] == claim.name();
-        let is_its_own = || {
+        let is_owned_by_pod = || {
             !volume["ephemeral"].is_null()
                 && !is_shut_down(pod)
                 && claim.name() == format!("{}-{}", pod.name(), volume["name"].str())
                 && claim.controller_of().is_some_and(|owner| owner.uid == pod.uid())
         };
-        is_named || is_its_own()
+        is_named || is_owned_by_pod()
     })
 }
 
@@ -81,8 +81,8 @@ impl Protection {
 
     fn claim_changed(&self, notification: &Notification) {
         let claim = notification.object();
-        let is_there = !matches!(notification, Notification::Delete(_));
-        if is_there && (needs(claim, FINALIZER) || may_lose(claim, FINALIZER)) {
+        let exists = !matches!(notification, Notification::Delete(_));
+        if exists && (needs(claim, FINALIZER) || may_lose(claim, FINALIZER)) {
             self.queue.add(ObjectKey::of(claim));
         }
     }

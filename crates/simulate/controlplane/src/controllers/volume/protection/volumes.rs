@@ -15,8 +15,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     let adding = queue.clone();
     volumes.informer().handle(move |notification| {
         let volume = notification.object();
-        let is_there = !matches!(notification, Notification::Delete(_));
-        if is_there && (needs(volume, FINALIZER) || may_lose(volume, FINALIZER)) {
+        let exists = !matches!(notification, Notification::Delete(_));
+        if exists && (needs(volume, FINALIZER) || may_lose(volume, FINALIZER)) {
             adding.add(volume.name().to_owned());
         }
     });
