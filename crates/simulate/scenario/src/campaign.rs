@@ -205,8 +205,10 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(untested_properties(runs));
     findings.extend(unfired_faults(runs));
+
     let mut repeated: BTreeMap<Finding, (&Finding, Vec<u64>)> = BTreeMap::new();
     for run in runs {
+        // These two kinds were judged over all runs above.
         let own = run.findings.iter();
         for finding in own.filter(|f| !matches!(f.kind, FindingKind::NeverReached | FindingKind::NeverFired))
         {
@@ -224,10 +226,12 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
             if finding.kind == FindingKind::RuleFailed {
                 key.message.clear();
             }
+
             let (_, seeds) = repeated.entry(key).or_insert((finding, Vec::new()));
             seeds.extend((seeds.last() != Some(&run.seed)).then_some(run.seed));
         }
     }
+
     findings.extend(repeated.into_values().map(|(finding, seeds)| {
         let (head, log) =
             finding.message.split_at(finding.message.find('\n').unwrap_or(finding.message.len()));
@@ -239,6 +243,7 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
         );
         Finding { message, ..finding.clone() }
     }));
+
     findings
 }
 
@@ -276,12 +281,12 @@ fn unfired_faults(runs: &[RunResult]) -> Vec<Finding> {
     let unfired = fired.into_iter().filter(|(_, fired)| *fired == 0);
     let finding = |(plan, _): (&str, u64)| {
         let mut own = runs.iter().flat_map(|run| &run.faults).filter(|fault| fault.plan == plan);
-        let why = if own.all(|fault| fault.is_waiting) {
+        let reason = if own.all(|fault| fault.is_waiting) {
             ", because its trigger did not occur before deadlines.faultsStop"
         } else {
             ""
         };
-        let message = format!("fault {plan} had no effect in {}{why}", plural(runs.len(), "run"));
+        let message = format!("fault {plan} had no effect in {}{reason}", plural(runs.len(), "run"));
         Finding::new(FindingKind::NeverFired, plan.to_owned(), message)
     };
     unfired.map(finding).collect()

@@ -132,6 +132,7 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), KeySyntaxError> 
         part.split_once('.').ok_or_else(|| KeySyntaxError::IncompleteSetting { text: part.to_owned() })?;
     let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
     let name = unescape(name)?;
+
     match word {
         "gate" => {
             let on = value
@@ -171,6 +172,7 @@ fn read_part(part: &str, settings: &mut Settings) -> Result<(), KeySyntaxError> 
         },
         _ => return Err(KeySyntaxError::UnknownSetting { name: word.to_owned() }),
     }
+
     Ok(())
 }
 
@@ -221,6 +223,8 @@ impl fmt::Display for Key {
             write!(out, "~{digest:08x}")?;
         }
         write!(out, "@{}", self.seed)?;
+
+        // Every field is named, so that a new setting does not compile until the key accounts for it.
         let Settings {
             parameters,
             gates,
@@ -235,6 +239,7 @@ impl fmt::Display for Key {
             load,
             watch: _,
         } = &self.settings;
+
         for (name, on) in gates {
             write!(out, "+gate.{}={on}", escape(name))?;
         }
@@ -265,6 +270,7 @@ impl fmt::Display for Key {
         if let Some(SharedPrefix { until, seed }) = past {
             write!(out, "+past.{}={seed}", until.as_millis())?;
         }
+
         self.trace_hash.map_or(Ok(()), |hash| write!(out, ":{hash:016x}"))
     }
 }
@@ -283,12 +289,12 @@ mod tests {
         assert_eq!(Key::parse(text).map(|key| key.to_string()).as_deref(), Ok(text));
     }
 
-    fn refuse(text: &str, why: &str) {
-        assert_eq!(Key::parse(text).map_err(|error| error.source.to_string()), Err(why.to_owned()));
+    fn refuse(text: &str, expected: &str) {
+        assert_eq!(Key::parse(text).map_err(|error| error.source.to_string()), Err(expected.to_owned()));
     }
 
     #[test]
-    fn keys_read_as_they_were_written() {
+    fn keys_round_trip() {
         check("k8s-129795@17");
         check("k8s-129795~0123abcd@17:00000000000000ff");
         check("a@1+gate.Some=true+set.lag=12m+set.who=a%2fb%20%25+without.storm%2f3");
@@ -299,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_told_why() {
+    fn invalid_keys_are_rejected_with_a_reason() {
         refuse("k8s-129795", "expected SCENARIO@SEED (a scenario name, `@` and the random seed as a number)");
         refuse("@1", "the scenario name is missing before `@`");
         refuse("a@x", "the random seed \"x\" is not a number");

@@ -17,8 +17,9 @@ const PERIOD_MIN: Duration = Duration::from_millis(10);
 /// Reads the clients of a topology whose other fields have been read.
 pub(super) fn read(node: &Node<'_>, topology: &Topology, context: &StepContext<'_>) -> Read<Vec<Clients>> {
     for name in topology.capacity.iter().flat_map(|capacity| capacity.objects.keys()) {
-        find_resource(name, context)
-            .map_err(|why| node.document.key_error(&format!("/topology/costs/objects/{name}"), why))?;
+        find_resource(name, context).map_err(|message| {
+            node.document.key_error(&format!("/topology/costs/objects/{name}"), message)
+        })?;
     }
     let Some(list) = node.fields()?.get("clients") else { return Ok(Vec::new()) };
     if topology.capacity.is_none() {
@@ -68,10 +69,12 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-') {
         return Err(name_node.error("the name may contain only lowercase letters, digits and '-'"));
     }
+
     let verbs = [("get", Verb::Get), ("list", Verb::List), ("watch", Verb::Watch), ("patch", Verb::Patch)];
     let verb = fields.require("verb")?.word_for("verb", &verbs)?;
-    let resource =
-        find_resource(fields.or("resource", "pods", Node::text)?, context).map_err(|why| node.error(why))?;
+    let resource = find_resource(fields.or("resource", "pods", Node::text)?, context)
+        .map_err(|message| node.error(message))?;
+
     let is_node_scoped =
         fields.or("scope", false, |node| node.word_for("scope", &[("cluster", false), ("node", true)]))?;
     if is_node_scoped && resource.group_resource().to_string() != "pods" {
@@ -84,6 +87,7 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
     if (is_node_scoped || !label_selector.is_empty()) && !matches!(verb, Verb::List | Verb::Watch) {
         return Err(node.error("`scope` and `labelSelector` apply only to the verbs list and watch"));
     }
+
     let pace = read_pace(&mut fields, verb, nodes, None)?;
     let then = fields.maybe("then", |node| {
         let mut fields = node.fields()?;
@@ -95,6 +99,7 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
             Ok(then)
         }
     })?;
+
     let clients = Clients {
         user: read_user(&mut fields, &name)?,
         name,
@@ -117,6 +122,7 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
         retries: fields.or("retries", 10, |node| node.count(100))? as u32,
     };
     fields.finish()?;
+
     if !resource.namespaced && !clients.namespace.is_empty() {
         return Err(
             node.error(format!("{} is not namespaced; remove `namespace`", resource.group_resource()))
@@ -125,6 +131,7 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
     if clients.until.is_some_and(|until| until <= clients.from) {
         return Err(node.error("`until` must be later than `from`"));
     }
+
     Ok(clients)
 }
 

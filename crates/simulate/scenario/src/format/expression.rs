@@ -60,9 +60,9 @@ impl Scalar {
     }
 
     fn of_text(text: &str) -> Self {
-        let starts_like_one = text.starts_with(|c: char| c.is_ascii_digit());
+        let starts_with_digit = text.starts_with(|c: char| c.is_ascii_digit());
         match GoDuration::parse(text) {
-            Ok(duration) if starts_like_one => Self::Duration(duration.as_nanos() as f64),
+            Ok(duration) if starts_with_digit => Self::Duration(duration.as_nanos() as f64),
             _ => Self::Text(text.to_owned()),
         }
     }
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn arithmetic_knows_numbers_and_durations() {
+    fn arithmetic_supports_numbers_and_durations() {
         check("n * (1 + floor(lag / 5m))", Ok("300"));
         check("lag + 90s", Ok("13m30s"));
         check("2 * lag", Ok("24m"));
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_expressions_are_rejected() {
         check("n + lag", Err("cannot apply the operator + to a number and a duration"));
         check("n / 0", Err("cannot calculate the expression: division by zero, or a number out of range"));
         check("(n", Err("missing closing parenthesis in the expression"));

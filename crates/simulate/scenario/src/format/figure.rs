@@ -108,6 +108,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
         let known = FIGURES.map(|(name, ..)| name).join(", ");
         return Err(fields.node().error(format!("a figure must have exactly one of {known}")));
     }
+
     if let Some(node) = load {
         return node.word(&[&LOAD_FIGURES[..], &CAPACITY_FIGURES].concat()).map(FigureKind::Load);
     }
@@ -124,7 +125,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
         let mut fields = node.fields()?;
         let expression = fields.require("expression")?;
         let text = expression.text()?.to_owned();
-        rules::property::Formula::new(&text).map_err(|why| expression.error(why.to_string()))?;
+        rules::property::Formula::new(&text).map_err(|error| expression.error(error.to_string()))?;
         let kind = fields.require("kind")?.text()?.to_owned();
         let owner = ObjectSelector { kind, namespace: fields.text("namespace")?, name: fields.text("name")? };
         fields.finish()?;
@@ -145,6 +146,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
     if let Some(node) = counter {
         return Ok(FigureKind::Counter(node.text()?.to_owned()));
     }
+
     let node = writes.as_ref().expect("one of them is given");
     let mut fields = node.fields()?;
     let kinds = [

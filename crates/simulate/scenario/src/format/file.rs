@@ -272,19 +272,30 @@ impl ScenarioFile {
             scenario = read_scenario(&self.document, &written, scenario.parameters, &load)?;
         }
         scenario.steps.extend(self.steps.iter().cloned());
+
         if settings.fixed && std::mem::take(&mut scenario.topology.bugs).is_empty() {
             return Err(
                 self.invalid("no fix is known for --fixed to apply: the scenario is not in the corpus and has no topology.bugs".to_owned())
             );
         }
-        let mut known = controlplane::FeatureGates::of(scenario.version);
+
+        let mut gates = controlplane::FeatureGates::of(scenario.version);
         for (name, on) in &settings.gates {
-            known
+            gates
                 .set(name, *on)
                 .map_err(|error| self.invalid(unknown("feature gate", name, &error.known)))?;
             scenario.gates.insert(name.clone(), *on);
         }
         scenario.topology.mutants = settings.mutants;
+
+        self.set_components(&mut scenario, settings)?;
+        self.check_settings(&scenario, settings)?;
+
+        Ok((scenario, written))
+    }
+
+    /// Adds the components that the settings name, or replaces their programs.
+    fn set_components(&self, scenario: &mut Scenario, settings: &Settings) -> Read<()> {
         for (name, what) in &settings.components {
             let (name, what) =
                 components::check(name, what).map_err(|error| self.invalid(error.to_string()))?;
@@ -299,16 +310,23 @@ impl ScenarioFile {
                     self.invalid(format!("{name} has several replicas; name one of them, such as {replica}"))
                 );
             }
+
             if Component::of(&name).is_none() {
                 scenario.topology.places.entry(name.clone()).or_insert_with(components::deployed);
             }
             scenario.topology.components.insert(name, what);
         }
+        Ok(())
+    }
+
+    /// Rejects settings that cannot be combined with the scenario.
+    fn check_settings(&self, scenario: &Scenario, settings: &Settings) -> Read<()> {
         let end = scenario.deadlines.run_length;
         if let Some(past) = settings.past.filter(|past| past.until >= end) {
             let [until, end] = [past.until, end].map(|time| time.as_secs_f64());
             return Err(self.invalid(format!("cannot fork at {until}s, because the run lasts only {end}s")));
         }
+
         let programs = || {
             scenario
                 .topology
@@ -324,6 +342,7 @@ impl ScenarioFile {
                 "bug {bug} can be injected only into the simulated {process}, but this run uses a real one; add --fixed"
             )));
         }
+
         if settings.past.is_some()
             && programs().next().is_some()
             && scenario.properties.iter().any(|it| it.rule == rules::faultless::RULE)
@@ -332,7 +351,8 @@ impl ScenarioFile {
                 "with real controllers, --fork-at cannot be combined with the same-as-faultless rule; remove --fork-at".to_owned(),
             ));
         }
-        Ok((scenario, written))
+
+        Ok(())
     }
 
     fn invalid(&self, message: String) -> ScenarioError {

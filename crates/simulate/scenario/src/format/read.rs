@@ -5,7 +5,7 @@ use super::behaviour::read_behaviours;
 use super::expression::Scalar;
 use super::fault::{FaultPlan, Plan, read_faults};
 use super::figure::read_figures;
-use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario};
+use super::model::{Deadlines, Expectation, FigureSpec, PropertySpec, Scenario, Topology};
 use super::run_rule::{RUN_RULES, read_run_rule};
 use super::topology::{default_topology, read_topology};
 use super::user_rules::{self, UserRules};
@@ -39,6 +39,7 @@ pub(crate) fn read_scenario(
     fields.get("matrix");
     // Only a search uses this field.
     fields.or("generateWorkloads", false, |node| node.bool())?;
+
     let version = fields.or("kubernetesVersion", KubernetesVersion::LATEST, |node| {
         // YAML reads 1.36 as a number.
         let text = node.value.as_f64().map_or_else(|| node.value.str().to_owned(), |n| format!("{n:.2}"));
@@ -47,15 +48,18 @@ pub(crate) fn read_scenario(
     let gates = fields.or("featureGates", BTreeMap::new(), |node| read_gates(node, version))?;
     let mut topology =
         fields.or("topology", default_topology(), |node| read_topology(node, version, load))?;
+
     let faults = fields.or("faults", Vec::new(), read_faults)?;
     let (deadlines, liveness) = read_deadlines(&mut fields, &faults)?;
     let waiting: Vec<&str> = faults.iter().filter(|fault| fault.waits()).map(|fault| &*fault.name).collect();
+
     let crds = fields.or("crds", Vec::new(), |node| read_definitions(node, load))?;
-    let customs = steps::find_crds(value, load).into_iter().chain(crds.iter().cloned());
-    let customs: Vec<Resource> = customs.flat_map(|definition| steps::crd_resources(&definition)).collect();
+    let custom_resources = steps::find_crds(value, load).into_iter().chain(crds.iter().cloned());
+    let custom_resources: Vec<Resource> =
+        custom_resources.flat_map(|definition| steps::crd_resources(&definition)).collect();
     let rules = fields.or("rules", UserRules::default(), |node| user_rules::read(node, load))?;
     let context = StepContext {
-        custom_resources: &customs,
+        custom_resources: &custom_resources,
         schema: Schema::for_version(version),
         faults_stop: deadlines.faults_stop,
         load,
@@ -64,39 +68,17 @@ pub(crate) fn read_scenario(
         user_rules: &rules.all,
     };
     check_faults(document, &faults, &context)?;
+
     topology.clients =
         fields.or("topology", Vec::new(), |node| super::clients::read(node, &topology, &context))?;
-    let given = fields.get("objects");
-    let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &context))?;
-    let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
-    let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
-    let has_operator = topology.places.values().any(|place| has_kinds || place.account.is_some());
-    if !crds.is_empty() || has_operator || topology.volume_expansion {
-        let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
-        let namespaces = accounts.map(|(namespace, _)| namespace.as_str());
-        let added = setup::default_objects(&objects, namespaces, topology.volume_expansion);
-        objects.splice(0..0, added);
-    }
-    let objects = crds.into_iter().chain(objects);
-    let objects = setup::complete(version, objects.collect())
-        .map_err(|error| given.unwrap_or(root.clone()).error(error.to_string()))?;
+
+    let objects = read_initial_objects(&root, fields.get("objects"), crds, &topology, version, &context)?;
     let behaviours = fields.or("behaviours", Vec::new(), read_behaviours)?;
     let accepted_problems = fields.or("acceptedProblems", Vec::new(), read_texts)?;
+
     let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &context))?;
-    if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
-        let (step, actor) = (&step.name, &step.actor);
-        return Err(root.error(format!(
-            "step {step:?} runs as {actor}, which is also the name of a component; set `as` to another name, or rename \
-             the component"
-        )));
-    }
-    let begins =
-        |name: &str| steps.iter().any(|step| matches!(&step.action, Action::Fault(of) if of == name));
-    if let Some(idle) = waiting.iter().find(|name| !begins(name)) {
-        return Err(root.error(format!(
-            "fault {idle:?} has `at: step`, but no step starts it; add the step `fault: {idle}`"
-        )));
-    }
+    check_steps(&root, &steps, &topology, &waiting)?;
+
     let properties = read_properties(fields.get("properties").as_ref(), liveness, &rules)?;
     let deadlines = finish_deadlines(deadlines, &properties, &steps, &mut fields)?;
     let figures = fields.or("figures", Vec::new(), |node| read_figures(node, &properties))?;
@@ -106,6 +88,7 @@ pub(crate) fn read_scenario(
         object::Time::parse(node.text()?).map_err(|error| node.error(error.to_string()))
     })?;
     fields.finish()?;
+
     if let Some(message) =
         topology.load.clone().and_then(|load| unknown_resource(&FaultKind::Load(load), &context))
     {
@@ -114,6 +97,7 @@ pub(crate) fn read_scenario(
     references::check_measures(&root, &topology, &properties, &figures)?;
     references::check_kinds(&root, &context)?;
     references::check_accounts(&root, &topology, &objects, &steps)?;
+
     Ok(Scenario {
         name,
         title,
@@ -135,6 +119,53 @@ pub(crate) fn read_scenario(
         figures,
         expectations,
     })
+}
+
+/// Returns the objects that exist at the start: the CRDs, any default objects, and those `given` under `objects`.
+fn read_initial_objects<'a>(
+    root: &Node<'a>,
+    given: Option<Node<'a>>,
+    crds: Vec<Value>,
+    topology: &Topology,
+    version: KubernetesVersion,
+    context: &StepContext<'_>,
+) -> Read<Vec<Value>> {
+    let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, context))?;
+    let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
+
+    let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
+    let has_operator = topology.places.values().any(|place| has_kinds || place.account.is_some());
+    if !crds.is_empty() || has_operator || topology.volume_expansion {
+        // Operators expect what every real cluster has, such as the default roles and a StorageClass.
+        let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
+        let namespaces = accounts.map(|(namespace, _)| namespace.as_str());
+        let added = setup::default_objects(&objects, namespaces, topology.volume_expansion);
+        objects.splice(0..0, added);
+    }
+
+    let objects = crds.into_iter().chain(objects);
+    setup::complete(version, objects.collect())
+        .map_err(|error| given.unwrap_or(root.clone()).error(error.to_string()))
+}
+
+/// Checks that no step runs as a component, and that a step starts each of the `waiting` faults.
+fn check_steps(root: &Node<'_>, steps: &[Step], topology: &Topology, waiting: &[&str]) -> Read<()> {
+    if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
+        let Step { name, actor, .. } = step;
+        return Err(root.error(format!(
+            "step {name:?} runs as {actor}, which is also the name of a component; set `as` to another name, or rename \
+             the component"
+        )));
+    }
+
+    let is_started =
+        |name: &str| steps.iter().any(|step| matches!(&step.action, Action::Fault(of) if of == name));
+    if let Some(unstarted) = waiting.iter().find(|name| !is_started(name)) {
+        return Err(root.error(format!(
+            "fault {unstarted:?} has `at: step`, but no step starts it; add the step `fault: {unstarted}`"
+        )));
+    }
+    Ok(())
 }
 
 fn read_texts(node: &Node<'_>) -> Read<Vec<String>> {
@@ -240,14 +271,15 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
             Plan::Fixed { at: Some(at), kind, .. } if kind.is_momentary() => *at,
             Plan::Fixed { at: Some(at), lasting: Some(lasting), .. } => *at + *lasting,
             Plan::Fixed { at, .. } => {
-                let why = if fault.triggers != super::Triggers::default() {
+                let problem = if fault.triggers != super::Triggers::default() {
                     "is triggered by an event"
                 } else if at.is_some() {
                     "has no end"
                 } else {
                     "is started by a step"
                 };
-                let message = format!("fault {:?} {why}, so deadlines.faultsStop is required", fault.name);
+                let message =
+                    format!("fault {:?} {problem}, so deadlines.faultsStop is required", fault.name);
                 return Err(document.error(&format!("/faults/{index}"), message));
             }
             Plan::Drawn(draw) => draw.between.1 + draw.lasting.1,
@@ -295,11 +327,11 @@ fn unknown_resource(kind: &FaultKind, context: &StepContext<'_>) -> Option<Strin
         return None;
     }
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
-    let meant = schema.find(name).or_else(|| customs.iter().find(|custom| custom.is_called(name)));
-    let meant = meant.map(|resource| resource.group_resource().to_string());
-    let meant = meant.or_else(|| document::nearest(name, &known).map(str::to_owned));
-    match meant {
-        Some(meant) => Some(format!("unknown resource {name:?}; did you mean {meant:?}?")),
+    let suggestion = schema.find(name).or_else(|| customs.iter().find(|custom| custom.is_called(name)));
+    let suggestion = suggestion.map(|resource| resource.group_resource().to_string());
+    let suggestion = suggestion.or_else(|| document::nearest(name, &known).map(str::to_owned));
+    match suggestion {
+        Some(suggestion) => Some(format!("unknown resource {name:?}; did you mean {suggestion:?}?")),
         None if name.contains('.') => None,
         None => Some(format!("Kubernetes {} has no resource {name:?}", schema.version())),
     }
@@ -390,6 +422,7 @@ fn read_property(node: &Node<'_>, liveness: Duration, rules: &RuleSet) -> Read<P
             is_optional: false,
         });
     }
+
     let parameters = fields.get("parameters");
     let given = parameters.as_ref().map_or(Value::Null, |node| node.value.clone());
     let property = Property::among(rules, &rule_name, &given).map_err(|error| match &error {
@@ -405,6 +438,7 @@ fn read_property(node: &Node<'_>, liveness: Duration, rules: &RuleSet) -> Read<P
             _ => node.error(error.to_string()),
         },
     })?;
+
     let kinds = ["always", "eventually", "sometimes", "never"]
         .map(|name| (name, KindName::parse(name).expect("these are the kinds")));
     let kind = fields.or("kind", property.kind().name(), |node| node.word(&kinds))?;
@@ -413,6 +447,7 @@ fn read_property(node: &Node<'_>, liveness: Duration, rules: &RuleSet) -> Read<P
         return Err(within.error(format!("`within` requires `kind: eventually`, but the kind is {kind}")));
     }
     let within = within.map_or(Ok(liveness), |node| node.duration())?;
+
     let name = fields.or("name", rule_name.clone(), |node| node.text().map(str::to_owned))?;
     let is_optional = fields.or("optional", false, Node::bool)?;
     fields.finish()?;

@@ -96,6 +96,7 @@ pub(super) fn flatten(
             value.set(path, inline(value.at(path)));
         }
     };
+
     for section in ["parameters", "matrix", "expect", "rules"] {
         written.remove(&[section]);
     }
@@ -104,11 +105,13 @@ pub(super) fn flatten(
     for property in scenario.properties.iter().skip(written["properties"].items().len()) {
         written.push(&["properties"], value!({"rule": &property.rule, "optional": property.is_optional}));
     }
+
     inline_at(&mut written, &["objects"]);
     inline_at(&mut written, &["crds"]);
     if let Some(text) = files.get(written["topology"]["costs"]["profile"].str()) {
         written.set(&["topology", "costs", "profile"], yaml::parse(text).unwrap_or_default());
     }
+
     // Default names depend on the list index, so they would change with the list.
     let steps = written["steps"].items().iter().zip(&scenario.steps).map(|(step, read)| {
         let mut step = step.clone().with(&["name"], &read.name);
@@ -118,6 +121,7 @@ pub(super) fn flatten(
         step
     });
     written.set_or_omit(&["steps"], steps.collect::<Value>());
+
     written.set(&["kubernetesVersion"], scenario.version.to_string());
     for (name, on) in &settings.gates {
         written.set(&["featureGates", name], *on);
@@ -125,6 +129,8 @@ pub(super) fn flatten(
     if settings.fixed {
         written.remove(&["topology", "bugs"]);
     }
+
+    // Each replica becomes a component of its own, with the settings that its group was given.
     let given = written.remove(&["topology", "components"]).unwrap_or_default();
     for (process, what) in &scenario.topology.components {
         let replicated = process.rsplit_once('-').map_or(&Value::Null, |(name, _)| &given[name]);
@@ -137,6 +143,7 @@ pub(super) fn flatten(
         }
         written.set(&["topology", "components", process], component);
     }
+
     let faults = scenario.faults.iter().filter(|plan| !settings.without.contains(&plan.name));
     with_faults(
         &written,
@@ -146,16 +153,16 @@ pub(super) fn flatten(
 
 /// Returns the scenario with other faults, and without the steps and faults that depend on a removed one.
 pub fn with_faults(written: &Value, faults: &[Value]) -> Value {
-    let is_there =
+    let is_kept =
         |kept: &[Value], name: &Value| name.is_null() || kept.iter().any(|fault| fault["name"] == *name);
     let mut kept = Vec::new();
     for fault in faults {
-        kept.extend(is_there(&kept, &fault["when"]["after"]).then(|| fault.clone()));
+        kept.extend(is_kept(&kept, &fault["when"]["after"]).then(|| fault.clone()));
     }
     let steps = written["steps"].items().iter().map(|step| {
         let mut step = step.clone();
         // Later steps keep their timing.
-        if !is_there(&kept, &step["fault"]) && step.remove(&["fault"]).is_some() {
+        if !is_kept(&kept, &step["fault"]) && step.remove(&["fault"]).is_some() {
             step.set(&["sleep"], "1ms");
         }
         step

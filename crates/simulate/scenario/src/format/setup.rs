@@ -37,6 +37,7 @@ pub(crate) fn default_objects<'a>(
     let is_given = |kind: &str, name: &str| {
         objects.iter().any(|object| object.kind() == kind && (name.is_empty() || object.name() == name))
     };
+
     let accounts: Vec<&str> = used.collect();
     let used: BTreeSet<&str> =
         objects.iter().map(ObjectExt::namespace).chain(accounts.iter().copied()).collect();
@@ -45,13 +46,16 @@ pub(crate) fn default_objects<'a>(
     };
     let namespace = |name| value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
     let mut added: Vec<Value> = used.into_iter().filter(is_missing).map(namespace).collect();
+
     if !accounts.is_empty() {
+        // A program that runs as a ServiceAccount is authorized by RBAC, and may rely on the default roles.
         let initial = apiserver::initial_objects(Time::from_unix_seconds(CREATED)).into_iter();
         let is_role = |object: &Value| {
             object.api_version().starts_with("rbac.") && !is_given(object.kind(), object.name())
         };
         added.extend(initial.filter(is_role));
     }
+
     if !is_given("StorageClass", "") {
         let default = value!({"storageclass.kubernetes.io/is-default-class": "true"});
         let mut class = value!({
@@ -67,6 +71,7 @@ pub(crate) fn default_objects<'a>(
             class,
         ]);
     }
+
     added
 }
 
@@ -206,8 +211,8 @@ fn resource_of(server: &Server, driver: &MemoryDriver, object: &Value) -> Option
     let kept = driver.snapshot();
     let customs =
         kept.list("customresourcedefinitions.apiextensions.k8s.io", None).flat_map(steps::crd_resources);
-    let is_it = |custom: &schema::Resource| {
+    let has_kind = |custom: &schema::Resource| {
         (&*custom.group, &*custom.version, &*custom.kind) == (group, version, object.kind())
     };
-    customs.into_iter().find(is_it).map(|custom| custom.group_version_resource())
+    customs.into_iter().find(has_kind).map(|custom| custom.group_version_resource())
 }

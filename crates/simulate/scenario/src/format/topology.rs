@@ -57,6 +57,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     let known: Vec<&str> = controlplane::controllers::CONTROLLERS.iter().map(|c| c.name).collect();
     let controllers = fields.maybe("controllers", |node| read_names(node, "controller", &known))?;
     let bugs: Vec<&str> = controlplane::BUGS.iter().map(|bug| bug.0).collect();
+
     let etcd_write = fields.or("etcd", default.etcd_write, |node| {
         let mut fields = node.fields()?;
         let (min, max) = default.etcd_write;
@@ -65,6 +66,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         fields.finish()?;
         if write.1 < write.0 { Err(node.error("writeMax must not be less than writeMin")) } else { Ok(write) }
     })?;
+
     let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
     let (components, places) =
         fields.or("components", Default::default(), |node| components::read(node, load))?;
@@ -74,6 +76,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     let apiservers = fields.or("apiservers", default.apiservers, |node| {
         node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
     })?;
+
     let topology = Topology {
         apiservers,
         apiserver_of: fields.or("apiserverOf", Vec::new(), |node| {
@@ -115,6 +118,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
             fields.finish().map(|()| traffic)
         })?,
     };
+
     fields.finish()?;
     Ok(topology)
 }

@@ -28,9 +28,8 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<UserRules> {
             let is_checked = fields.or("addProperties", true, Node::bool)?;
             fields.finish()?;
             let set = match text {
-                Some(text) => {
-                    RuleSet::parse(file.text()?, text.text()?).map_err(|why| text.error(why.to_string()))?
-                }
+                Some(text) => RuleSet::parse(file.text()?, text.text()?)
+                    .map_err(|error| text.error(error.to_string()))?,
                 None => read_file(&file, load)?,
             };
             (set, is_checked)

@@ -13,6 +13,7 @@ pub(super) fn replace_redacted(objects: &mut [Value]) {
         count += 1;
         Ipv4Addr::from_bits(FIRST.to_bits() + count).to_string()
     };
+
     for object in objects {
         match object.kind() {
             "Pod" => {
@@ -36,6 +37,7 @@ pub(super) fn replace_redacted(objects: &mut [Value]) {
                     object.remove(&["spec", "podCIDR"]);
                     object.remove(&["spec", "podCIDRs"]);
                 }
+
                 let is_ip =
                     |entry: &Value| entry["type"].str().ends_with("IP") && is_redacted(&entry["address"]);
                 if object["status"]["addresses"].items().iter().any(is_ip) {

@@ -92,7 +92,8 @@ impl Assumed<'_> {
     }
 
     fn claim_of(&mut self, volume: &Value) {
-        let (spec, reference) = (&volume["spec"], &volume["spec"]["claimRef"]);
+        let spec = &volume["spec"];
+        let reference = &spec["claimRef"];
         let namespace = reference["namespace"].str();
         let name = reference["name"].str();
         if self.is_needed("persistentvolumeclaims", "PersistentVolumeClaim", namespace, name) {

@@ -499,17 +499,18 @@ mod tests {
     use object::value;
 
     #[test]
-    fn what_no_api_server_stores_is_left_out_for_one_reason() {
+    fn kinds_that_no_api_server_stores_are_skipped_with_one_reason() {
         let status =
             |name: &str| value!({"apiVersion": "v1", "kind": "ComponentStatus", "metadata": {"name": name}});
         let view = View::from_objects([status("etcd-0"), status("scheduler")], Time::from_unix_seconds(0));
         let state = InitialState::of(&view, KubernetesVersion::V1_36);
-        let told: Vec<(&str, usize)> = state.skipped().iter().map(|left| (&*left.what, left.count)).collect();
-        assert_eq!(told, [("ComponentStatus (v1)", 2)]);
+        let skipped: Vec<(&str, usize)> =
+            state.skipped().iter().map(|left| (&*left.what, left.count)).collect();
+        assert_eq!(skipped, [("ComponentStatus (v1)", 2)]);
     }
 
     #[test]
-    fn namespaces_are_taken_wherever_they_stand_and_made_where_none_is_given() {
+    fn namespaces_are_imported_in_any_order_and_created_if_missing() {
         let object = |kind: &str, namespace: &str, name: &str| value!({"apiVersion": "v1", "kind": kind, "metadata": {"namespace": namespace, "name": name}});
         let given = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": "web"}}});
         // Resources are sorted by name, so the ConfigMap comes before its namespace.
@@ -518,7 +519,7 @@ mod tests {
         let initial_state = InitialState::of(&view, KubernetesVersion::V1_36);
         assert_eq!(initial_state.skipped(), []);
         let namespaces = initial_state.objects().filter(|object| object.kind() == "Namespace");
-        let told: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
-        assert_eq!(told, [("bank", None), ("shop", Some("web"))]);
+        let teams: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
+        assert_eq!(teams, [("bank", None), ("shop", Some("web"))]);
     }
 }

@@ -15,6 +15,7 @@ pub(super) fn cluster_config(
     record: &RecordOptions,
 ) -> ClusterConfig {
     let topology = &scenario.topology;
+    // A forked run starts with the seed of the run whose past it shares.
     let mut sim = sim::Config::with_seed(settings.past.map_or(seed, |past| past.seed));
     sim.overrides = settings.overrides.clone();
     sim.strategy = topology.strategy;
@@ -23,13 +24,16 @@ pub(super) fn cluster_config(
     if let Some(start) = scenario.start_time {
         start_at(&mut sim, start);
     }
+
     let mut config = ClusterConfig::new(scenario.version, sim);
     let mut kinds = scenario.faults.iter().flat_map(|plan| plan.kinds());
     config.spare_apiserver = kinds.any(|kind| kind.processes().contains(&controlplane::SPARE_SERVER));
+
     config.costs = topology.costs;
     config.bugs = topology.bugs.iter().cloned().collect();
     config.without_controllers = topology.without_controllers.clone();
     config.nodes_rest = (topology.nodes_rest || topology.fast_paths) && settings.programs.is_empty();
+
     config.gates = scenario.gates.clone();
     config.apiservers = topology.apiservers;
     config.controller_managers = topology.controller_managers;
@@ -41,12 +45,14 @@ pub(super) fn cluster_config(
     config.attacher = topology.attacher;
     config.force_detach = topology.force_detach;
     (config.etcd.write_min, config.etcd.write_max) = topology.etcd_write;
+
     config.objects = scenario.objects.clone();
     config.mutants = controlplane::Mutants { stale_syncs_wait: topology.stale_retry, ..topology.mutants };
     config.controllers = topology.controllers.clone();
     if !has_kind(scenario, "ReplicationController") {
         config.without_controllers.push(controlplane::controllers::REPLICATION.to_owned());
     }
+
     config.programs = settings.programs.clone();
     // Operators use server-side apply, which needs managed fields.
     config.api.tracks_managed_fields = config.programs.others().next().is_some();

@@ -277,13 +277,15 @@ pub(crate) fn compare(
     let applies = |expectation: &&crate::format::Expectation| {
         expectation.gates.iter().all(|(name, on)| gates.enabled(name) == *on)
     };
+
     let mut findings = Vec::new();
-    let mut differ = |subject: &str, message: String| {
+    let mut report_mismatch = |subject: &str, message: String| {
         findings.push(super::Finding::new(FindingKind::Unexpected, subject.to_owned(), message));
     };
+
     for expectation in expectations.iter().filter(applies) {
         for (name, (least, most)) in &expectation.figures {
-            let wanted = match (least, most) {
+            let range = match (least, most) {
                 (least, most) if least == most => format!("{least}"),
                 (least, most) if most.is_infinite() => format!("at least {least}"),
                 (least, most) if least.is_infinite() => format!("at most {most}"),
@@ -291,20 +293,22 @@ pub(crate) fn compare(
             };
             match result.figure(name) {
                 Some(value) if (*least..=*most).contains(&value) => {}
-                Some(value) => {
-                    differ(name, format!("measurement {name} is {value}, but the scenario expects {wanted}"))
-                }
-                None => differ(
+                Some(value) => report_mismatch(
                     name,
-                    format!("measurement {name} has no value, but the scenario expects {wanted}"),
+                    format!("measurement {name} is {value}, but the scenario expects {range}"),
+                ),
+                None => report_mismatch(
+                    name,
+                    format!("measurement {name} has no value, but the scenario expects {range}"),
                 ),
             }
         }
+
         for (name, outcome) in &expectation.properties {
             let Some(verdict) = result.verdict(name) else { continue };
             if verdict.outcome != *outcome {
                 let [found, expected] = [verdict.outcome, *outcome].map(super::describe_outcome);
-                differ(
+                report_mismatch(
                     name,
                     format!(
                         "the result of property {name} is \"{found}\", but the scenario expects \"{expected}\""
@@ -313,5 +317,6 @@ pub(crate) fn compare(
             }
         }
     }
+
     findings
 }

@@ -32,9 +32,11 @@ pub(super) fn findings(
     let mut add = |kind: FindingKind, subject: &str, message: String| {
         findings.push(Finding::new(kind, subject.to_owned(), message));
     };
-    if let Some(why) = &result.broken_off {
-        add(FindingKind::BrokenOff, &scenario.name, format!("the run was aborted: {why}"));
+
+    if let Some(reason) = &result.broken_off {
+        add(FindingKind::BrokenOff, &scenario.name, format!("the run was aborted: {reason}"));
     }
+
     let tests_any = result.verdicts.iter().any(|verdict| verdict.outcome != Outcome::NeverReached);
     let is_optional = |name: &str| scenario.properties.iter().any(|it| it.name == name && it.is_optional);
     for verdict in &result.verdicts {
@@ -44,6 +46,7 @@ pub(super) fn findings(
             continue;
         }
         match verdict.outcome {
+            // An optional property may go untested, as long as the run has tested another.
             Outcome::NeverReached if tests_any && is_optional(name) => {}
             Outcome::NeverReached => {
                 let message = format!("property {name} was not tested: nothing that it applies to occurred");
@@ -56,17 +59,19 @@ pub(super) fn findings(
             Outcome::Held | Outcome::Violated | Outcome::DidNotHappen => {}
         }
     }
+
     for fault in result.faults.iter().filter(|fault| fault.fired == 0) {
         let has_event =
             scenario.faults.iter().any(|plan| plan.name == fault.plan && plan.triggers.when.is_some());
-        let why = if fault.is_waiting && has_event {
+        let reason = if fault.is_waiting && has_event {
             ", because its trigger did not occur before deadlines.faultsStop"
         } else {
             ""
         };
-        let message = format!("fault {} ({}) had no effect{why}", fault.name, fault.kind);
+        let message = format!("fault {} ({}) had no effect{reason}", fault.name, fault.kind);
         add(FindingKind::NeverFired, &fault.name, message);
     }
+
     for (step, progress) in scenario.steps.iter().zip(log) {
         if let Some(failure) = &progress.failure {
             add(FindingKind::StepFailed, &step.name, format!("step \"{}\" failed: {failure}", step.name));
@@ -75,6 +80,7 @@ pub(super) fn findings(
             add(FindingKind::StepFailed, &step.name, message);
         }
     }
+
     findings.extend(result.load.iter().flat_map(|load| super::load::idle_clients(scenario, load)));
     findings.extend(figures::compare(&scenario.expectations, &scenario.feature_gates(), result));
     findings

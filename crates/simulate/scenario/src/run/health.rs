@@ -226,8 +226,8 @@ impl Health {
                     == (object.kind(), object.namespace(), object.name())
                     && it.code != Code::CUSTOM_RESOURCES_NOT_CHECKED.as_str()
             });
-            let why = finding.map(|it| it.title.clone()).or_else(|| rules::unfinished_state(object))?;
-            Some(advice::of_resource(&self.scenario, &self.state, object, &why, (since, now)))
+            let reason = finding.map(|it| it.title.clone()).or_else(|| rules::unfinished_state(object))?;
+            Some(advice::of_resource(&self.scenario, &self.state, object, &reason, (since, now)))
         };
         objects.filter_map(problem).collect()
     }

@@ -65,16 +65,19 @@ impl Injector {
         if faults.iter().any(|fault| matches!(fault.kind, FaultKind::Crash { apiserver: Some(_), .. })) {
             world.holds.caches_everything.set(true);
         }
+
         for fault in &faults {
             if fault.kind.meets_pod_watches() {
                 world.idle.expect_fault(&fault.kind.processes());
             }
+            // A backup must be taken at its own time, before the fault that restores it.
             let FaultKind::RestoreEtcd { backup: Backup::TakenAt(at), .. } = fault.kind else { continue };
             let world = world.clone();
             let backups = backups.clone();
             let take = move |_: &Control| drop(backups.borrow_mut().insert(at, world.snapshot()));
             control.at(Instant::START + at, take);
         }
+
         let states = faults.into_iter().map(|fault| FaultState {
             fault,
             is_active: false,
@@ -87,6 +90,7 @@ impl Injector {
         });
         let states = Rc::new(RefCell::new(states.collect()));
         let injector = Self { world: world.clone(), states, on_restore, backups };
+
         for index in 0..injector.states.borrow().len() {
             if injector.states.borrow()[index].fault.waits.is_none() {
                 injector.put_on_clock(index, control);
@@ -332,6 +336,7 @@ impl Injector {
             FaultKind::JumpClock { process: name, by_ns } => control.jump_wall(process(name), *by_ns),
             FaultKind::DriftClock { process: name, ppm } => control.set_drift_ppm(process(name), *ppm),
         }
+
         0
     }
 
@@ -462,10 +467,10 @@ fn change(
     field: &FieldPath,
     to: &Value,
 ) -> Option<store::Transaction> {
-    let is_it = |it: &Value| {
+    let is_target = |it: &Value| {
         it.kind() == of.kind && name_fits(&of.namespace, it.namespace()) && name_fits(&of.name, it.name())
     };
-    let (resource, object) = state.iter().find(|(_, object)| is_it(object))?;
+    let (resource, object) = state.iter().find(|(_, object)| is_target(object))?;
     let changed = Some(field.replace(object, to)).filter(|changed| changed != object)?;
     Some(store::Transaction::put(resource, changed).when(store::Precondition::revision(object.revision())))
 }

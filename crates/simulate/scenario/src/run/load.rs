@@ -92,13 +92,14 @@ fn loops(rows: &[RequestSummary], log: &LoadLog) -> Vec<FeedbackLoop> {
     let all_cpu: f64 = rows.iter().map(|row| row.cpu_seconds).sum();
     let percent = |cpu: f64| format!("{:.0}% of the API servers' CPU time", 100.0 * cpu / all_cpu);
     let level_of = |row: &RequestSummary| format!("priority level {}", row.priority_level);
-    let named =
+    let feedback_loop =
         |row: &RequestSummary, feedback: &'static str, queue: String, evidence: String| FeedbackLoop {
             message: format!("The {feedback} of {} feed {queue}: {evidence}", row.client),
             client: row.client.clone(),
             feedback,
             queue,
         };
+
     let mut loops: Vec<FeedbackLoop> = Vec::new();
     for (resource, lag) in peaks(log, Measure::WatchLag).filter(|(_, lag)| *lag >= LAG_MIN) {
         let of_resource = || rows.iter().filter(|row| row.resource == resource);
@@ -112,15 +113,17 @@ fn loops(rows: &[RequestSummary], log: &LoadLog) -> Vec<FeedbackLoop> {
                 "the cache fell {lag:.0}s behind etcd. Decoding its events and sending them to every watcher used {}.",
                 percent(cache_cpu)
             );
-            loops.push(named(row, "writes", format!("the watch cache of {resource}"), evidence));
+            loops.push(feedback_loop(row, "writes", format!("the watch cache of {resource}"), evidence));
         }
     }
+
     let clients = || rows.iter().filter(|row| row.requests > 0);
     for row in clients() {
         // The rows are ordered by CPU time, so the cheap requests of a client that is already named add nothing.
         if loops.iter().any(|it| it.client == row.client && it.feedback != "writes") {
             continue;
         }
+
         let RequestSummary { verb, resource, requests, rejected, retries, relists, fallbacks, .. } = row;
         let at_level: u64 =
             rows.iter().filter(|it| it.priority_level == row.priority_level).map(|it| it.requests).sum();
@@ -133,26 +136,29 @@ fn loops(rows: &[RequestSummary], log: &LoadLog) -> Vec<FeedbackLoop> {
             let evidence = format!(
                 "{fallbacks} of its {sent} went to etcd because the cache was behind, and they slow the cache further. They used {used}."
             );
-            loops.push(named(row, "fallbacks", format!("the watch cache of {resource}"), evidence));
+            loops.push(feedback_loop(row, "fallbacks", format!("the watch cache of {resource}"), evidence));
         } else if is_frequent(*relists) {
             let evidence = format!(
                 "{relists} of its {sent} followed a closed watch, and {rejected} were rejected. They used {used}."
             );
-            loops.push(named(row, "relists", level_of(row), evidence));
+            loops.push(feedback_loop(row, "relists", level_of(row), evidence));
         } else if is_frequent(*retries) {
             let evidence = format!(
                 "{retries} of its {sent} were retries, and {rejected} were rejected. They used {used}."
             );
-            loops.push(named(row, "retries", level_of(row), evidence));
+            loops.push(feedback_loop(row, "retries", level_of(row), evidence));
         }
     }
+
+    // Without a feedback loop, name the most expensive client if it explains the overload alone.
     if let Some(row) =
         clients().next().filter(|row| loops.is_empty() && row.cpu_seconds >= CAUSE_SHARE_MIN * all_cpu)
     {
         let evidence =
             format!("its {} requests for {} used {}.", row.verb, row.resource, percent(row.cpu_seconds));
-        loops.push(named(row, "requests", level_of(row), evidence));
+        loops.push(feedback_loop(row, "requests", level_of(row), evidence));
     }
+
     loops
 }
 

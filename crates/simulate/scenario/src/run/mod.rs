@@ -7,6 +7,7 @@ mod error;
 mod external;
 mod figures;
 mod findings;
+mod finish;
 mod health;
 mod idle;
 mod inject;
@@ -41,14 +42,13 @@ use check::check_names;
 use config::{cluster_config, set_behaviours, start_at, start_load, start_resizer};
 use controlplane::{Cluster, HotLoop, HotLoops};
 use figures::Figures;
-use findings::{failure, findings};
 use health::Health;
 use idle::IdleDetector;
 use inject::Injector;
 use object::Time;
 pub use outages::OutageTracker;
 use rules::faultless::{Difference, Tally};
-use rules::property::{Commit, Fact, Monitor, Verdict};
+use rules::property::{Commit, Fact, Monitor};
 use sim::{Control, Instant, TraceLevel};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -204,7 +204,7 @@ struct PreparedRun {
     epoch: Time,
     monitor: Rc<RefCell<Monitor>>,
     figures: Rc<RefCell<Figures>>,
-    answers: Option<Rc<RefCell<OutageTracker>>>,
+    outage_tracker: Option<Rc<RefCell<OutageTracker>>>,
     tally: Option<Rc<RefCell<Tally>>>,
     history: Option<Rc<RefCell<History>>>,
     health: Option<Rc<RefCell<Health>>>,
@@ -271,11 +271,11 @@ impl PreparedRun {
         let figures = Rc::new(RefCell::new(measured));
         let commits = Rc::new(Cell::new(0));
         observe(&cluster, &monitor, &figures, &commits);
-        let answers = record.silences.then(|| {
-            let answers = Rc::new(RefCell::new(OutageTracker::begin(&state)));
-            let observer = answers.clone();
+        let outage_tracker = record.silences.then(|| {
+            let outage_tracker = Rc::new(RefCell::new(OutageTracker::begin(&state)));
+            let observer = outage_tracker.clone();
             cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));
-            answers
+            outage_tracker
         });
         let history = record.history.then(|| History::follow(&cluster.world, epoch));
         let tally = (record.history || is_compared(scenario)).then(|| {
@@ -302,7 +302,7 @@ impl PreparedRun {
         let judge = monitor.clone();
         let measure = figures.clone();
         let world = cluster.world.clone();
-        let heard = answers.clone();
+        let tracker_for_restore = outage_tracker.clone();
         let kept = history.clone();
         let on_restore = Rc::new(move |control: &Control| {
             let state = world.snapshot();
@@ -312,8 +312,8 @@ impl PreparedRun {
             if let Some(history) = &kept {
                 history.borrow_mut().push(at, crate::HistoryEntry::Restore(state.clone()));
             }
-            if let Some(answers) = &heard {
-                *answers.borrow_mut() = OutageTracker::begin(&state);
+            if let Some(outage_tracker) = &tracker_for_restore {
+                *outage_tracker.borrow_mut() = OutageTracker::begin(&state);
             }
         });
         let injector = Injector::schedule(&control, &cluster.world, faults, on_restore);
@@ -329,7 +329,7 @@ impl PreparedRun {
             epoch,
             monitor,
             figures,
-            answers,
+            outage_tracker,
             tally,
             history,
             commits,
@@ -403,8 +403,8 @@ impl PreparedRun {
             if at + watchdog::EVERY >= until {
                 break;
             }
-            if let Some(why) = self.watchdog.check(&self.cluster.world, at, length) {
-                return Some(why);
+            if let Some(reason) = self.watchdog.check(&self.cluster.world, at, length) {
+                return Some(reason);
             }
             at += watchdog::EVERY;
             if self.cluster.sim.run_until(Instant::START + at) != sim::Outcome::TimeReached {
@@ -416,9 +416,9 @@ impl PreparedRun {
             other => {
                 let seed = self.seed;
                 let hot_loop = self.hot_loop.borrow();
-                let why =
+                let reason =
                     hot_loop.as_ref().map_or(other.to_string(), |found| format!("{found} (seed {seed})"));
-                Some(why + &self.cluster.world.describe_programs())
+                Some(reason + &self.cluster.world.describe_programs())
             }
         }
     }
@@ -431,109 +431,6 @@ impl PreparedRun {
 
     fn has_struck(&self) -> bool {
         self.injector.fired(self.cluster.sim.control()).iter().any(|fault| fault.fired > 0)
-    }
-
-    fn finish(&mut self, mut key: Key, broken_off: Option<String>, faultless: Option<&Tally>) -> Run {
-        let (at, view) = self.now();
-        let mut monitor = self.monitor.replace(Monitor::new([]));
-        let errors = if broken_off.is_none() { monitor.catch_up(at, &view) } else { Vec::new() };
-        let mut verdicts = monitor.finish(at, &view);
-        let world = &self.cluster.world;
-        let Scenario { properties, deadlines, .. } = &*self.scenario;
-        let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
-        let mut differences = Vec::new();
-        for property in properties {
-            verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
-                (None, _) => continue,
-                _ if broken_off.is_some() => run_rules::undecided(property),
-                (Some(RunRule::FigureAtMost(..)), _) => continue,
-                (Some(RunRule::LeavesOverload), _) => {
-                    run_rules::leaves_overload(property, world, deadlines.faults_stop)
-                }
-                (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
-                    Verdict::of_run(&property.name, None)
-                }
-                (Some(RunRule::Faultless(_)), None) => run_rules::undecided(property),
-                (Some(RunRule::Faultless(masks)), Some((tally, faultless))) => {
-                    differences = tally.differences(faultless, masks);
-                    tally.verdict(&property.name, &differences)
-                }
-            });
-        }
-        let figures = self.figures.borrow().finish(
-            world,
-            &view,
-            &verdicts,
-            crate::Deadlines { run_length: at, ..*deadlines },
-        );
-        let bounds = properties.iter().filter(|_| broken_off.is_none());
-        verdicts.extend(bounds.filter_map(|property| run_rules::bound(property, world, at, &figures)));
-        verdicts
-            .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
-        let courses = self.figures.borrow().courses();
-        let control = self.cluster.sim.control();
-        key.trace_hash = (!self.watchdog.is_timed_out).then(|| control.trace_hash());
-        let mut result = RunResult {
-            seed: key.seed,
-            key,
-            trace_hash: control.trace_hash(),
-            broken_off,
-            virtual_time: at.saturating_sub(self.began),
-            events: control.events(),
-            commits: self.commits.get(),
-            verdicts,
-            figures,
-            faults: self.injector.fired(control),
-            writes: writes(&self.cluster),
-            findings: Vec::new(),
-            load: load::summary(world),
-        };
-        result.findings = findings(&self.scenario, &result, &self.log.borrow(), &errors);
-        result.findings.extend(self.cluster.world.failures.borrow().iter().map(failure));
-        let unfinished =
-            self.cluster.world.unfinished.take().into_iter().filter(|_| result.broken_off.is_none());
-        result.findings.extend(unfinished.map(|process| {
-            let busy = self.cluster.world.describe_programs();
-            let message = format!(
-                "{process} was still running when the run ended after {}s (deadlines.runLength){busy}",
-                at.as_secs()
-            );
-            Finding::new(FindingKind::ProgramFailed, process, message)
-        }));
-        let state = self.cluster.world.snapshot();
-        let log = self.log.borrow();
-        let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepResult {
-            name: step.name.clone(),
-            at: progress.over_at.map(|at| at.saturating_sub(self.began)),
-            failure: progress.failure.clone(),
-            drained_node: match &step.action {
-                steps::Action::Drain { node, .. } => Some(node.clone()),
-                _ => None,
-            },
-            drain_blockers: progress.drain_blockers.clone(),
-        });
-        let steps = steps.collect();
-        let silences = self.answers.as_ref().map_or(Vec::new(), |answers| answers.take().finish(at));
-        let waits = run_rules::waits(world);
-        let history = self.history.as_ref().map(|history| history.borrow_mut().take());
-        Run {
-            result,
-            trace: control.trace(),
-            choices: control.choices(),
-            courses,
-            state,
-            steps,
-            silences,
-            waits,
-            load: load::series(world, at),
-            history,
-            tally,
-            differences,
-            problems: self
-                .health
-                .as_ref()
-                .map_or(Vec::new(), |it| it.borrow().problems(world, control.now())),
-        }
     }
 }
 
@@ -591,13 +488,13 @@ fn observe(
 fn watch_for_loops(cluster: &Cluster, users: Users) -> Rc<RefCell<Option<HotLoop>>> {
     let found = Rc::new(RefCell::new(None));
     let control = cluster.sim.control().clone();
-    let telling = found.clone();
+    let first_found = found.clone();
     let mut loops = HotLoops::default();
     cluster.world.observe(Box::new(move |commit| {
         if let Some(hot_loop) =
             loops.observe(commit).filter(|found| !users.borrow().contains(&*found.component))
         {
-            telling.borrow_mut().get_or_insert(hot_loop);
+            first_found.borrow_mut().get_or_insert(hot_loop);
             control.stop();
         }
     }));

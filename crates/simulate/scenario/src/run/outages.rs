@@ -83,7 +83,7 @@ impl OutageTracker {
         }
         for index in after.map(|pod| self.services_of(pod)).unwrap_or_default() {
             self.services[index].ready += 1;
-            self.services[index].end_silence(at);
+            self.services[index].end_outage(at);
         }
         for index in before.map(|pod| self.services_of(pod)).unwrap_or_default() {
             let service = &mut self.services[index];
@@ -106,7 +106,7 @@ impl OutageTracker {
     /// Returns the outages at the end of the run.
     pub fn finish(self, end: Duration) -> Vec<ServiceOutage> {
         let outages = self.services.into_iter().filter_map(|mut service| {
-            service.end_silence(end);
+            service.end_outage(end);
             let Service { namespace, name, longest: lasted, .. } = service;
             (!lasted.is_zero()).then(|| ServiceOutage {
                 namespace: namespace.to_string(),
@@ -119,7 +119,7 @@ impl OutageTracker {
 }
 
 impl Service {
-    fn end_silence(&mut self, at: Duration) {
+    fn end_outage(&mut self, at: Duration) {
         if let Some(since) = self.silent_since.take() {
             self.longest = self.longest.max(at.saturating_sub(since));
         }

@@ -94,8 +94,8 @@ impl PreparedRun {
             Monitor::new(scenario.properties.iter().filter_map(|property| property.make(&scenario.rules)));
         monitor.begin_anew(began, &view);
         self.monitor.replace(monitor);
-        if let Some(answers) = &self.answers {
-            answers.replace(OutageTracker::begin(view.snapshot()));
+        if let Some(outage_tracker) = &self.outage_tracker {
+            outage_tracker.replace(OutageTracker::begin(view.snapshot()));
         }
         Self { scenario, began, log, after_steps, ..self }
     }

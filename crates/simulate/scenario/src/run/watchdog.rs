@@ -15,7 +15,7 @@ const IDLE_WRITES_PER_SECOND: u64 = 10;
 #[derive(Clone, Copy)]
 struct LastWrite {
     at: Duration,
-    asked: u64,
+    requests: u64,
     written: u64,
 }
 
@@ -37,31 +37,31 @@ impl Watchdog {
         if let Some(ProgramFailure { process, why, .. }) = world.failures.borrow().iter().find(is_stub) {
             return Some(format!("{process}: {why}"));
         }
-        let why = self.idle(world, at);
-        let why = why.or_else(|| {
-            let why = self.timeout_check.as_mut()?(at, length)?;
+        let reason = self.idle(world, at);
+        let reason = reason.or_else(|| {
+            let reason = self.timeout_check.as_mut()?(at, length)?;
             self.is_timed_out = true;
-            Some(format!("{why}, at {:.1}s of simulated time", at.as_secs_f64()))
+            Some(format!("{reason}, at {:.1}s of simulated time", at.as_secs_f64()))
         })?;
-        Some(why + &world.describe_programs())
+        Some(reason + &world.describe_programs())
     }
 
     /// Detects a program that keeps sending writes that change nothing.
     fn idle(&mut self, world: &World, at: Duration) -> Option<String> {
-        let mut asked: BTreeMap<String, u64> = BTreeMap::new();
+        let mut requests: BTreeMap<String, u64> = BTreeMap::new();
         for ((process, request), count) in world.program_requests.borrow().iter() {
             if !request.starts_with("GET ") && !request.starts_with("WATCH ") {
-                *asked.entry(process.to_string()).or_default() += count;
+                *requests.entry(process.to_string()).or_default() += count;
             }
         }
-        for (process, asked) in asked {
+        for (process, requests) in requests {
             let written = world.writes_of(&process);
             let last_write =
-                self.last_writes.entry(process.clone()).or_insert(LastWrite { at, asked, written });
+                self.last_writes.entry(process.clone()).or_insert(LastWrite { at, requests, written });
             if last_write.written != written {
-                *last_write = LastWrite { at, asked, written };
+                *last_write = LastWrite { at, requests, written };
             }
-            let idle = asked - last_write.asked;
+            let idle = requests - last_write.requests;
             let seconds = at.saturating_sub(last_write.at).as_secs();
             if idle > IDLE_WRITES_MAX && idle > IDLE_WRITES_PER_SECOND * seconds {
                 return Some(format!(

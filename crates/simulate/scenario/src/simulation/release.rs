@@ -50,8 +50,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_release_is_read_as_clusters_and_people_say_it() {
-        for (text, told) in [
+    fn a_release_parses_from_cluster_and_user_spellings() {
+        for (text, expected) in [
             ("1.36", "1.36"),
             ("v1.36.3", "1.36.3"),
             ("v1.33.13+k3s1", "1.33.13"),
@@ -60,7 +60,7 @@ mod tests {
         ] {
             assert_eq!(
                 Release::parse(text).map(|release| release.to_string()).as_deref(),
-                Ok(told),
+                Ok(expected),
                 "{text}"
             );
         }

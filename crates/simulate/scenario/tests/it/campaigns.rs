@@ -27,18 +27,18 @@ figures:
 fn campaign(file: &ScenarioFile, jobs: usize, stop_at_violation: bool) -> (CampaignResult, usize) {
     let jobs = NonZeroUsize::new(jobs).unwrap();
     let campaign = Campaign { file, settings: Settings::default(), seeds: 10..26, jobs, stop_at_violation };
-    let told = Mutex::new(0);
-    let result = campaign.run(&|_| *told.lock().unwrap() += 1).unwrap();
-    (result, told.into_inner().unwrap())
+    let reported = Mutex::new(0);
+    let result = campaign.run(&|_| *reported.lock().unwrap() += 1).unwrap();
+    (result, reported.into_inner().unwrap())
 }
 
 #[test]
-fn the_number_of_threads_shows_nowhere() {
+fn the_number_of_threads_does_not_change_the_result() {
     let file = scenario(&format!("{CALM}{CHANCE}"));
-    let (one, told) = campaign(&file, 1, false);
+    let (one, reported) = campaign(&file, 1, false);
     let (three, _) = campaign(&file, 3, false);
     assert_eq!(one, three);
-    assert_eq!(told, 16);
+    assert_eq!(reported, 16);
     assert!(one.runs.iter().map(|run| run.seed).eq(10..26));
     assert_eq!(one.range("pods"), Some((5.0, 5.0)));
     assert_eq!(one.virtual_time().as_secs(), 16 * 65);
@@ -82,7 +82,7 @@ fn only_what_no_run_reached_is_a_finding() {
 }
 
 #[test]
-fn what_several_runs_say_is_told_once() {
+fn a_finding_of_several_runs_is_reported_once() {
     let file = scenario(&format!(
         "{CALM}steps: [{{name: grow, scale: {{kind: ReplicaSet, name: x, replicas: 1}}}}]\n"
     ));

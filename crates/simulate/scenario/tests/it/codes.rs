@@ -112,7 +112,7 @@ fn text(with_faults: bool) -> String {
 }
 
 #[test]
-fn findings_come_with_their_faults_and_go_when_they_are_healed() {
+fn findings_appear_with_their_faults_and_clear_when_healed() {
     let result = run(&text(true), 1).result;
     assert!(result.findings.is_empty(), "{:?}", result.findings);
     for verdict in &result.verdicts {
@@ -126,7 +126,7 @@ fn findings_come_with_their_faults_and_go_when_they_are_healed() {
 }
 
 #[test]
-fn a_node_that_is_cut_off_is_told_of_and_harms_no_workload() {
+fn a_partitioned_node_is_reported_and_harms_no_workload() {
     let file = library::scenario("node-cut-off").expect("the library has it");
     for seed in 0..5 {
         let result =

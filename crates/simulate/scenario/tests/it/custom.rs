@@ -48,7 +48,7 @@ expect: [{figures: {masts: 1, ships: 1}}]
 ";
 
 #[test]
-fn custom_kinds_are_created_changed_awaited_measured_and_judged() {
+fn custom_kinds_work_in_steps_measurements_and_properties() {
     let result = run(SHIPS, 1).result;
     let outcome = |name: &str| result.verdict(name).map(|verdict| verdict.outcome);
     assert_eq!(outcome("masts"), Some(Outcome::Held));
@@ -61,7 +61,7 @@ fn custom_kinds_are_created_changed_awaited_measured_and_judged() {
 }
 
 #[test]
-fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
+fn errors_about_custom_kinds_include_a_fix() {
     let refused = |body: &str| {
         let text =
             format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{body}");
@@ -72,8 +72,8 @@ fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
         ScenarioFile::parse("test.yaml", &text, &load).expect_err("it is wrong").to_string()
     };
     let check = |body: &str, expected: &str| {
-        let said = refused(body);
-        assert!(said.contains(expected), "{said}");
+        let error = refused(body);
+        assert!(error.contains(expected), "{error}");
     };
     check(
         "steps: [{create: {apiVersion: sea.example/v1, kind: Ship, metadata: {name: a}}}]",
@@ -94,7 +94,7 @@ fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
 }
 
 #[test]
-fn programs_are_named_so_that_nobody_takes_them_for_others() {
+fn program_names_must_be_unambiguous() {
     let text = "topology: {components: {user: 'guest:a.wasm'}}\nsteps: [{sleep: 1s}]";
     let text =
         format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{text}");
@@ -107,7 +107,7 @@ fn programs_are_named_so_that_nobody_takes_them_for_others() {
 }
 
 #[test]
-fn a_program_of_the_command_line_is_not_called_like_who_does_the_steps() {
+fn a_command_line_program_cannot_share_a_name_with_a_step_user() {
     let components = [("user".to_owned(), "guest:a.wasm".to_owned())].into();
     let refused =
         scenario("steps: [{sleep: 1s}]").resolve(&scenario::Settings { components, ..Default::default() });
@@ -117,7 +117,7 @@ fn a_program_of_the_command_line_is_not_called_like_who_does_the_steps() {
 }
 
 #[test]
-fn each_replica_has_its_variables_put_in() {
+fn variables_are_substituted_for_each_replica() {
     let file = scenario(
         "topology: {components: {a: {program: 'guest:a.wasm', replicas: 2, env: {POD: $(HOSTNAME)}, \
          args: ['--id=$(POD) x', $$(POD), $(NONE)]}}}",
@@ -127,7 +127,7 @@ fn each_replica_has_its_variables_put_in() {
 }
 
 #[test]
-fn an_owner_in_no_namespace_is_judged_when_what_it_owns_changes() {
+fn a_cluster_scoped_owner_is_evaluated_when_its_dependents_change() {
     let body = r"
 topology: {controllers: []}
 objects: [{apiVersion: v1, kind: Namespace, metadata: {name: dock, uid: u}}]

@@ -32,7 +32,7 @@ fn believed_replicas(history: &History, second: u64) -> i64 {
 }
 
 #[test]
-fn a_crash_comes_at_the_nth_write_before_or_after_its_answer_and_nothing_follows_it() {
+fn a_crash_fires_at_the_nth_write_before_or_after_its_response_and_nothing_follows_it() {
     let at = ["false", "true"].map(|answered| {
         let (run, history) = play(&format!("{{when: {{kind: Pod, event: created, by: KCM, nth: 4, answered: {answered}}}, for: 2s, crash: {{process: KCM}}}}"));
         let fault = &run.result.faults[0];
@@ -54,7 +54,7 @@ fn a_change_of_a_field_counts_when_it_is_stored_or_when_a_client_sees_it() {
 }
 
 #[test]
-fn an_event_that_never_comes_is_a_finding() {
+fn a_trigger_that_never_fires_is_a_finding() {
     let (run, _) = play("{when: {kind: Job}, crash: {process: KCM}}");
     let finding = run.result.findings_of(FindingKind::NeverFired).next().unwrap();
     assert!(finding.message.contains("its trigger did not occur"), "{finding:?}");
@@ -74,7 +74,7 @@ fn a_client_never_sees_the_state_that_was_held_back_and_does_see_the_last() {
 }
 
 #[test]
-fn a_client_that_starts_again_at_a_stalled_server_goes_back_in_time() {
+fn a_client_that_restarts_against_a_stalled_server_sees_older_state() {
     let (run, history) = play(
         "{name: stall, when: {kind: ReplicaSet, field: spec.replicas, to: 5}, stallCache: {apiserver: kube-apiserver-spare, resource: replicasets.apps}},
   {when: {kind: Pod, event: deleted, after: stall}, for: 2s, crash: {process: KCM, apiserver: kube-apiserver-spare}}",
@@ -84,7 +84,7 @@ fn a_client_that_starts_again_at_a_stalled_server_goes_back_in_time() {
 }
 
 #[test]
-fn a_late_request_is_stored_late_and_a_late_answer_holds_up_the_next() {
+fn a_delayed_request_is_stored_late_and_a_delayed_response_holds_up_the_next() {
     for (kind, pods) in [("delayRequest", 3), ("delayResponse", 4)] {
         let (_, history) =
             play(&format!("{{at: 4s, {kind}: {{client: KCM, resource: pods, verb: create, delay: 2s}}}}"));
@@ -119,8 +119,8 @@ fn keeping_the_history_does_not_change_the_run() {
 }
 
 #[test]
-fn what_cannot_happen_is_refused() {
-    for (fault, says) in [
+fn impossible_faults_are_rejected() {
+    for (fault, expected) in [
         ("when: {kind: Pood}, stallEtcd: {}", "did you mean \"Pod\""),
         ("when: {kind: Pod}, at: 1s, stallEtcd: {}", "either `at` or `when`"),
         ("when: {kind: Pod, to: 1}, stallEtcd: {}", "require `field`"),
@@ -141,6 +141,6 @@ fn what_cannot_happen_is_refused() {
             ScenarioFile::parse("a.yaml", &text, &scenario::no_files).map_err(scenario::RunError::from);
         let error =
             file.and_then(|file| scenario::check(&file, &Settings::default())).unwrap_err().to_string();
-        assert!(error.contains(says), "{fault}: {error}");
+        assert!(error.contains(expected), "{fault}: {error}");
     }
 }

@@ -21,11 +21,11 @@ fn a_stale_controller_that_backs_off_leaves_its_user_waiting() {
 }
 
 #[test]
-fn a_jump_of_the_clock_and_a_change_of_leaders_make_no_pod_twice() {
+fn a_clock_jump_and_a_leader_change_create_no_duplicate_pods() {
     check("k8s-125761");
 }
 
 #[test]
-fn a_rolling_update_ends_and_nobody_writes_any_more() {
+fn a_rolling_update_completes_and_writes_stop() {
     check("rolling-update");
 }

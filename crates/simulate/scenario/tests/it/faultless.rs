@@ -15,12 +15,12 @@ fn judge(fault: &str, masks: &str) -> (Outcome, Vec<String>) {
 }
 
 #[test]
-fn other_names_uids_and_times_are_no_difference() {
+fn generated_names_uids_and_times_are_not_differences() {
     assert_eq!(judge("{for: 9s, pause: {process: kube-controller-manager-0}}", ""), (Outcome::Held, vec![]));
 }
 
 #[test]
-fn a_fault_that_never_struck_is_no_pass() {
+fn a_fault_that_never_fired_is_not_a_pass() {
     assert_eq!(
         judge("{at: 9s, changeField: {kind: Pod, name: none, field: spec.x, to: 1}}", "").0,
         Outcome::NeverReached
@@ -28,7 +28,7 @@ fn a_fault_that_never_struck_is_no_pass() {
 }
 
 #[test]
-fn the_damage_of_one_changed_label_is_told() {
+fn the_effects_of_one_changed_label_are_reported() {
     let (outcome, differences) =
         judge("{at: 9s, changeField: {kind: Pod, name: 'web-*', field: metadata.labels.app, to: wec}}", "");
     assert_eq!(outcome, Outcome::Violated);

@@ -24,7 +24,7 @@ properties: [{rule: replicas-converge}]
 }
 
 #[test]
-fn every_kind_of_fault_can_matter() {
+fn every_kind_of_fault_can_have_an_effect() {
     let kinds = [
         "pauseWatch: {client: kube-controller-manager-0, resource: pods}",
         "delayWatch: {client: '*', resource: pods, delay: 1s}",
@@ -52,7 +52,7 @@ fn every_kind_of_fault_can_matter() {
 }
 
 #[test]
-fn bookmarks_and_expiry_matter_where_they_are_met() {
+fn bookmark_and_expiry_faults_fire_on_the_watches_they_target() {
     let body = |fault: &str, extra: &str| {
         format!(
             "{CALM}deadlines: {{faultsStop: 5m, liveness: 1m}}\nfaults: [{{name: it, until: 5m, {fault}}}, {extra}]\n"
@@ -68,7 +68,7 @@ fn bookmarks_and_expiry_matter_where_they_are_met() {
 }
 
 #[test]
-fn a_fault_that_never_mattered_is_a_finding() {
+fn a_fault_without_effect_is_a_finding() {
     let run = run(
         &format!(
             "{CALM}faults: [{{name: idle, for: 5s, refuse: {{client: '*', resource: secrets, code: 500}}}}]\n"
@@ -162,7 +162,7 @@ fn idle(fault: &str) -> String {
 }
 
 #[test]
-fn a_fault_below_the_api_that_nothing_meets_never_mattered() {
+fn a_fault_below_the_api_that_affects_nothing_does_not_count_as_fired() {
     let faults = [
         ("partition", "partition: {from: kube-controller-manager-0, to: etcd}"),
         ("slowLink", "slowLink: {from: etcd, to: user, latency: 1s}"),

@@ -30,7 +30,7 @@ fn only_a_restore_that_raises_the_revision_is_noticed() {
 }
 
 #[test]
-fn endpoints_stand_still_until_their_controller_forgets() {
+fn endpoints_stay_stale_until_their_controller_drops_its_cache() {
     let file = library::scenario("etcd-restored-endpoints").expect("the library has it");
     assert_eq!(file.matrix().len(), 2);
     for (settings, seed) in file.matrix().iter().flat_map(|settings| [(settings, 1), (settings, 2)]) {

@@ -4,7 +4,7 @@ use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};
 
 #[test]
-fn only_without_force_does_one_node_write_at_a_time() {
+fn volumes_have_one_writer_only_without_force_detach() {
     let file = library::scenario("k8s-120328").expect("the library has it");
     assert_eq!(file.matrix().len(), 2);
     for settings in file.matrix() {

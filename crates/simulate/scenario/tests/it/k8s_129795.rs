@@ -58,7 +58,7 @@ fn with_the_gate_on_there_are_one_hundred() {
 }
 
 #[test]
-fn the_law_holds_for_every_setting_of_the_matrix() {
+fn the_predicted_pod_count_holds_for_every_setting_of_the_matrix() {
     let file = scenario();
     assert_eq!(file.matrix().len(), 24);
     for settings in file.matrix() {

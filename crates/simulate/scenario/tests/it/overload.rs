@@ -19,7 +19,7 @@ fn retries_keep_a_server_overloaded_that_recovers_without_them() {
 }
 
 #[test]
-fn each_queue_grows_by_what_comes_beyond_its_rate() {
+fn each_queue_grows_by_the_load_above_its_rate() {
     // Twenty a second come for ten seconds, and ten a second are done.
     for (cost, queue) in
         [("request: 200ms", "server"), ("cacheEvent: 100ms", "cache"), ("clientEvent: 100ms", "client")]
@@ -35,7 +35,7 @@ fn each_queue_grows_by_what_comes_beyond_its_rate() {
 }
 
 #[test]
-fn a_server_that_refuses_requests_is_overloaded_though_its_queue_is_quick() {
+fn a_server_that_rejects_requests_is_overloaded_despite_a_short_queue() {
     let body =
         CALM.replace("topology: {", "topology: {costs: {request: 3ms}, load: {verb: get, perSecond: 1000}, ");
     let body = body.replace("faultsStop: 30s, liveness: 1m", "liveness: 10s, runLength: 10s");

@@ -53,7 +53,7 @@ fn starved_heartbeats_cause_evictions() {
 }
 
 #[test]
-fn the_start_and_the_heartbeats_of_many_kubelets_are_no_overload() {
+fn the_start_and_heartbeats_of_many_kubelets_cause_no_overload() {
     let body = "topology: {nodes: 1000, controllers: [], schedulers: 0, costs: {cores: 1, apiserver: {}}}
 deadlines: {runLength: 40s}
 figures: [{name: wait, load: wait}]";

@@ -18,7 +18,7 @@ fn load(path: &str) -> Result<String, LoadError> {
 }
 
 #[test]
-fn mistakes_are_told_with_their_place() {
+fn parse_errors_include_position() {
     testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/it/reading", |file| {
         file.check(|case| {
             let text = match case.command.as_str() {

@@ -4,7 +4,7 @@ use object::ObjectExt;
 use scenario::{RecordOptions, ScenarioFile, Settings};
 
 #[test]
-fn a_pod_that_a_relist_shows_replaced_gives_up_its_room() {
+fn a_pod_that_a_relist_shows_as_replaced_frees_its_capacity() {
     let pod = "{apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {containers: [{name: m, image: a, resources: {requests: {cpu: 3}}}]}}";
     for client in ["kube-scheduler-0", "kubelet-node-1"] {
         let body = format!(

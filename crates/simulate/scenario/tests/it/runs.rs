@@ -20,7 +20,7 @@ fn messages(run: &scenario::Run) -> Vec<(FindingKind, &str)> {
 }
 
 #[test]
-fn a_calm_run_converges_and_has_nothing_to_tell() {
+fn a_run_without_faults_converges_without_findings() {
     let run = run(&calm(), 1);
     assert_eq!(run.result.figure("pods"), Some(3.0));
     assert_eq!(messages(&run), []);
@@ -37,7 +37,7 @@ fn a_calm_run_converges_and_has_nothing_to_tell() {
 }
 
 #[test]
-fn one_seed_is_one_run_and_another_seed_another() {
+fn the_same_seed_gives_the_same_run_and_another_seed_differs() {
     let file = scenario(&calm());
     let once =
         |seed| scenario::run(&file, &Settings::default(), seed, &RecordOptions::default()).unwrap().result;
@@ -47,7 +47,7 @@ fn one_seed_is_one_run_and_another_seed_another() {
 }
 
 #[test]
-fn looking_at_a_run_does_not_change_it() {
+fn recording_a_run_does_not_change_it() {
     let file = scenario(&calm());
     let with = |trace| {
         let record = RecordOptions { trace, trace_entries_max: 1_000_000, ..RecordOptions::default() };
@@ -69,7 +69,7 @@ fn a_property_that_never_applied_is_a_finding() {
 }
 
 #[test]
-fn steps_that_fail_or_do_not_end_are_findings() {
+fn steps_that_fail_or_do_not_finish_are_findings() {
     let steps = r"
 steps:
 - {name: grow, scale: {kind: ReplicaSet, name: nowhere, replicas: 5}}
@@ -87,7 +87,7 @@ steps:
 }
 
 #[test]
-fn users_do_what_the_steps_say() {
+fn steps_are_executed_by_their_users() {
     let steps = r"
 steps:
 - {waitFor: {kind: ReplicaSet, name: web, field: status.replicas, equals: 3}}
@@ -108,7 +108,7 @@ figures:
 }
 
 #[test]
-fn what_is_applied_is_there_and_who_is_evicted_is_gone_unless_a_budget_keeps_it() {
+fn apply_creates_objects_and_evict_deletes_pods_unless_a_pdb_blocks_it() {
     let steps = r"
 steps:
 - apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {text: one}}
@@ -133,7 +133,7 @@ steps:
 }
 
 #[test]
-fn a_step_has_a_fault_begin_and_asks_the_catalogue() {
+fn a_step_can_start_a_fault_and_check_for_findings() {
     let steps = r"
 topology: {nodes: 2}
 deadlines: {faultsStop: 20m, runLength: 21m}
@@ -151,9 +151,9 @@ steps:
 - {as: late, at: 20m, name: too late, fault: never}
 ";
     let run = run(steps, 1);
-    let told = messages(&run);
-    let told: Vec<&str> = told.iter().map(|(_, message)| *message).collect();
-    let [idle, missed, again, late] = &told[..] else { panic!("{told:?}") };
+    let reported = messages(&run);
+    let reported: Vec<&str> = reported.iter().map(|(_, message)| *message).collect();
+    let [idle, missed, again, late] = &reported[..] else { panic!("{reported:?}") };
     assert!(missed.starts_with("step \"it is missed\" failed: Node node-2"), "{missed}");
     assert_eq!(*again, "step \"a second time\" failed: fault \"it dies\" has already started");
     assert_eq!(*late, "step \"too late\" failed: fault \"never\" would start after deadlines.faultsStop");
@@ -164,7 +164,7 @@ steps:
 }
 
 #[test]
-fn a_backup_is_as_old_as_it_says() {
+fn a_restore_uses_the_backup_of_the_given_time() {
     let restored = |taken_at: &str| {
         let steps = format!(
             r"
@@ -189,7 +189,7 @@ steps:
 }
 
 #[test]
-fn what_comes_out_otherwise_than_expected_is_a_finding() {
+fn an_unmet_expectation_is_a_finding() {
     let expect = "expect: [{figures: {pods: {atLeast: 4}}, properties: {replicas-converge: violated}}]\n";
     let run = run(&format!("{}{expect}", calm()), 1);
     let expected = [
@@ -203,7 +203,7 @@ fn what_comes_out_otherwise_than_expected_is_a_finding() {
 }
 
 #[test]
-fn a_choice_that_is_overridden_changes_nothing_that_does_not_follow_from_it() {
+fn an_overridden_choice_changes_only_what_depends_on_it() {
     let body = format!("{CALM}{STORM}");
     let file = scenario(&body);
     let faults = |overrides: Vec<Override>| {
@@ -235,7 +235,7 @@ faults:
 "#;
 
 #[test]
-fn a_key_gives_the_run_again() {
+fn a_key_replays_its_run() {
     let file = scenario(&format!("{}{STORM}", calm()));
     let settings = Settings { without: ["storm/0".to_owned()].into(), ..Settings::default() };
     let first = scenario::run(&file, &settings, 9, &RecordOptions::default()).unwrap().result;
@@ -279,7 +279,7 @@ fn released_keys_give_the_same_trace() {
 }
 
 #[test]
-fn what_does_not_exist_is_refused_by_name() {
+fn unknown_names_are_rejected() {
     let refuse = |file: &ScenarioFile, settings: Settings, expected: &str| match scenario::run(
         file,
         &settings,
@@ -313,7 +313,7 @@ fn what_does_not_exist_is_refused_by_name() {
 }
 
 #[test]
-fn a_run_keeps_how_its_pods_went_up_and_down() {
+fn a_run_records_its_pod_counts_over_time() {
     let figures = "figures:\n- {name: peak, maxLivePods: {kind: ReplicaSet, name: web}}\n- {name: writes, writes: {resource: pods}}\n";
     let file = scenario(&format!("{CALM}{CONVERGES}{figures}"));
     let run = scenario::run(&file, &Settings::default(), 1, &RecordOptions::default()).unwrap();
@@ -326,7 +326,7 @@ fn a_run_keeps_how_its_pods_went_up_and_down() {
 }
 
 #[test]
-fn what_programs_use_has_their_node_evict_them() {
+fn the_resource_usage_of_containers_causes_eviction() {
     let text = "topology: {nodes: 1, controllers: [node-lifecycle-controller]}\ndeadlines: {faultsStop: 1m, liveness: 3m}\n\
                 behaviours: [{disk: {growthPerSecond: 2Gi, max: 95Gi}}]\nsteps:\n- create: {apiVersion: v1, kind: Pod, \
                 metadata: {name: logger}, spec: {containers: [{name: c, image: app}]}}\n- waitFor: {kind: Pod, name: \

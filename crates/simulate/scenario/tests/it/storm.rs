@@ -4,7 +4,7 @@ use scenario::{FindingKind, RecordOptions, Settings, library, run};
 use std::collections::BTreeSet;
 
 #[test]
-fn everything_is_as_it_was_asked_for_when_the_storm_is_over() {
+fn the_cluster_converges_after_a_storm_of_faults() {
     let file = library::scenario("control-plane-storm").expect("the library has it");
     let mut kinds = BTreeSet::new();
     for seed in 0..12 {

@@ -90,6 +90,7 @@ pub(super) fn of_error(
             (kind, format!("log {pattern}"), format!("{process} keeps logging an error: {detail}"), fix)
         }
     };
+
     let [first, last] = [error.first, error.last].map(approximate);
     let when = match error.count {
         1 => format!("once, at {first}"),
@@ -111,7 +112,7 @@ pub(super) fn of_resource(
     scenario: &Scenario,
     state: &Snapshot,
     object: &Value,
-    why: &str,
+    reason: &str,
     (first_seen, last_seen): (Duration, Duration),
 ) -> Problem {
     let name = format!("{} {}", object.kind(), object.full_name());
@@ -127,7 +128,7 @@ pub(super) fn of_resource(
                  `behaviours`; if the controller needs more time, increase `deadlines.runLength`"
             .to_owned(),
     };
-    let message = format!("{name} is not ready at {}: {why}", approximate(last_seen));
+    let message = format!("{name} is not ready at {}: {reason}", approximate(last_seen));
     Problem {
         kind: ProblemKind::NotReady,
         key: format!("not-ready {name}"),

@@ -1,0 +1,138 @@
+//! Evaluates a run that has ended.
+
+use super::findings::{failure, findings};
+use super::{Finding, FindingKind, PreparedRun, Run, RunResult, StepResult, load, run_rules, writes};
+use crate::format::{RunRule, Scenario};
+use crate::key::Key;
+use controlplane::World;
+use rules::faultless::Tally;
+use rules::property::{Monitor, Verdict};
+use std::sync::Arc;
+use std::time::Duration;
+
+impl PreparedRun {
+    pub(super) fn finish(
+        &mut self,
+        mut key: Key,
+        broken_off: Option<String>,
+        faultless: Option<&Tally>,
+    ) -> Run {
+        let (at, view) = self.now();
+        let mut monitor = self.monitor.replace(Monitor::new([]));
+        let errors = if broken_off.is_none() { monitor.catch_up(at, &view) } else { Vec::new() };
+        let mut verdicts = monitor.finish(at, &view);
+
+        let world = &self.cluster.world;
+        let Scenario { properties, deadlines, .. } = &*self.scenario;
+        let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
+        let mut differences = Vec::new();
+        for property in properties {
+            verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
+                (None, _) => continue,
+                _ if broken_off.is_some() => run_rules::undecided(property),
+                // These are judged below, once the figures are known.
+                (Some(RunRule::FigureAtMost(..)), _) => continue,
+                (Some(RunRule::LeavesOverload), _) => {
+                    run_rules::leaves_overload(property, world, deadlines.faults_stop)
+                }
+                (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
+                    Verdict::of_run(&property.name, None)
+                }
+                (Some(RunRule::Faultless(_)), None) => run_rules::undecided(property),
+                (Some(RunRule::Faultless(masks)), Some((tally, faultless))) => {
+                    differences = tally.differences(faultless, masks);
+                    tally.verdict(&property.name, &differences)
+                }
+            });
+        }
+
+        let figures = self.figures.borrow().finish(
+            world,
+            &view,
+            &verdicts,
+            crate::Deadlines { run_length: at, ..*deadlines },
+        );
+        let bounds = properties.iter().filter(|_| broken_off.is_none());
+        verdicts.extend(bounds.filter_map(|property| run_rules::bound(property, world, at, &figures)));
+        verdicts
+            .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
+
+        let courses = self.figures.borrow().courses();
+        let control = self.cluster.sim.control();
+        // Where a timed-out run stops depends on the machine, so its key has no trace hash.
+        key.trace_hash = (!self.watchdog.is_timed_out).then(|| control.trace_hash());
+        let mut result = RunResult {
+            seed: key.seed,
+            key,
+            trace_hash: control.trace_hash(),
+            broken_off,
+            virtual_time: at.saturating_sub(self.began),
+            events: control.events(),
+            commits: self.commits.get(),
+            verdicts,
+            figures,
+            faults: self.injector.fired(control),
+            writes: writes(&self.cluster),
+            findings: Vec::new(),
+            load: load::summary(world),
+        };
+
+        result.findings = findings(&self.scenario, &result, &self.log.borrow(), &errors);
+        add_program_failures(&mut result, world, at);
+
+        let state = self.cluster.world.snapshot();
+        let steps = self.step_results();
+        let silences = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
+        let waits = run_rules::waits(world);
+        let history = self.history.as_ref().map(|history| history.borrow_mut().take());
+
+        Run {
+            result,
+            trace: control.trace(),
+            choices: control.choices(),
+            courses,
+            state,
+            steps,
+            silences,
+            waits,
+            load: load::series(world, at),
+            history,
+            tally,
+            differences,
+            problems: self
+                .health
+                .as_ref()
+                .map_or(Vec::new(), |it| it.borrow().problems(world, control.now())),
+        }
+    }
+
+    fn step_results(&self) -> Vec<StepResult> {
+        let log = self.log.borrow();
+        let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepResult {
+            name: step.name.clone(),
+            at: progress.over_at.map(|at| at.saturating_sub(self.began)),
+            failure: progress.failure.clone(),
+            drained_node: match &step.action {
+                steps::Action::Drain { node, .. } => Some(node.clone()),
+                _ => None,
+            },
+            drain_blockers: progress.drain_blockers.clone(),
+        });
+        steps.collect()
+    }
+}
+
+/// Adds a finding for each program that failed, or that should have ended by the time `at`.
+fn add_program_failures(result: &mut RunResult, world: &World, at: Duration) {
+    result.findings.extend(world.failures.borrow().iter().map(failure));
+
+    let unfinished = world.unfinished.take().into_iter().filter(|_| result.broken_off.is_none());
+    result.findings.extend(unfinished.map(|process| {
+        let busy = world.describe_programs();
+        let message = format!(
+            "{process} was still running when the run ended after {}s (deadlines.runLength){busy}",
+            at.as_secs()
+        );
+        Finding::new(FindingKind::ProgramFailed, process, message)
+    }));
+}
