@@ -7,7 +7,8 @@ use object::{ObjectExt, Value, value};
 use report::duration::timestamp;
 use report::write::{BugPage, LaneRow, WriteError};
 use scenario::{
-    HistoryEntry, Loader, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings,
+    HistoryEntry, Loader, RecordOptions, Run, RunError, RunRule, Scenario, ScenarioError, ScenarioFile,
+    Settings,
 };
 
 /// The scenario, in the directory of a search and in that of each bug.
@@ -109,7 +110,9 @@ pub fn files(
         .transpose()?;
     let run = faulty.as_ref().unwrap_or(&faultless);
     let writes = faulty.is_some().then(|| Writes::of(&faultless, &bug.scenario));
+
     let mut files = vec![(KEY_FILE, format!("{}\n", run.result.key))];
+    // Prefer the symptom that the search found, if the run shows several.
     let Some(symptom) =
         Symptom::all(run, &bug.scenario, writes.as_ref()).into_iter().min_by_key(|it| it.key != bug.symptom)
     else {
@@ -122,6 +125,7 @@ pub fn files(
         ));
         return Ok(files);
     };
+
     let story = Story::of(&scenario, run, &faultless, &symptom);
     let masks = scenario.properties.iter().find_map(|it| {
         if let Some(RunRule::Faultless(masks)) = &it.of_run { Some(&masks[..]) } else { None }
@@ -131,13 +135,43 @@ pub fn files(
         .iter()
         .zip(&faultless.tally)
         .flat_map(|(own, other)| own.differences(other, masks.unwrap_or_default()));
+
+    let (result, log) = symptom.text.split_once('\n').unwrap_or((&symptom.text, ""));
+    let mut page = new_page(&scenario, run, &story, &symptom, result);
+    page.differences = differences.map(|it| it.to_string()).collect();
+
+    let mut operations: Vec<(&Operation, &str)> =
+        story.ops.iter().map(|op| (op, if op.is_extra { "+ " } else { "" })).collect();
+    operations.extend(story.missing.iter().map(|op| (op, "- ")));
+    operations.sort_by_key(|(op, _)| op.at);
+    fill_lanes(&mut page, &story, &operations);
+
+    // The page may be shared, and its texts quote the values of objects.
+    let cells = page.rows.iter_mut().map(|row| &mut row.text);
+    let texts = page.story.iter_mut().chain(&mut page.differences).chain(&mut page.lanes).chain(cells);
+    texts.chain([&mut page.title, &mut page.result]).for_each(|text| *text = redact::text(text));
+
+    files.push(("diff.txt", diff(&page, &operations, log)));
+    files.push(("trace.jsonl", redact::json(&trace(run)).into_owned()));
+    files.push(("report.html", page.html()?));
+    let (name, test) =
+        if settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
+    files.push((name, test.replace("SEEDS", &format!("{}..{}", bug.seed, bug.seed + 1))));
+
+    files.push((SUMMARY_FILE, summary(&page, &symptom, result, bug.is_minimal)));
+
+    Ok(files)
+}
+
+/// Creates the HTML page with its title, story, result and commands.
+fn new_page(scenario: &Scenario, run: &Run, story: &Story, symptom: &Symptom, result: &str) -> BugPage {
     let programs =
         scenario.topology.components.values().find_map(|what| what.strip_prefix("guest:kubernetes@"));
     let release = programs.map_or(format!("simulated Kubernetes {}", scenario.version), |release| {
         format!("real controllers of Kubernetes {release}")
     });
-    let (result, log) = symptom.text.split_once('\n').unwrap_or((&symptom.text, ""));
-    let mut page = BugPage {
+
+    BugPage {
         title: format!(
             "{}: {} ({}, {release})",
             scenario.name,
@@ -169,32 +203,25 @@ pub fn files(
         ],
         lanes: Vec::new(),
         rows: Vec::new(),
-        differences: differences.map(|it| it.to_string()).collect(),
-    };
-    let mut acts: Vec<(&Operation, &str)> =
-        story.acts.iter().map(|act| (act, if act.is_extra { "+ " } else { "" })).collect();
-    acts.extend(story.missing.iter().map(|act| (act, "- ")));
-    acts.sort_by_key(|(act, _)| act.at);
-    fill_lanes(&mut page, &story, &acts);
-    let cells = page.rows.iter_mut().map(|row| &mut row.text);
-    let texts = page.story.iter_mut().chain(&mut page.differences).chain(&mut page.lanes).chain(cells);
-    texts.chain([&mut page.title, &mut page.result]).for_each(|text| *text = redact::text(text));
-    let apart = acts.iter().filter(|(_, sign)| !sign.is_empty());
-    let apart: String =
-        apart.map(|(act, sign)| format!("{sign}{} {} {}\n", timestamp(act.at), act.who, act.text)).collect();
+        differences: Vec::new(),
+    }
+}
+
+/// Returns the text of `diff.txt`.
+fn diff(page: &BugPage, operations: &[(&Operation, &str)], log: &str) -> String {
+    let differing = operations.iter().filter(|(_, sign)| !sign.is_empty());
+    let differing: String =
+        differing.map(|(op, sign)| format!("{sign}{} {} {}\n", timestamp(op.at), op.who, op.text)).collect();
     let end =
         if page.differences.is_empty() { "no difference".to_owned() } else { page.differences.join("\n") };
-    files.push((
-        "diff.txt",
-        redact::text(&format!(
-            "Final state, compared with the run without faults:\n{end}\n\nOperations (+ only with faults, - only without faults):\n{apart}{log}"
-        )),
-    ));
-    files.push(("trace.jsonl", redact::json(&trace(run)).into_owned()));
-    files.push(("report.html", page.html()?));
-    let (name, test) =
-        if settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
-    files.push((name, test.replace("SEEDS", &format!("{}..{}", bug.seed, bug.seed + 1))));
+
+    redact::text(&format!(
+        "Final state, compared with the run without faults:\n{end}\n\nOperations (+ only with faults, - only without faults):\n{differing}{log}"
+    ))
+}
+
+/// Returns the text of the [`SUMMARY_FILE`].
+fn summary(page: &BugPage, symptom: &Symptom, result: &str, is_minimal: bool) -> String {
     let lines: String = page
         .story
         .iter()
@@ -205,14 +232,15 @@ pub fn files(
     let result = escape_markdown(&redact::text(result));
     let [replay, up] = [0, 1].map(|at| &page.commands[at]);
     let verdict = format!("bug found ({})", escape_markdown(&symptom.severity.with_cause(&symptom.cause)));
-    let unfinished = if bug.is_minimal {
+    let unfinished = if is_minimal {
         ""
     } else {
         ". The scenario is not fully shrunk, so some faults and steps may be unrelated."
     };
-    files.push((SUMMARY_FILE, format!(
-            "# {title}\n{lines}- Result: {result}\n- Verdict: {verdict}{unfinished}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n")));
-    Ok(files)
+
+    format!(
+        "# {title}\n{lines}- Result: {result}\n- Verdict: {verdict}{unfinished}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n"
+    )
 }
 
 fn escape_markdown(text: &str) -> String {
@@ -225,7 +253,7 @@ fn escape_markdown(text: &str) -> String {
     escaped.replace('`', r"\`").replace("](", r"]\(").replace('*', r"\*").replace(r"-\*:", "-*:")
 }
 
-fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
+fn fill_lanes(page: &mut BugPage, story: &Story, operations: &[(&Operation, &str)]) {
     let first = story
         .faults
         .iter()
@@ -233,38 +261,43 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
         .chain(story.lines.last().map(|line| line.at))
         .min()
         .unwrap_or_default();
-    let skipped = acts.partition_point(|(act, _)| act.at < first).saturating_sub(ROWS_BEFORE);
-    let parted = acts.partition_point(|(act, _)| Some(act.at) < story.parting);
+    let skipped = operations.partition_point(|(op, _)| op.at < first).saturating_sub(ROWS_BEFORE);
+    let diverged = operations.partition_point(|(op, _)| Some(op.at) < story.parting);
+    // A long run shows two stretches: around the first fault, and from where the two runs diverge.
     let is_shown =
-        |at: &usize| [skipped, parted].iter().any(|from| (*from..from + ROWS_MAX / 2).contains(at));
+        |at: &usize| [skipped, diverged].iter().any(|from| (*from..from + ROWS_MAX / 2).contains(at));
+
     let row = |at, lane, class, text| (at, LaneRow { time: timestamp(at), lane, class, text });
     let mut rows = Vec::from_iter(story.parting.map(|at| {
         row(at, None, "parting", "From here on, this run differs from the run without faults".to_owned())
     }));
-    for (at, (act, sign)) in acts.iter().enumerate() {
+
+    for (at, (op, sign)) in operations.iter().enumerate() {
         if !is_shown(&at) {
             let is_gap = at.checked_sub(1).is_none_or(|before| is_shown(&before));
             rows.extend(is_gap.then(|| {
-                row(act.at, None, "minor", "Some operations are omitted here; see trace.jsonl".to_owned())
+                row(op.at, None, "minor", "Some operations are omitted here; see trace.jsonl".to_owned())
             }));
             continue;
         }
-        let name = if act.process.starts_with("kubelet-") { "kubelets" } else { &act.process };
+
+        let name = if op.process.starts_with("kubelet-") { "kubelets" } else { &op.process };
         page.lanes.extend(page.lanes.iter().all(|lane| lane != name).then(|| name.to_owned()));
         let class = match *sign {
-            _ if !act.is_major && story.lines.iter().all(|line| !line.describes(act)) => "minor",
+            _ if !op.is_major && story.lines.iter().all(|line| !line.describes(op)) => "minor",
             "+ " => "extra",
             "- " => "missing",
             _ => "",
         };
-        let who = if act.who == name { String::new() } else { format!("{} ", act.who) };
+        let who = if op.who == name { String::new() } else { format!("{} ", op.who) };
         rows.push(row(
-            act.at,
+            op.at,
             page.lanes.iter().position(|lane| lane == name),
             class,
-            format!("{sign}{who}{}", act.text),
+            format!("{sign}{who}{}", op.text),
         ));
     }
+
     rows.extend(story.faults.iter().map(|(at, words)| row(*at, None, "fault", format!("Fault: {words}"))));
     rows.sort_by_key(|(at, _)| *at);
     page.rows = rows.into_iter().map(|(_, row)| row).collect();
@@ -273,16 +306,25 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
 /// Returns the faults, the commits and what clients received, as JSON Lines.
 fn trace(run: &Run) -> String {
     let mut lines = Vec::new();
-    let about = |object: &Value| value!({"kind": object.kind(), "object": object.full_name(), "uid": object.uid(), "revision": object.revision()});
-    for (at, happening) in run.history.iter().flat_map(|history| &history.entries) {
+    let identify = |object: &Value| {
+        value!({
+            "kind": object.kind(), "object": object.full_name(), "uid": object.uid(), "revision": object.revision(),
+        })
+    };
+
+    for (at, entry) in run.history.iter().flat_map(|history| &history.entries) {
         let mut add = |what: &str, who: &str, line: Value| {
             lines.push((*at, line.with(&["type"], what).with(&["who"], who)))
         };
-        match happening {
+        match entry {
             HistoryEntry::Restore(state) => add("restore", "etcd", value!({"revision": state.revision()})),
             HistoryEntry::Commit(commit) => {
                 for event in &commit.events {
-                    add("commit", &commit.user_agent, about(&event.object).with(&["text"], describe(event)));
+                    add(
+                        "commit",
+                        &commit.user_agent,
+                        identify(&event.object).with(&["text"], describe(event)),
+                    );
                 }
             }
             HistoryEntry::Receipt(it) => match &it.what {
@@ -291,7 +333,7 @@ fn trace(run: &Run) -> String {
                 }
                 ReceiptKind::Event(event) if event.kind == apiserver::WatchEventKind::Bookmark => {}
                 ReceiptKind::Event(event) => {
-                    add("event", &it.client, about(&event.object).with(&["event"], event.kind.as_str()))
+                    add("event", &it.client, identify(&event.object).with(&["event"], event.kind.as_str()))
                 }
                 ReceiptKind::Response { verb, name, code } => {
                     add(
@@ -303,6 +345,7 @@ fn trace(run: &Run) -> String {
             },
         }
     }
+
     for fault in run.result.faults.iter().filter(|fault| !fault.is_waiting) {
         lines.push((
             fault.at,
@@ -310,6 +353,7 @@ fn trace(run: &Run) -> String {
                 .with(&[fault.kind], &fault.details),
         ));
     }
+
     lines.sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(at, line)| format!("{}\n", line.with(&["atSeconds"], at.as_secs_f64()))).collect()
 }

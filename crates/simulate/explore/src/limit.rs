@@ -296,11 +296,14 @@ impl LimitSearch<'_> {
             watch: settings.watch.clone(),
             ..Settings::default()
         };
+
+        // The overload may lie at high or at low values of the parameter.
         let relief = if good < bad { 0.5 } else { 2.0 };
         // At the limit itself, the queues may not be full yet when the run ends.
         let surge =
             Some(axis.round(bad / relief)).filter(|it| file.resolve(&self.settings(axis, *it)).is_ok());
         let surge = surge.unwrap_or(bad);
+
         let mut stays_overloaded = |value: f64| {
             let Some(lowered) = lowered(file, &[bad, surge, value].map(|it| self.settings(axis, it))) else {
                 return Ok(None);
@@ -317,6 +320,7 @@ impl LimitSearch<'_> {
             ]);
             Ok(Some(stays))
         };
+
         let recovers_at = match stays_overloaded(good)? {
             None => {
                 return Ok((
@@ -343,6 +347,7 @@ impl LimitSearch<'_> {
                 }
             }
         };
+
         let sentence =
             format!("After an overload, the control plane recovers at {name} = {}", axis.text(recovers_at));
         Ok((sentence, Some(recovers_at)))
@@ -355,6 +360,7 @@ fn lowered(file: &ScenarioFile, [cluster, high, low]: &[Settings; 3]) -> Option<
     let mut written = file.flatten(cluster).ok()?;
     let before = file.resolve(high).ok()?;
     let after = file.resolve(low).ok()?;
+
     let pairs = || before.topology.clients.iter().zip(&after.topology.clients);
     let ends = pairs().filter(|(high, low)| high.pace != low.pace).map(|(high, _)| high.until);
     let loads = before.topology.load.as_ref().zip(after.topology.load.as_ref());
@@ -364,6 +370,7 @@ fn lowered(file: &ScenarioFile, [cluster, high, low]: &[Settings; 3]) -> Option<
     let end =
         ends.chain(excess.map(|_| None)).map(|until| until.unwrap_or(before.deadlines.run_length)).max()?;
     let at = end.max(before.deadlines.faults_stop);
+
     let clients = written["topology"]["clients"].items().iter().zip(pairs()).map(|(written, (high, low))| {
         let paced = |fields: Value, Pace { replicas, rate }| {
             let fields = fields.with(&["replicas"], replicas.min(high.pace.replicas));
@@ -381,11 +388,14 @@ fn lowered(file: &ScenarioFile, [cluster, high, low]: &[Settings; 3]) -> Option<
         written
     });
     written.set_or_omit(&["topology", "clients"], clients.collect::<Value>());
+
+    // The load above the lower rate becomes a fault, which ends when the clients slow down.
     if let Some((excess, low)) = excess {
         let load = written["topology"]["load"].clone().with(&["perSecond"], excess);
         written.push(&["faults"], value!({"name": "excess-load", "at": "0s", "for": span(at), "load": load}));
         written.set(&["topology", "load", "perSecond"], low.per_second);
     }
+
     for section in ["figures", "rules"] {
         written.remove(&[section]);
     }

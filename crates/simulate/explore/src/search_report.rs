@@ -1,7 +1,7 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, SearchState, Severity, describe_doubt, describe_symptom};
+use crate::search::{BUGS_MAX, Bug, SearchState, Severity, describe_doubt, describe_symptom};
 use object::ObjectExt;
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
@@ -18,6 +18,82 @@ pub fn bug_directory(directory: &Path, at: usize, symptom: &str) -> PathBuf {
 
 /// Completes the report of a search that is stored in `directory`.
 pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Report {
+    let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
+    bugs.sort_by_key(|(_, bug)| {
+        let severity = bug.severity.unwrap_or(Severity::WrongState);
+        (severity, bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage))
+    });
+    let worst = bugs.first().map(|(at, bug)| bug_directory(directory, *at, &bug.symptom));
+
+    let table = bug_table(&bugs);
+
+    let mut findings = Vec::new();
+    for (at, bug) in bugs {
+        let path = bug_directory(directory, at, &bug.symptom).join(SUMMARY_FILE);
+        let mut finding = bug_finding(at, bug);
+        finding.rank = Some(findings.len() + 1);
+        findings.push(finding.remedy(format!("read {}", path.display())));
+
+        let is_harmless = bug.severity == Some(Severity::Harmless);
+        draft.notes.extend((!bug.is_minimal && !is_harmless).then(|| {
+            format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
+        }));
+    }
+
+    draft.notes.extend(
+        (progress.bugs.len() >= BUGS_MAX).then(|| format!("only the first {BUGS_MAX} bugs are kept")),
+    );
+    draft.notes.extend(progress.doubts.iter().map(|(doubt, runs)| {
+        format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(doubt))
+    }));
+    draft.notes.extend(crate::workload_report::notes(&progress.workloads));
+
+    let is_unknown = findings.is_empty() && progress.strategies.values().all(|score| score.valid == 0);
+    let mut chapter = Chapter::new("explore", "Bug search");
+    let runs = progress.runs() as usize;
+    let [bugs, run_count, states] =
+        [(findings.len(), "bug"), (runs, "run"), (progress.coverage.len(), "state")]
+            .map(|(count, noun)| plural(count, noun));
+    chapter.headline = format!("{bugs} found in {run_count} ({:.0}s); {states} reached", progress.seconds);
+
+    let harmless = match progress.bugs.iter().filter(|bug| bug.severity == Some(Severity::Harmless)).count() {
+        0 => String::new(),
+        count => format!(" ({count} probably harmless)"),
+    };
+    draft.headline = Headline::default()
+        .passed(format!("No bug found in {run_count}"))
+        .failed(format!("Found {bugs} in {run_count}{harmless}"));
+    if findings.is_empty() && !is_unknown {
+        draft
+            .notes
+            .push("a longer search may still find a bug; run the same command again to continue".to_owned());
+    }
+
+    let unknown = "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget";
+    let check = CheckResult::new("search", "fault", "no run with injected faults shows a bug");
+    chapter.checks.push(
+        check
+            .with_looked_at([ResourceCount::new("runs", runs)])
+            .with_findings(findings)
+            .with_errors(is_unknown.then(|| unknown.to_owned())),
+    );
+    chapter.tables.extend(
+        [table, strategy_table(progress), crate::workload_report::table(&progress.workloads)]
+            .into_iter()
+            .filter(|table| !table.rows.is_empty()),
+    );
+    draft.chapters.push(chapter);
+
+    draft.next.extend(worst.map(|path| format!("seaworthy replay {}", quoted(&path))));
+    draft.next.push(format!(
+        "seaworthy explore {} -o {} --budget 10m",
+        quoted(&directory.join(SCENARIO_FILE)),
+        quoted(directory)
+    ));
+    draft.conclude()
+}
+
+fn strategy_table(progress: &SearchState) -> Table {
     let mut strategies = Table::new("Runs by strategy", ["strategy", "no bug", "bug found", "inconclusive"]);
     for (name, score) in &progress.strategies {
         strategies.row([
@@ -27,6 +103,11 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
             score.unknown.to_string(),
         ]);
     }
+    strategies
+}
+
+/// Lists bugs, each given with its index in the search's state.
+fn bug_table(bugs: &[(usize, &Bug)]) -> Table {
     let mut table = Table::new(
         "Bugs, sorted by severity, then by fewest faults, then by most affected objects",
         [
@@ -40,15 +121,8 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
             "affected objects",
         ],
     );
-    let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
-    bugs.sort_by_key(|(_, bug)| {
-        let severity = bug.severity.unwrap_or(Severity::WrongState);
-        (severity, bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage))
-    });
-    let worst = bugs.first().map(|(at, bug)| bug_directory(directory, *at, &bug.symptom));
-    let mut findings = Vec::new();
+
     for (at, bug) in bugs {
-        let path = bug_directory(directory, at, &bug.symptom).join(SUMMARY_FILE);
         let faults = bug.scenario["faults"].items().len();
         let numbers = [
             bug.runs.to_string(),
@@ -61,69 +135,21 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         table.row(
             [(at + 1).to_string(), severity.to_owned(), bug.strategy.clone()].into_iter().chain(numbers),
         );
-        let object = ObjectRef::new(scenario::API_VERSION, "Scenario", "", bug.scenario.name());
-        let change = &bug.scenario["faults"][0]["changeField"];
-        let cause = change["field"].as_str().map_or(String::new(), |field| {
-            format!(" when {field} of {} {} changes", change["kind"].str(), change["name"].str())
-        });
-        let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
-        let is_harmless = bug.severity == Some(Severity::Harmless);
-        let rating = bug.severity.map_or(String::new(), |it| format!(" ({})", it.with_cause(&bug.cause)));
-        let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_symptom(&bug.symptom));
-        let mut finding = Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title)
-            .about([bug.scenario.name(), &subject]);
-        finding.rank = Some(findings.len() + 1);
-        findings.push(finding.remedy(format!("read {}", path.display())));
-        draft.notes.extend((!bug.is_minimal && !is_harmless).then(|| {
-            format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
-        }));
     }
-    draft.notes.extend(
-        (progress.bugs.len() >= BUGS_MAX).then(|| format!("only the first {BUGS_MAX} bugs are kept")),
-    );
-    draft.notes.extend(progress.doubts.iter().map(|(why, runs)| {
-        format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(why))
-    }));
-    draft.notes.extend(crate::workload_report::notes(&progress.workloads));
-    let is_unknown = findings.is_empty() && progress.strategies.values().all(|score| score.valid == 0);
-    let mut chapter = Chapter::new("explore", "Bug search");
-    let runs = progress.runs() as usize;
-    let [bugs, made, states] = [(findings.len(), "bug"), (runs, "run"), (progress.coverage.len(), "state")]
-        .map(|(count, noun)| plural(count, noun));
-    chapter.headline = format!("{bugs} found in {made} ({:.0}s); {states} reached", progress.seconds);
-    let harmless = match progress.bugs.iter().filter(|bug| bug.severity == Some(Severity::Harmless)).count() {
-        0 => String::new(),
-        count => format!(" ({count} probably harmless)"),
-    };
-    draft.headline = Headline::default()
-        .passed(format!("No bug found in {made}"))
-        .failed(format!("Found {bugs} in {made}{harmless}"));
-    if findings.is_empty() && !is_unknown {
-        draft
-            .notes
-            .push("a longer search may still find a bug; run the same command again to continue".to_owned());
-    }
-    let unknown = "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget";
-    let check = CheckResult::new("search", "fault", "no run with injected faults shows a bug");
-    chapter.checks.push(
-        check
-            .with_looked_at([ResourceCount::new("runs", runs)])
-            .with_findings(findings)
-            .with_errors(is_unknown.then(|| unknown.to_owned())),
-    );
-    chapter.tables.extend(
-        [table, strategies, crate::workload_report::table(&progress.workloads)]
-            .into_iter()
-            .filter(|table| !table.rows.is_empty()),
-    );
-    draft.chapters.push(chapter);
-    draft.next.extend(worst.map(|path| format!("seaworthy replay {}", quoted(&path))));
-    draft.next.push(format!(
-        "seaworthy explore {} -o {} --budget 10m",
-        quoted(&directory.join(SCENARIO_FILE)),
-        quoted(directory)
-    ));
-    draft.conclude()
+    table
+}
+
+fn bug_finding(at: usize, bug: &Bug) -> Finding {
+    let object = ObjectRef::new(scenario::API_VERSION, "Scenario", "", bug.scenario.name());
+    let change = &bug.scenario["faults"][0]["changeField"];
+    let cause = change["field"].as_str().map_or(String::new(), |field| {
+        format!(" when {field} of {} {} changes", change["kind"].str(), change["name"].str())
+    });
+    let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
+    let rating = bug.severity.map_or(String::new(), |it| format!(" ({})", it.with_cause(&bug.cause)));
+    let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_symptom(&bug.symptom));
+
+    Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title).about([bug.scenario.name(), &subject])
 }
 
 fn quoted(path: &Path) -> String {

@@ -25,10 +25,10 @@ pub(crate) fn notes(workloads: &Workloads) -> Vec<String> {
         let changes = plural(workloads.changes as usize, "generated change");
         format!("{} of {changes} ran without faults, in order to select the workloads", workloads.tried)
     });
-    let skipped = workloads.skipped.iter().map(|(why, names)| {
+    let skipped = workloads.skipped.iter().map(|(reason, names)| {
         let examples = names[..names.len().min(EXAMPLES_MAX)].join("; ");
         let more = if names.len() > EXAMPLES_MAX { "; …" } else { "" };
-        format!("skipped {}, because {why}: {examples}{more}", plural(names.len(), "workload"))
+        format!("skipped {}, because {reason}: {examples}{more}", plural(names.len(), "workload"))
     });
     tried.into_iter().chain(skipped).collect()
 }

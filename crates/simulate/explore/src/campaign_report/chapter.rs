@@ -163,6 +163,7 @@ impl ChapterBuilder<'_> {
             })
             .collect();
         let (run, first) = *failing.first()?;
+
         let title = format!(
             "property {} was violated in {} (seed {} at {}): {} (allowed: {})",
             property.name,
@@ -179,8 +180,9 @@ impl ChapterBuilder<'_> {
                     "the scenario requires this {}",
                     describe_property(self.scenario, property)
                 ));
+
         for (run, violation) in failing.iter().take(SEEDS_DETAILED) {
-            let seen = format!(
+            let observed = format!(
                 "seed {}, {:.1}s, revision {}: {}; {}",
                 run.seed,
                 violation.at.as_secs_f64(),
@@ -188,12 +190,13 @@ impl ChapterBuilder<'_> {
                 violation.observed,
                 replay_command(run, self.file, self.path)
             );
-            let evidence = Evidence::new("", seen).expected(violation.allowed.clone());
+            let evidence = Evidence::new("", observed).expected(violation.allowed.clone());
             finding = finding.evidence(evidence.on(self.object(&violation.object)));
         }
-        for known in &first.evidence {
-            finding = finding.evidence(Evidence::new("", known.clone()));
+        for fact in &first.evidence {
+            finding = finding.evidence(Evidence::new("", fact.clone()));
         }
+
         let trace = format!("{} --trace --kind commit", replay_command(run, self.file, self.path));
         Some(finding.remedy(replay_command(run, self.file, self.path)).remedy(trace))
     }
@@ -224,7 +227,7 @@ impl ChapterBuilder<'_> {
 
     /// Converts a finding of a run or of the campaign. Returns `None` for the error of a rule, which is an error of its check.
     fn finding(&self, finding: &scenario::Finding) -> Option<Finding> {
-        let (code, why) = match finding.kind {
+        let (code, reason) = match finding.kind {
             FindingKind::RuleFailed => return None,
             FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "the rest of the scenario was not tested"),
             FindingKind::NeverReached => {
@@ -253,7 +256,7 @@ impl ChapterBuilder<'_> {
         let scenario = ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", &self.scenario.name);
         let found = Finding::new(code, report::Outcome::Fail, scenario, finding.message.clone())
             .about(self.subject("about", &finding.subject).iter().map(String::as_str))
-            .because(why);
+            .because(reason);
         Some(match self.result.runs.iter().find(|run| run.findings.iter().any(|own| own.is_like(finding))) {
             Some(run) => found.remedy(replay_command(run, self.file, self.path)),
             None => found,

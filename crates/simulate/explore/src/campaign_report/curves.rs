@@ -34,11 +34,13 @@ pub fn chapter(
         curves.checks.append(&mut chapter.checks);
         curves.findings.append(&mut chapter.findings);
     }
+
     let first = points.iter().zip(results).find(|(_, result)| result.violated().next().is_some());
     curves.headline = first
         .map_or(format!("No property was violated at any value of {axis}"), |(point, _)| {
             format!("A property is first violated at {axis} = {}", point.text)
         });
+
     let mut table = Table::new(
         "Median of each measurement (– means no value, or no recovery)",
         [axis].into_iter().chain(points.iter().map(|it| &*it.text)),
@@ -57,11 +59,14 @@ pub fn chapter(
                 .zip(specs.as_ref())
                 .map_or("–".to_owned(), |(value, scenario)| format_figure(scenario, name, value))
         })));
+
         let measured = points.iter().zip(&values).filter_map(|(point, value)| Some((point.value, (*value)?)));
         let chart =
             Chart::new(format!("{name} over {axis}"), ChartKind::Line, axis, name).series(name, measured);
+        // A measurement that is the same at every point gets no chart.
         curves.charts.extend(values.windows(2).any(|pair| pair[0] != pair[1]).then_some(chart));
     }
+
     curves.tables.push(table);
     Ok(curves)
 }

@@ -143,10 +143,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_and_shares_read_well() {
-        let said = [(0, 4200), (59, 0), (60, 0), (310, 9)]
+    fn times_and_shares_are_formatted() {
+        let formatted = [(0, 4200), (59, 0), (60, 0), (310, 9)]
             .map(|(s, ms)| format_duration(Duration::from_secs(s) + Duration::from_millis(ms)));
-        assert_eq!(said, ["4.2 s", "59 s", "1 min", "5 min 10 s"]);
+        assert_eq!(formatted, ["4.2 s", "59 s", "1 min", "5 min 10 s"]);
         assert_eq!(
             [share_of_runs(1, 1), share_of_runs(3, 3), share_of_runs(1, 20)],
             ["the only run", "all 3 runs", "1 of 20 runs"]

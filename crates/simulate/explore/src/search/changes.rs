@@ -167,6 +167,7 @@ impl Walk<'_> {
         if is_absent && field.absent_parents == ABSENT_PARENTS_MAX {
             return Vec::new();
         }
+
         let properties = &field.schema["properties"];
         let additional = &field.schema["additionalProperties"];
         let declared = properties.entries().filter(|_| field.embedded.is_none());
@@ -184,6 +185,8 @@ impl Walk<'_> {
                 embedded: field.embedded.or_else(|| names::embedded(name, schema)),
             }));
         }
+
+        // A map that accepts any key gets a new entry.
         let is_open = additional.as_map().is_some()
             || field.schema["x-kubernetes-preserve-unknown-fields"].bool() && properties.is_empty()
             || field.schema.is_null() && names::is_open_map(field.name);
@@ -193,10 +196,13 @@ impl Walk<'_> {
                 if additional.as_map().is_some() { example("", additional) } else { values::WORD.into() };
             found.push(self.candidate(&entry, Meaning::of_collection(field.name), vec![value]));
         }
+
+        // Setting a field in an absent map creates the map, which then needs its required fields.
         if field.value.is_null() {
             let required = example::required(field.name, field.schema);
             found = found.into_iter().map(|candidate| candidate.within(&field.path, &required)).collect();
         }
+
         // A feature that is switched on often needs its other fields, even if the schema does not require them.
         let switch = properties.entries().map(|(key, _)| key.as_str()).find(|key| names::is_switch(key));
         if let Some(switch) = switch.filter(|key| !field.value[*key].bool() && field.embedded.is_none()) {
@@ -206,11 +212,13 @@ impl Walk<'_> {
             candidate.rank += RANK_PER_LEVEL + 1;
             found.push(candidate);
         }
+
         found
     }
 
     fn visit_list(&mut self, field: &Field<'_>) -> Vec<Candidate> {
-        let (items, schema) = (field.value.items(), &field.schema["items"]);
+        let items = field.value.items();
+        let schema = &field.schema["items"];
         let meaning = Meaning::of_collection(field.name);
         let longer = values::new_items(field.name, schema, items).into_iter();
         let longer = longer.map(|item| items.iter().cloned().chain([item]).collect()).collect();

@@ -38,8 +38,9 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
     let mut changes: BTreeMap<String, Vec<(Duration, &Event)>> = BTreeMap::new();
     let mut watches: BTreeMap<&str, BTreeMap<&str, (&WatchFilter, u64)>> =
         processes.iter().map(|it| (&**it, BTreeMap::new())).collect();
-    for (at, happening) in run.history.iter().flat_map(|history| &history.entries) {
-        match happening {
+
+    for (at, entry) in run.history.iter().flat_map(|history| &history.entries) {
+        match entry {
             HistoryEntry::Restore(_) => changes.clear(),
             HistoryEntry::Receipt(receipt) => match (watches.get_mut(&*receipt.client), &receipt.what) {
                 (Some(own), ReceiptKind::Watch { filter, after }) => {
@@ -56,6 +57,8 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
                     if let Some(own) =
                         watches.get(&*commit.process()).filter(|_| !is_sign_of_life(&event.object))
                     {
+                        // Find the oldest change that the writer's watches had not delivered yet; its age is how stale
+                        // the writer was.
                         let unseen = own.iter().filter_map(|(resource, (filter, revision))| {
                             let all = changes.get(*resource)?;
                             let later = &all[all.partition_point(|(_, event)| event.revision <= *revision)..];
@@ -67,9 +70,11 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
                                     .0,
                             )
                         });
+
                         let age_ms = at.saturating_sub(unseen.min().unwrap_or(*at)).as_millis();
                         let age =
                             AGES.iter().find(|(least, _)| age_ms > *least).map_or("fresh", |(_, word)| word);
+
                         // Attribute what a process does right after a fault to that fault.
                         let faults = run.result.faults.iter().filter(|it| {
                             it.fired > 0 && it.at < *at && *at <= it.until + Duration::from_secs(2)
@@ -85,5 +90,6 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
             }
         }
     }
+
     cells
 }

@@ -103,15 +103,15 @@ impl Workloads {
     }
 
     /// Returns why a change of a field needs no faults, given what the operator wrote.
-    fn why_redundant(&self, workload: &Workload, effect: &BTreeSet<String>) -> Option<&'static str> {
-        let why = if effect.is_empty() {
+    fn redundancy(&self, workload: &Workload, effect: &BTreeSet<String>) -> Option<&'static str> {
+        let reason = if effect.is_empty() {
             Some("the operator changes no other object")
         } else {
             self.effects
                 .contains(&digest(effect))
                 .then_some("the operator writes the same fields as for another change")
         };
-        why.filter(|_| workload.is_change_of_field())
+        reason.filter(|_| workload.is_change_of_field())
     }
 
     /// Merges the workloads of another shard, which tries the same changes in the same order.
@@ -212,42 +212,47 @@ impl Search {
         let candidates: Vec<_> =
             self.candidates.iter().skip(workloads.tried as usize).take(TRIALS_PER_BATCH).collect();
         workloads.tried += candidates.len() as u64;
+
         let first = Workload { settled: self.settled.as_secs(), ..Workload::default() };
         let mut pending: Vec<_> =
             candidates.iter().map(|it| (first.then(&it.change), Some(&it.revert))).collect();
-        let mut hits = Vec::new();
+        let mut failed_runs = Vec::new();
+
         while !pending.is_empty() {
             let trials = for_each_on(self.options.jobs, &pending, |(it, _)| {
                 (!is_over()).then(|| self.trial(it, &workloads))
             });
             if is_over() {
+                // An unfinished batch is not recorded, so a resumed search tries it again.
                 return Ok(Vec::new());
             }
+
             for ((tried, revert), trial) in
                 std::mem::take(&mut pending).into_iter().zip(trials.into_iter().flatten())
             {
-                let why = match trial? {
+                let reason = match trial? {
                     Trial::Healthy { workload, effect } => {
-                        let Some(why) = workloads.why_redundant(&workload, &effect) else {
+                        let Some(reason) = workloads.redundancy(&workload, &effect) else {
                             pending
                                 .extend(revert.map(|step| (workload.then(std::slice::from_ref(step)), None)));
                             workloads.effects.extend(workload.is_change_of_field().then(|| digest(&effect)));
                             workloads.kept.push(workload);
                             continue;
                         };
-                        why.to_owned()
+                        reason.to_owned()
                     }
-                    Trial::Skipped(why) => why,
+                    Trial::Skipped(reason) => reason,
                     Trial::Failed(hit) => {
-                        hits.push(FailedRun { runs: progress.runs(), ..*hit });
+                        failed_runs.push(FailedRun { runs: progress.runs(), ..*hit });
                         "the operator fails even without faults".to_owned()
                     }
                 };
-                workloads.skipped.entry(why).or_default().push(tried.name);
+                workloads.skipped.entry(reason).or_default().push(tried.name);
             }
         }
+
         progress.workloads = workloads;
-        Ok(hits)
+        Ok(failed_runs)
     }
 
     /// Runs a workload without faults. Most changes are redundant, which a short run shows.
@@ -257,17 +262,18 @@ impl Search {
         if workload.is_change_of_field() {
             let skip_idle = SkipIdle { not_before: began, quiet: TRIAL_QUIET };
             let (run, symptoms) = self.run(scenario.clone(), 1, None, Some(skip_idle))?;
-            let is_fine =
+            let is_healthy =
                 symptoms.is_empty() && run.problems.is_empty() && super::symptom::are_steps_done(&run);
-            if let Some(why) = known.why_redundant(workload, &self.effect(&run, workload)).filter(|_| is_fine)
+            if let Some(reason) =
+                known.redundancy(workload, &self.effect(&run, workload)).filter(|_| is_healthy)
             {
-                return Ok(Trial::Skipped(why.to_owned()));
+                return Ok(Trial::Skipped(reason.to_owned()));
             }
         }
         let (run, symptoms) = self.run(scenario.clone(), 1, None, None)?;
         let has = |kind| run.result.findings_of(kind).next().is_some();
         let is_failure = has(FindingKind::ProgramFailed) || has(FindingKind::BrokenOff);
-        let why = match (symptoms.into_iter().next(), run.problems.first()) {
+        let reason = match (symptoms.into_iter().next(), run.problems.first()) {
             (Some(symptom), _) if is_failure => {
                 let attempt = Attempt::without_faults(1);
                 return Ok(Trial::Failed(Box::new(FailedRun { attempt, runs: 0, symptom, scenario })));
@@ -283,7 +289,7 @@ impl Search {
                 return Ok(Trial::Healthy { effect: self.effect(&run, &workload), workload });
             }
         };
-        Ok(Trial::Skipped(why))
+        Ok(Trial::Skipped(reason))
     }
 
     /// Returns which objects and fields the operator wrote after the last step, apart from the changed object's status.

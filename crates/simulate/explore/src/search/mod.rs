@@ -246,7 +246,7 @@ impl Search {
         &self,
         workload: &mut Workload,
         progress: &mut SearchState,
-        most: u64,
+        runs_max: u64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<FailedRun>, RunError> {
         let written = self.scenario_of(workload);
@@ -254,44 +254,54 @@ impl Search {
         let origin = u64::from(self.options.shard) * SHARD;
         let first = origin + done;
         let is_systematic = self.is_systematic && workload.has_systematic_runs_left();
+
         // Workloads use the same seeds, so that their runs share the operator's work on the scenario's own steps.
         let seed = 1 + match (is_systematic, self.generates_workloads()) {
             (true, _) => origin,
             (false, true) => origin + 1 + (workload.runs - workload.systematic_runs) / (2 * BATCH),
             (false, false) => first,
         };
+
         let strategy =
             |number: u64| &self.options.strategies[number as usize % self.options.strategies.len()];
         let has_own_faults = done == 0 && !self.options.is_blind && !written["faults"].is_empty();
-        let numbers = first..first + if is_systematic { most.min(has_own_faults.into()) } else { most };
+        let numbers =
+            first..first + if is_systematic { runs_max.min(has_own_faults.into()) } else { runs_max };
+
         let wants_fork = numbers.clone().any(|number| strategy(number) == "fork");
         let fork = wants_fork.then(|| progress.take_fork(&workload.name)).flatten();
         let fresh = Fork { seed, workload: workload.name.clone(), ..Fork::default() };
         let starts: Vec<Fork> = [fresh].into_iter().chain(fork).collect();
-        let grounds = for_each_on(self.options.jobs, &starts, |start| self.start(&written, workload, start));
-        let grounds = grounds.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let baselines =
+            for_each_on(self.options.jobs, &starts, |start| self.start(&written, workload, start));
+        let baselines = baselines.into_iter().collect::<Result<Vec<_>, _>>()?;
+
         let mut planned = Vec::new();
         for number in numbers {
             let at = if strategy(number) == "fork" { starts.len() - 1 } else { 0 };
             let attempt =
-                self.plan(strategy(number), number, (&written, &starts[at]), &grounds[at].1, progress);
-            planned.push((attempt, &grounds[at].0, number.is_multiple_of(FULL_RUN_EVERY)));
+                self.plan(strategy(number), number, (&written, &starts[at]), &baselines[at].1, progress);
+            planned.push((attempt, &baselines[at].0, number.is_multiple_of(FULL_RUN_EVERY)));
         }
+
         if is_systematic {
             let from = Duration::from_secs(workload.last_step);
-            let plans = systematic::plans(&grounds[0].1, &self.users, from, &self.options.faults);
+            let plans = systematic::plans(&baselines[0].1, &self.users, from, &self.options.faults);
             workload.planned = Some(plans.len() as u64);
-            let next =
-                plans.into_iter().skip(workload.systematic_runs as usize).take(most as usize - planned.len());
+            let next = plans
+                .into_iter()
+                .skip(workload.systematic_runs as usize)
+                .take(runs_max as usize - planned.len());
             planned.extend(next.map(|faults| {
                 let strategy = SYSTEMATIC.to_owned();
                 let workload = workload.name.clone();
-                (Attempt { strategy, seed, faults, aims: Vec::new(), workload }, &grounds[0].0, false)
+                (Attempt { strategy, seed, faults, aims: Vec::new(), workload }, &baselines[0].0, false)
             }));
         }
+
         let failed = |attempt, runs, symptom| FailedRun { attempt, runs, symptom, scenario: written.clone() };
-        let faultless = grounds[0].0.symptoms.first().cloned();
-        let mut hits =
+        let faultless = baselines[0].0.symptoms.first().cloned();
+        let mut failed_runs =
             Vec::from_iter(faultless.map(|symptom| failed(Attempt::without_faults(seed), done, symptom)));
         let tried = for_each_on(self.options.jobs, &planned, |(attempt, baseline, is_full)| {
             let tried =
@@ -299,6 +309,7 @@ impl Search {
             // The end of the budget aborts the runs in progress.
             Some(tried).filter(|it| !(is_over() && it.as_ref().is_ok_and(|it| it.is_timed_out)))
         });
+
         for ((mut attempt, ..), tried) in planned.into_iter().zip(tried.into_iter().map_while(|tried| tried))
         {
             let tried = tried?;
@@ -306,9 +317,9 @@ impl Search {
             workload.runs += 1;
             workload.systematic_runs += u64::from(attempt.strategy == SYSTEMATIC);
             attempt.faults = tried.struck;
-            hits.extend(tried.symptom.map(|symptom| failed(attempt, runs, symptom)));
+            failed_runs.extend(tried.symptom.map(|symptom| failed(attempt, runs, symptom)));
         }
-        Ok(hits)
+        Ok(failed_runs)
     }
 
     /// Returns the ground for runs that continue from `start`.
@@ -352,23 +363,28 @@ impl Search {
             aims: Vec::new(),
             workload: start.workload.clone(),
         };
-        let own =
+
+        let scenario_faults =
             if self.options.is_blind || !start.faults.is_empty() { &[] } else { written["faults"].items() };
         let is_first = number.is_multiple_of(SHARD);
-        if !own.is_empty() && (is_first || rng.below(4) == 0) {
+        if !scenario_faults.is_empty() && (is_first || rng.below(4) == 0) {
             // Random choices are keyed by the name.
             let is_open = |fault: &Value| {
-                !fault["draw"].is_null() && own.iter().all(|it| it["when"]["after"] != fault["name"])
+                !fault["draw"].is_null()
+                    && scenario_faults.iter().all(|it| it["when"]["after"] != fault["name"])
             };
             let renamed =
                 |fault: &Value| fault.clone().with(&["name"], format!("{}-{number}", fault["name"].str()));
-            attempt
-                .faults
-                .extend(own.iter().map(|fault| if is_open(fault) { renamed(fault) } else { fault.clone() }));
+            attempt.faults.extend(
+                scenario_faults
+                    .iter()
+                    .map(|fault| if is_open(fault) { renamed(fault) } else { fault.clone() }),
+            );
             if is_first {
                 return attempt;
             }
         }
+
         let is_allowed = |name: &str| self.options.faults.iter().any(|it| it == name);
         let is_ordered = match strategy {
             "fork" => self.options.faults.len() == 1 && attempt.faults.is_empty(),
@@ -378,9 +394,11 @@ impl Search {
         let order = (is_ordered && is_allowed("reorder"))
             .then(|| moments.order(strategy, &format!("order-{number}"), rng));
         attempt.faults.extend(order.flatten());
-        let least = u64::from(attempt.faults.len() == start.faults.len());
-        let more = if is_allowed("changeField") { 0 } else { u64::from(rng.below(3) > least) };
-        for count in 0..least + more {
+
+        // An attempt that has no new fault yet gets at least one.
+        let required = u64::from(attempt.faults.len() == start.faults.len());
+        let extra = if is_allowed("changeField") { 0 } else { u64::from(rng.below(3) > required) };
+        for count in 0..required + extra {
             // Of a few candidates, take the one that has least often failed to add coverage.
             let name = format!("fault-{number}-{count}");
             let drawn = (0..64).filter_map(|_| moments.invent(&self.options.faults, &name, rng)).take(4);
@@ -392,6 +410,7 @@ impl Search {
                 attempt.faults.extend(faults);
             }
         }
+
         attempt
     }
 

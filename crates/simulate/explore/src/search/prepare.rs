@@ -38,6 +38,7 @@ impl Search {
         mut options: SearchOptions,
     ) -> Result<Self, RunError> {
         scenario::check(file, settings)?;
+
         let is_systematic = options.strategies.iter().any(|name| name == SYSTEMATIC)
             || options.strategies.is_empty() && settings.programs.others().next().is_some();
         options.strategies.retain(|name| name != SYSTEMATIC);
@@ -47,6 +48,7 @@ impl Search {
         if options.faults.is_empty() {
             options.faults = fault_names().filter(|name| *name != "changeField").map(str::to_owned).collect();
         }
+
         let written = file.flatten(settings)?;
         let settings = Settings {
             programs: settings.programs.clone(),
@@ -68,41 +70,47 @@ impl Search {
             grounds: std::sync::Mutex::default(),
             notes: Vec::new(),
         };
+
+        // A scenario that fails without faults would make every run look like a bug.
         let pilot = search.pilot()?;
         let scenario = search.scenario()?;
         search.check_health(&pilot)?;
         search.check_user_rules(&pilot, &scenario)?;
         search.choose_processes(&pilot, &scenario)?;
+
         let room = if scenario.topology.places.is_empty() { ROOM } else { ROOM_OF_PROGRAMS };
-        let last = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+        let last_step = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
         search.users = scenario.steps.iter().map(|step| step.actor.clone()).collect();
         if search.generates_workloads() {
             search.candidates = generated::candidates(&scenario);
             search.first_step = scenario.steps.first().and_then(|step| step.at).unwrap_or_default();
-            search.settled = settled_at(&pilot, last);
+            search.settled = settled_at(&pilot, last_step);
             stop_faults_at(
                 &mut search.written,
                 scenario.deadlines.faults_stop.max(search.settled + room),
                 &scenario,
             );
         } else if scenario.deadlines.faults_stop.is_zero() {
-            stop_faults_at(&mut search.written, Duration::from_secs(last.as_secs()) + room, &scenario);
+            stop_faults_at(&mut search.written, Duration::from_secs(last_step.as_secs()) + room, &scenario);
         }
-        let needs_judge =
+
+        let needs_comparison =
             !search.options.only_properties && scenario.properties.iter().all(|it| it.rule != RULE);
         let deadlines = search.scenario()?.deadlines;
-        let length =
-            deadlines.run_length.max(deadlines.faults_stop + if needs_judge { room } else { Duration::ZERO });
+        let length = deadlines
+            .run_length
+            .max(deadlines.faults_stop + if needs_comparison { room } else { Duration::ZERO });
         search.faults_stop = deadlines.faults_stop;
         search.after_faults = length.saturating_sub(deadlines.faults_stop);
         set_length(&mut search.written, length);
-        if needs_judge {
+        if needs_comparison {
             let masks = search.masks()?;
             search.written.push(
                 &["properties"],
                 value!({"rule": RULE, "within": span(room), "parameters": {"masks": masks}}),
             );
         }
+
         Ok(search)
     }
 
@@ -118,8 +126,8 @@ impl Search {
                 written.set(&["deadlines", "runLength"], span(ROOM + ROOM_OF_PROGRAMS));
             }
             let (run, _) = self.baseline(&written, 1)?;
-            if let Some(why) = run.result.broken_off.as_ref().filter(|_| run.result.is_timed_out()) {
-                return Err(RunError::TimedOut { file: self.file.file().to_owned(), why: why.clone() });
+            if let Some(reason) = run.result.broken_off.as_ref().filter(|_| run.result.is_timed_out()) {
+                return Err(RunError::TimedOut { file: self.file.file().to_owned(), why: reason.clone() });
             }
             let failed = run
                 .steps
@@ -127,17 +135,17 @@ impl Search {
                 .find(|step| step.failure.is_some())
                 .filter(|_| self.options.has_made_up_steps || self.generates_workloads());
             let Some(failed) = failed else { return Ok(run) };
-            let why = failed.failure.as_deref().unwrap_or_default();
+            let reason = failed.failure.as_deref().unwrap_or_default();
             let mut units = shrink::units(&self.written["steps"]);
             units.retain(|unit| unit.iter().all(|step| step["name"] != *failed.name));
             if units.is_empty() || self.generates_workloads() {
                 return Err(self.refuse(format!(
-                    "step {:?} fails even without faults, so the search cannot start: {why}",
+                    "step {:?} fails even without faults, so the search cannot start: {reason}",
                     failed.name
                 )));
             }
             self.notes
-                .push(format!("step {:?} fails even without faults and is skipped: {why}", failed.name));
+                .push(format!("step {:?} fails even without faults and is skipped: {reason}", failed.name));
             self.written.set(&["steps"], units.concat());
         }
     }

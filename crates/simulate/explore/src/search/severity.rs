@@ -76,8 +76,8 @@ impl Context<'_> {
         {
             return (Severity::Critical, cause);
         }
-        if let Some(why) = self.why_harmless(difference) {
-            return (Severity::Harmless, why.to_owned());
+        if let Some(reason) = self.harmless_reason(difference) {
+            return (Severity::Harmless, reason.to_owned());
         }
         let cause = |how: &str| self.divergence.cause(kind).unwrap_or_else(|| format!("{kind} {how}"));
         match &difference.deviation {
@@ -116,10 +116,11 @@ impl Context<'_> {
         is_counted && STATEFUL.contains(&&**kind) && difference.counts[1].left > 0 && !is_orphaned
     }
 
-    fn why_harmless(&self, difference: &Difference) -> Option<&'static str> {
+    fn harmless_reason(&self, difference: &Difference) -> Option<&'static str> {
         let Mask { kind, name, .. } = &difference.mask;
         let is_generated = name.ends_with('*');
         let are_some_left = difference.counts.iter().all(|it| it.left > 0);
+
         match &difference.deviation {
             Deviation::NotRestarted { .. } => return None,
             _ if is_generated && are_some_left && REVISIONS.contains(&&**kind) => {
@@ -154,6 +155,7 @@ impl Context<'_> {
             }
             _ => {}
         }
+
         self.is_as_before(difference).then_some("the controller skipped a change that the user reverted")
     }
 
@@ -162,9 +164,9 @@ impl Context<'_> {
         let Some(states) = self.reverted else { return false };
         let Mask { kind, namespace, name, .. } = &difference.mask;
         let [before, after] = states.map(|state| {
-            let is_it =
+            let is_same_object =
                 |it: &&Value| it.kind() == kind && it.namespace() == namespace && name_fits(name, it.name());
-            state.iter().map(|(_, object)| object).filter(is_it).collect::<Vec<_>>()
+            state.iter().map(|(_, object)| object).filter(is_same_object).collect::<Vec<_>>()
         });
         match &difference.deviation {
             Deviation::Missing => {

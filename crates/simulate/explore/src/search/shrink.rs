@@ -59,7 +59,7 @@ struct Shrinker<'a> {
 
 pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> bool) -> Bug {
     let best = with_faults(&hit.scenario, &hit.attempt.faults);
-    let mut it = Shrinker {
+    let mut shrinker = Shrinker {
         search,
         hit,
         is_over,
@@ -68,24 +68,29 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
         baseline: None,
         tried: BTreeSet::new(),
     };
-    it.test(best);
-    let differences = it.run.iter().flat_map(|run| &run.differences);
+    shrinker.test(best);
+
+    // The damage is measured before shrinking, which removes objects.
+    let differences = shrinker.run.iter().flat_map(|run| &run.differences);
     let damage = differences
         .map(|it| (&it.mask.kind, &it.mask.namespace, &it.mask.name))
         .collect::<BTreeSet<_>>()
         .len();
+
     // The point of a changed field is to see how far its effects spread, so nothing is removed.
     let mut before = if hit.attempt.faults.iter().any(|it| !it["changeField"].is_null()) {
-        it.best.clone()
+        shrinker.best.clone()
     } else {
         Value::Null
     };
-    while before != it.best {
-        before = it.best.clone();
-        it.round();
+    while before != shrinker.best {
+        before = shrinker.best.clone();
+        shrinker.round();
     }
-    let is_minimal = !it.must_stop();
-    it.tidy();
+
+    let is_minimal = !shrinker.must_stop();
+    shrinker.tidy();
+
     let symptom = hit.symptom.key.clone();
     let strategy = hit.attempt.strategy.clone();
     let seed = hit.attempt.seed;
@@ -100,7 +105,7 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
         damage,
         is_minimal,
         seed,
-        scenario: it.best,
+        scenario: shrinker.best,
     }
 }
 

@@ -237,8 +237,8 @@ impl SearchState {
         *match (&tried.symptom, tried.doubt) {
             (Some(_), _) => &mut score.invalid,
             (None, None) => &mut score.valid,
-            (None, Some(why)) => {
-                *self.doubts.entry(why.to_owned()).or_default() += 1;
+            (None, Some(doubt)) => {
+                *self.doubts.entry(doubt.to_owned()).or_default() += 1;
                 &mut score.unknown
             }
         } += 1;
@@ -301,9 +301,9 @@ impl SearchState {
         if other.target != self.target {
             return Err(MergeError::DifferentTarget);
         }
-        let is_here = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom || own.is(bug));
+        let is_known = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom || own.is(bug));
         if other.shards.iter().all(|(shard, runs)| self.shards.get(shard) >= Some(runs))
-            && other.bugs.iter().all(is_here)
+            && other.bugs.iter().all(is_known)
         {
             return Ok(());
         }
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn one_cause_is_one_bug_unless_it_does_more_harm() {
+    fn failures_with_one_cause_are_one_bug_unless_one_is_more_severe() {
         let mut state = SearchState::default();
         state.add(serde_json::from_str(OLD).unwrap());
         for (symptom, cause, severity, fault) in [

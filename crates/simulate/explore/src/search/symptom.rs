@@ -89,7 +89,8 @@ impl Symptom {
         let is_suspect = violated().next().is_some() || !are_steps_done(run);
         let own = faultless.filter(|_| is_suspect).map(|_| Writes::of(run, written)).unwrap_or_default();
         let divergence = faultless.map(|faultless| own.compare(faultless)).unwrap_or_default();
-        let judges: Vec<&str> = written["properties"]
+
+        let comparisons: Vec<&str> = written["properties"]
             .items()
             .iter()
             .filter(|it| it["rule"] == rules::faultless::RULE)
@@ -99,19 +100,22 @@ impl Symptom {
         // After a failed step, the user's actions differ from those in the fault-free run.
         let is_comparable =
             run.steps.iter().all(|step| step.failure.is_none()) && (stuck.is_some() || are_steps_done(run));
-        if let (Some(faultless), Some(judge)) = (faultless, judges.first()) {
-            found.extend(comeback(run, &own, faultless, judge).map(|it| (Order::Failure, it)));
+
+        if let (Some(faultless), Some(comparison)) = (faultless, comparisons.first()) {
+            found.extend(comeback(run, &own, faultless, comparison).map(|it| (Order::Failure, it)));
         }
+
         for verdict in violated().filter(|verdict| is_comparable || verdict.kind != KindName::Eventually) {
             let Some(violation) = &verdict.violation else { continue };
             let name = &verdict.property;
             let object = &violation.object;
-            if judges.contains(&name.as_str()) {
+            if comparisons.contains(&name.as_str()) {
                 let differences = differences(run, &own, &divergence, name).into_iter();
                 // The objects of the steps after a stuck one are missing only because those steps never ran.
                 found.extend(differences.filter(|(order, _)| stuck.is_none() || *order == Order::Surplus));
                 continue;
             }
+
             let text = if violation.observed == "false" {
                 format!("the expression is false for {object}: {}", violation.allowed)
             } else {
@@ -130,7 +134,9 @@ impl Symptom {
             };
             found.push((if is_commit { Order::AtCommit } else { Order::AtDeadline }, symptom));
         }
+
         found.extend(stuck.map(|step| (Order::Step, Self::of_stuck(step, &divergence, end))));
+        // The most severe symptom comes first, and each key is kept once.
         found.sort_by_key(|(order, symptom)| (symptom.severity, *order, symptom.at));
         let mut keys = BTreeSet::new();
         found.into_iter().map(|(_, symptom)| symptom).filter(|it| keys.insert(it.key.clone())).collect()
@@ -139,12 +145,12 @@ impl Symptom {
     fn of_stuck(step: &Value, divergence: &Divergence<'_>, end: Duration) -> Self {
         let name = step["name"].str();
         let wait = &step["waitFor"];
-        let mut asked = wait.clone();
-        asked.remove(&["timeout"]);
+        let mut condition = wait.clone();
+        condition.remove(&["timeout"]);
         let text = if wait.is_null() {
             format!("step {name:?} never finishes")
         } else {
-            format!("step {name:?} never finishes waiting for {asked}")
+            format!("step {name:?} never finishes waiting for {condition}")
         };
         let object = Subject::of(&object::value!({"kind": &wait["kind"], "metadata": wait}));
         let plain = Self::new(format!("{STEP}{name:?} never ends"), &text, Severity::WrongState, end);
@@ -175,7 +181,7 @@ fn failures(run: &Run) -> Vec<(Order, Symptom)> {
     });
     let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
     let aborted = broken_off
-        .map(|why| (Order::Failure, Symptom::new(ABORTED.to_owned(), why, Severity::Critical, end)));
+        .map(|reason| (Order::Failure, Symptom::new(ABORTED.to_owned(), reason, Severity::Critical, end)));
     failed.chain(not_evaluated).chain(aborted).collect()
 }
 
@@ -307,5 +313,5 @@ pub(super) fn doubt(run: &Run) -> Option<&'static str> {
         (has(FindingKind::Undecided), "a property was not decided"),
         (run.result.verdicts.iter().all(|verdict| verdict.outcome != Outcome::Held), "no property applied"),
     ];
-    doubts.into_iter().find_map(|(holds, why)| holds.then_some(why))
+    doubts.into_iter().find_map(|(holds, reason)| holds.then_some(reason))
 }

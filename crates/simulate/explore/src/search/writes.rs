@@ -78,11 +78,13 @@ impl Writes {
             written["steps"].items().iter().map(|step| step["as"].as_str().unwrap_or("user")).collect();
         let processes = written["topology"]["components"].entries().map(|(name, _)| name.as_str());
         let operators: BTreeSet<&str> = processes.filter(|name| Component::of(name).is_none()).collect();
+
         let mut writes = Self { is_of_operator: !operators.is_empty(), ..Self::default() };
         let mut after = (0, "starts");
-        let mut made = BTreeSet::new();
+        let mut created = BTreeSet::new();
         let mut removed = BTreeSet::new();
         let mut changes: Vec<(usize, &Event)> = Vec::new();
+
         for (place, commit) in run.history.iter().flat_map(|history| history.commits()) {
             let process = commit.process();
             let is_tested = if writes.is_of_operator {
@@ -93,21 +95,24 @@ impl Writes {
             for event in commit.events.iter().filter(|event| !is_sign_of_life(&event.object)) {
                 let (object, Some(verb)) = (&event.object, verb(event)) else { continue };
                 let identity = || (object.kind(), object.namespace(), object.name());
+
                 if users.contains(&*process) {
                     after = (after.0 + 1, verb);
                     writes.reverted_from = None;
                     if verb == "creates" {
-                        made.insert(identity());
+                        created.insert(identity());
                         removed.remove(&identity());
                     } else if verb == "updates" {
                         writes.reverted_from =
                             changes.iter().find(|(_, it)| reverts(event, it)).map(|it| it.0);
                         changes.push((place, event));
-                    } else if made.contains(&identity()) && object.owners().next().is_none() {
+                    } else if created.contains(&identity()) && object.owners().next().is_none() {
                         removed.insert(identity());
                     }
                     continue;
                 }
+
+                // A component has recreated an object that the user created and deleted.
                 if verb == "creates" && &*commit.user_agent != LOAD_AGENT && removed.remove(&identity()) {
                     let by = process.to_string();
                     let at = commit.at.elapsed();
@@ -123,6 +128,7 @@ impl Writes {
                 }
             }
         }
+
         writes
     }
 

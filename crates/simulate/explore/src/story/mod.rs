@@ -7,7 +7,7 @@ pub use operations::{Operation, describe};
 
 use crate::search::Symptom;
 use object::{ObjectExt, Value};
-use operations::{acts, differing, mark_extra, name_of, named, value_of};
+use operations::{differing, mark_extra, name_of, named, operations_of, value_of};
 use report::duration::timestamp;
 use rules::property::Subject;
 use scenario::History;
@@ -66,13 +66,13 @@ pub struct StoryLine {
 }
 
 impl StoryLine {
-    fn of(act: &Operation, text: String) -> Self {
-        Self { at: act.at, text, is_missing: false, operation: Some(act.signature.clone()) }
+    fn of(op: &Operation, text: String) -> Self {
+        Self { at: op.at, text, is_missing: false, operation: Some(op.signature.clone()) }
     }
 
     /// Returns whether the line describes this operation, or a repetition of it.
-    pub(crate) fn describes(&self, act: &Operation) -> bool {
-        self.operation.as_ref() == Some(&act.signature)
+    pub(crate) fn describes(&self, op: &Operation) -> bool {
+        self.operation.as_ref() == Some(&op.signature)
     }
 }
 
@@ -83,7 +83,7 @@ pub struct Story {
     /// Descriptions of the faults that took effect.
     pub faults: Vec<(Duration, String)>,
     /// All operations of the run.
-    pub acts: Vec<Operation>,
+    pub ops: Vec<Operation>,
     /// The operations that only the fault-free run has.
     pub missing: Vec<Operation>,
     /// When the two runs first diverge.
@@ -100,6 +100,8 @@ fn fault_words(fault: &FaultReport) -> String {
             if fault.until > fault.at { format!(" for {lasted}") } else { String::new() }
         );
     };
+
+    // Split at its braces, the template alternates between text and the names of placeholders.
     let filled = words.split(['{', '}']).enumerate().map(|(at, part)| match (part, &details[part]) {
         _ if at % 2 == 0 => part.to_owned(),
         ("until", _) => timestamp(fault.until),
@@ -123,6 +125,7 @@ fn fault_words(fault: &FaultReport) -> String {
         (_, Value::Null | Value::Str(_)) => details[part].str().to_owned(),
         (_, other) => other.to_string(),
     });
+
     let server = details["apiserver"].as_str().filter(|_| fault.kind == "crash");
     let share = details["probability"].as_f64().filter(|share| *share < 1.0);
     let more = server
@@ -140,58 +143,64 @@ fn is_of(fault: &FaultReport, object: &Value) -> bool {
 
 /// Describes the stale state that a process had when it acted, or shortly before, when it may have decided to
 /// act.
-fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Option<String> {
-    let object = &act.event.as_ref()?.object;
-    let lately = history.place(act.at.saturating_sub(DECIDED_WITHIN * u32::from(act.is_major)))..act.place;
-    let told: Vec<usize> = history
+fn old_state(history: &History, op: &Operation, faults: &[&FaultReport]) -> Option<String> {
+    let object = &op.event.as_ref()?.object;
+    let recent = history.place(op.at.saturating_sub(DECIDED_WITHIN * u32::from(op.is_major)))..op.place;
+    let receipt_places: Vec<usize> = history
         .receipts()
-        .filter(|(at, it)| lately.contains(at) && *it.client == *act.process)
+        .filter(|(at, it)| recent.contains(at) && *it.client == *op.process)
         .map(|it| it.0)
         .collect();
-    let places =
-        [act.place].into_iter().chain(told.iter().rev().take(16).copied()).chain(told.first().copied());
-    let either = |[seen, is]: &[Value; 2]| if is.is_null() { seen.clone() } else { is.clone() };
+    let places = [op.place]
+        .into_iter()
+        .chain(receipt_places.iter().rev().take(16).copied())
+        .chain(receipt_places.first().copied());
+
+    let either =
+        |[cached, actual]: &[Value; 2]| if actual.is_null() { cached.clone() } else { actual.clone() };
     let is_near = |it: &Value| {
         it.name() == object.name()
             || object.owners().any(|of| of.name == it.name() || it.owners().any(|own| own.name == of.name))
     };
+
     let candidates = places.filter_map(|place| {
         // Events that are in flight in any run do not count as stale state.
         let settled = history.state(history.place(history.entries[place].0.saturating_sub(IN_FLIGHT)));
-        let beliefs = history.beliefs(&act.process, place);
+        let beliefs = history.beliefs(&op.process, place);
         let mut errors = beliefs.errors(history.state(place));
         let old = beliefs.errors(settled);
         errors.retain(|error| {
             old.iter().any(|it| it[0] == error[0] && named(&either(it)) == named(&either(error)))
         });
-        let ranked = errors.iter().filter_map(|error @ [seen, is]| {
+        let ranked = errors.iter().filter_map(|error @ [cached, actual]| {
             let it = either(error);
-            let field = differing(seen, is).into_iter().next()?;
+            let field = differing(cached, actual).into_iter().next()?;
             let rank = (!faults.iter().any(|fault| is_of(fault, &it)), !is_near(&it), field.0[0] == "status");
             let more = errors.iter().filter(|other| either(other).kind() == it.kind()).count() - 1;
             (!(rank.0 && rank.1)).then(|| (rank, error.clone(), field, more, place))
         });
         ranked.min_by_key(|it| it.0)
     });
+
     let (_, error, field, more, place) = candidates.min_by_key(|it| it.0)?;
     let name = named(&either(&error));
-    let [seen, is] = &error;
-    let when = if place < act.place { "shortly before, " } else { "" };
-    let wrong = if seen.is_null() {
+    let [cached, actual] = &error;
+    let when = if place < op.place { "shortly before, " } else { "" };
+    let wrong = if cached.is_null() {
         format!("did not have {name} yet")
-    } else if is.is_null() {
+    } else if actual.is_null() {
         format!("still had {name}, which had been deleted")
-    } else if seen.uid() != is.uid() {
+    } else if cached.uid() != actual.uid() {
         format!(
             "still had the old {name}{}, not the new one",
-            if seen.is_deleting() { ", marked for deletion" } else { "" }
+            if cached.is_deleting() { ", marked for deletion" } else { "" }
         )
     } else {
         format!(
             "had {name} with {} = {}; in etcd it was {}",
-            name_of(&field, is),
-            value_of(&field, seen),
-            value_of(&field, is)
+            name_of(&field, actual),
+            value_of(&field, cached),
+            value_of(&field, actual)
         )
     };
     Some(format!(
@@ -205,18 +214,18 @@ impl Story {
     pub fn of(scenario: &Scenario, run: &Run, faultless: &Run, symptom: &Symptom) -> Self {
         let users: BTreeSet<&str> = scenario.steps.iter().map(|step| &*step.actor).collect();
         let [history, plain] = [run, faultless].map(|run| run.history.as_ref().expect("it was kept"));
-        let mut own = acts(history, &users);
-        let mut missing = acts(plain, &users);
+        let mut own = operations_of(history, &users);
+        let mut missing = operations_of(plain, &users);
         mark_extra(&mut own, &missing);
         mark_extra(&mut missing, &own);
         let struck: Vec<&FaultReport> = run.result.faults.iter().filter(|fault| fault.fired > 0).collect();
         let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
         let lost = lost_update(&own, &missing, symptom);
-        missing.retain(|act| act.is_extra && act.at >= first);
-        let apart = own.iter().chain(&missing).filter(|act| act.is_extra && act.at >= first);
-        let parting = apart.min_by_key(|act| (!act.is_major, act.at)).map(|act| act.at);
+        missing.retain(|op| op.is_extra && op.at >= first);
+        let apart = own.iter().chain(&missing).filter(|op| op.is_extra && op.at >= first);
+        let parting = apart.min_by_key(|op| (!op.is_major, op.at)).map(|op| op.at);
         let faults = struck.iter().map(|fault| (fault.at, fault_words(fault))).collect();
-        let mut story = Self { lines: Vec::new(), faults, acts: own, missing, parting };
+        let mut story = Self { lines: Vec::new(), faults, ops: own, missing, parting };
         story.lines = story.choose(history, &struck, symptom, lost.as_ref());
         story
     }
@@ -229,156 +238,143 @@ impl Story {
         symptom: &Symptom,
         lost: Option<&Operation>,
     ) -> Vec<StoryLine> {
-        let is_wrong = |act: &&Operation| {
-            act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision)
-        };
-        let mut wrong = self.acts.iter().find(is_wrong);
+        let is_wrong =
+            |op: &&Operation| op.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision);
+        let mut wrong = self.ops.iter().find(is_wrong);
         // If the user requested the deletion, the fault lies with the process that allowed it to complete.
-        if let Some(asked) = wrong.filter(|act| act.is_step).and_then(|act| act.event.as_ref()) {
-            let is_done = |act: &&Operation| {
-                act.event
+        if let Some(request) = wrong.filter(|op| op.is_step).and_then(|op| op.event.as_ref()) {
+            let is_done = |op: &&Operation| {
+                op.event
                     .iter()
-                    .any(|it| it.kind == store::EventKind::Deleted && it.object.uid() == asked.object.uid())
+                    .any(|it| it.kind == store::EventKind::Deleted && it.object.uid() == request.object.uid())
             };
-            wrong = self.acts.iter().filter(|act| act.is_extra).find(is_done).or(wrong);
+            wrong = self.ops.iter().filter(|op| op.is_extra).find(is_done).or(wrong);
         }
-        let acts =
-            &self.acts[..self.acts.partition_point(|act| act.at <= wrong.map_or(symptom.at, |it| it.at))];
-        let is_about = |act: &Operation| symptom.object.as_ref().is_some_and(|it| is_write_to(act, it));
-        let is_struck = |act: &Operation| {
+        let ops = &self.ops[..self.ops.partition_point(|op| op.at <= wrong.map_or(symptom.at, |it| it.at))];
+        let is_about = |op: &Operation| symptom.object.as_ref().is_some_and(|it| is_write_to(op, it));
+        let is_struck = |op: &Operation| {
             struck
                 .iter()
-                .any(|it| it.details["client"] == *act.process || it.details["process"] == *act.process)
+                .any(|it| it.details["client"] == *op.process || it.details["process"] == *op.process)
         };
         let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
-        let is_own = |act: &&Operation| !act.is_step && !act.process.starts_with('(');
+        let is_own = |op: &&Operation| !op.is_step && !op.process.starts_with('(');
 
-        let extra = acts
-            .iter()
-            .filter(is_own)
-            .filter(|act| act.is_extra && act.is_major)
-            .min_by_key(|act| !is_struck(act));
-        let last = acts
-            .iter()
-            .filter(is_own)
-            .rfind(|act| is_about(act) && act.at >= first)
-            .filter(|_| wrong.is_none());
+        let extra =
+            ops.iter().filter(is_own).filter(|op| op.is_extra && op.is_major).min_by_key(|op| !is_struck(op));
+        let last =
+            ops.iter().filter(is_own).rfind(|op| is_about(op) && op.at >= first).filter(|_| wrong.is_none());
         let mut lines = Vec::new();
-        let mut told = BTreeSet::new();
-        let line = |act: &Operation, is_culprit: bool| {
+        let mut listed = BTreeSet::new();
+        let line = |op: &Operation, is_culprit: bool| {
             let is_alike = |it: &&Operation| {
-                it.signature == act.signature && it.is_extra == act.is_extra && it.place > act.place
+                it.signature == op.signature && it.is_extra == op.is_extra && it.place > op.place
             };
-            let is_repeated = act.event.is_none() || act.signature.contains('*');
+            let is_repeated = op.event.is_none() || op.signature.contains('*');
             let more = self
-                .acts
+                .ops
                 .iter()
                 .filter(is_alike)
-                .filter(|it| is_repeated && (it.is_extra || it.at <= act.at + Duration::from_secs(1)))
+                .filter(|it| is_repeated && (it.is_extra || it.at <= op.at + Duration::from_secs(1)))
                 .count();
             let more = if more > 0 { format!(" (and {more} similar)") } else { String::new() };
-            let old = is_culprit.then(|| old_state(history, act, struck)).flatten();
-            let old = old.or((is_culprit && act.is_extra && act.is_major)
+            let old = is_culprit.then(|| old_state(history, op, struck)).flatten();
+            let old = old.or((is_culprit && op.is_extra && op.is_major)
                 .then(|| " <- does not happen without faults".to_owned()));
-            format!("{} {}{more}{}", act.who, act.text, old.unwrap_or_default())
+            format!("{} {}{more}{}", op.who, op.text, old.unwrap_or_default())
         };
         for (at, words) in &self.faults {
             // A kubelet's status update only marks a point in time.
-            let is_telling = |act: &Operation| act.is_major || !act.process.starts_with("kubelet-");
+            let is_informative = |op: &Operation| op.is_major || !op.process.starts_with("kubelet-");
             let cause =
-                self.acts.iter().find(|act| act.at == *at && is_telling(act) && told.insert(act.place));
-            let text = cause.map_or(format!("FAULT: {words}"), |act| {
-                format!("{}. Then FAULT: {words}", line(act, false))
-            });
-            let operation = cause.map(|act| act.signature.clone());
+                self.ops.iter().find(|op| op.at == *at && is_informative(op) && listed.insert(op.place));
+            let text = cause
+                .map_or(format!("FAULT: {words}"), |op| format!("{}. Then FAULT: {words}", line(op, false)));
+            let operation = cause.map(|op| op.signature.clone());
             lines.push(StoryLine { at: *at, text, is_missing: false, operation });
         }
-        let lacking = self.missing.iter().filter(is_own).filter(|act| act.is_major || is_about(act));
+        let lacking = self.missing.iter().filter(is_own).filter(|op| op.is_major || is_about(op));
         // What is missing before the user's last step has had time to heal.
-        let last_step = acts.iter().rfind(|act| act.is_step).map_or(Duration::ZERO, |act| act.at);
+        let last_step = ops.iter().rfind(|op| op.is_step).map_or(Duration::ZERO, |op| op.at);
         let lacking = lacking
-            .min_by_key(|act| (!is_struck(act), !act.is_major, act.at < last_step, !is_about(act)))
+            .min_by_key(|op| (!is_struck(op), !op.is_major, op.at < last_step, !is_about(op)))
             .filter(|_| wrong.is_none());
-        let lacking = lacking.filter(|act| act.is_major).or(lost).or(lacking);
-        let never = lacking.map(|act| StoryLine {
+        let lacking = lacking.filter(|op| op.is_major).or(lost).or(lacking);
+        let never = lacking.map(|op| StoryLine {
             at: symptom.at,
             text: format!(
                 "NEVER HAPPENS: {} {} (happens at {} without faults)",
-                act.who,
-                act.text,
-                timestamp(act.at)
+                op.who,
+                op.text,
+                timestamp(op.at)
             ),
             is_missing: true,
-            operation: Some(act.signature.clone()),
+            operation: Some(op.signature.clone()),
         });
         lines.extend(never);
-        let extra = extra.filter(|act| wrong.is_none_or(|wrong| wrong.signature != act.signature));
-        let refused = acts.iter().rfind(|act| {
-            act.event.is_none()
+        let extra = extra.filter(|op| wrong.is_none_or(|wrong| wrong.signature != op.signature));
+        let refused = ops.iter().rfind(|op| {
+            op.event.is_none()
                 && wrong.is_none()
-                && acts.iter().rev().take(5).all(|it| it.signature == act.signature)
+                && ops.iter().rev().take(5).all(|it| it.signature == op.signature)
         });
-        let refused = refused.and_then(|last| acts.iter().find(|act| act.signature == last.signature));
-        let refused = refused.or(acts.iter().find(|act| act.is_extra && act.is_server_error));
-        let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
+        let refused = refused.and_then(|last| ops.iter().find(|op| op.signature == last.signature));
+        let refused = refused.or(ops.iter().find(|op| op.is_extra && op.is_server_error));
+        let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|op| (op, true));
         // The first two executions of a repeated step are enough.
-        let steps: Vec<&Operation> = acts.iter().filter(|act| act.is_step).collect();
+        let steps: Vec<&Operation> = ops.iter().filter(|op| op.is_step).collect();
         let is_repeat =
             |at: usize| steps[..at].iter().filter(|it| it.signature == steps[at].signature).nth(1).is_some();
         let mut steps: Vec<&Operation> =
             (0..steps.len()).filter(|at| !is_repeat(*at)).map(|at| steps[at]).collect();
-        steps.sort_by_key(|act| act.at.abs_diff(first).min(act.at.abs_diff(symptom.at)));
+        steps.sort_by_key(|op| op.at.abs_diff(first).min(op.at.abs_diff(symptom.at)));
         let steps = steps.into_iter();
         // Use the remaining lines for what the affected process did, and should have seen, around the first
         // fault.
-        let is_hidden = |act: &Operation| {
-            act.at >= first && act.event.iter().any(|event| struck.iter().any(|it| is_of(it, &event.object)))
+        let is_hidden = |op: &Operation| {
+            op.at >= first && op.event.iter().any(|event| struck.iter().any(|it| is_of(it, &event.object)))
         };
-        let mut around: Vec<&Operation> = acts
-            .iter()
-            .filter(is_own)
-            .filter(|act| act.is_major && (is_struck(act) || is_hidden(act)))
-            .collect();
-        around.retain(|act| act.event.iter().all(|event| event.object.kind() != "ServiceAccount"));
-        around.sort_by_key(|act| (!is_hidden(act), act.at.abs_diff(lacking.map_or(first, |it| it.at))));
-        around.dedup_by_key(|act| &act.signature);
-        around.truncate(if wrong.is_some() { 0 } else { 3 });
-        let key =
-            wrong.or(extra).and_then(|act| act.event.as_ref()).map(|event| (&event.resource, &event.key));
-        let is_same = |act: &Operation| {
-            act.event.as_ref().is_some_and(|it| {
+        let mut nearby: Vec<&Operation> =
+            ops.iter().filter(is_own).filter(|op| op.is_major && (is_struck(op) || is_hidden(op))).collect();
+        nearby.retain(|op| op.event.iter().all(|event| event.object.kind() != "ServiceAccount"));
+        nearby.sort_by_key(|op| (!is_hidden(op), op.at.abs_diff(lacking.map_or(first, |it| it.at))));
+        nearby.dedup_by_key(|op| &op.signature);
+        nearby.truncate(if wrong.is_some() { 0 } else { 3 });
+        let key = wrong.or(extra).and_then(|op| op.event.as_ref()).map(|event| (&event.resource, &event.key));
+        let is_same = |op: &Operation| {
+            op.event.as_ref().is_some_and(|it| {
                 Some((&it.resource, &it.key)) == key && it.kind == store::EventKind::Created
             })
         };
-        let earlier = acts.iter().rfind(|act| {
+        let earlier = ops.iter().rfind(|op| {
             wrong
                 .or(extra)
-                .is_some_and(|it| act.place < it.place && (is_same(act) || act.signature == it.signature))
+                .is_some_and(|it| op.place < it.place && (is_same(op) || op.signature == it.signature))
         });
-        let context = acts
+        let context = ops
             .iter()
             .rev()
             .filter(is_own)
-            .filter(|act| struck.is_empty() && (act.is_major || is_about(act)))
+            .filter(|op| struck.is_empty() && (op.is_major || is_about(op)))
             .take(3);
-        for (act, is_culprit) in culprits.chain(
+        for (op, is_culprit) in culprits.chain(
             steps
                 .clone()
                 .take(2)
                 .chain(earlier)
                 .chain(steps)
                 .chain(context)
-                .chain(around)
-                .map(|act| (act, false)),
+                .chain(nearby)
+                .map(|op| (op, false)),
         ) {
-            if (lines.len() < LINES_MAX || wrong.is_some_and(|it| it.place == act.place))
-                && told.insert(act.place)
+            if (lines.len() < LINES_MAX || wrong.is_some_and(|it| it.place == op.place))
+                && listed.insert(op.place)
             {
-                lines.push(StoryLine::of(act, line(act, is_culprit)));
+                lines.push(StoryLine::of(op, line(op, is_culprit)));
             }
         }
-        for act in writes_to(acts, symptom).into_iter().filter(|act| told.insert(act.place)) {
-            lines.push(StoryLine::of(act, line(act, false)));
+        for op in writes_to(ops, symptom).into_iter().filter(|op| listed.insert(op.place)) {
+            lines.push(StoryLine::of(op, line(op, false)));
         }
         lines.sort_by_key(|line| line.at);
         lines
@@ -394,20 +390,19 @@ fn lost_update(own: &[Operation], faultless: &[Operation], symptom: &Symptom) ->
         [_, list, kind, key] if list == "conditions" => object.condition(kind)[key.as_str()].clone(),
         _ => field.get(object).clone(),
     };
-    let new_value = |act: &Operation| {
-        let event = act.event.as_ref().filter(|_| is_write_to(act, object))?;
+    let new_value = |op: &Operation| {
+        let event = op.event.as_ref().filter(|_| is_write_to(op, object))?;
         Some(value(&event.object)).filter(|new| event.previous.as_ref().is_some_and(|old| value(old) != *new))
     };
-    let (last, wanted) = faultless.iter().rev().find_map(|act| Some((act, new_value(act)?)))?;
-    let count =
-        |acts: &[Operation]| acts.iter().filter(|act| new_value(act).as_ref() == Some(&wanted)).count();
+    let (last, wanted) = faultless.iter().rev().find_map(|op| Some((op, new_value(op)?)))?;
+    let count = |ops: &[Operation]| ops.iter().filter(|op| new_value(op).as_ref() == Some(&wanted)).count();
     let name = named(&last.event.as_ref()?.object);
     let text = format!("updates {name}: {} = {}", field.0.join("."), rules::faultless::shown(&wanted));
     (count(own) < count(faultless)).then(|| Operation { text, ..last.clone() })
 }
 
-fn is_write_to(act: &Operation, object: &Subject) -> bool {
-    act.event.as_ref().is_some_and(|event| {
+fn is_write_to(op: &Operation, object: &Subject) -> bool {
+    op.event.as_ref().is_some_and(|event| {
         *object.kind == *event.object.kind()
             && object::name_fits(&object.namespace, event.namespace())
             && object::name_fits(&object.name, event.name())
@@ -415,12 +410,12 @@ fn is_write_to(act: &Operation, object: &Subject) -> bool {
 }
 
 /// Returns the writes to the objects of a symptom that every story has: all but the updates of a status.
-fn writes_to<'a>(acts: &'a [Operation], symptom: &Symptom) -> Vec<&'a Operation> {
+fn writes_to<'a>(ops: &'a [Operation], symptom: &Symptom) -> Vec<&'a Operation> {
     let last = |object: &Subject, most: usize| {
         // The scheduler's binding is not worth a line.
-        let is_telling = |act: &&Operation| act.is_major && !act.process.starts_with("kube-scheduler");
+        let is_informative = |op: &&Operation| op.is_major && !op.process.starts_with("kube-scheduler");
         let writes: Vec<&Operation> =
-            acts.iter().rev().filter(is_telling).filter(|act| is_write_to(act, object)).collect();
+            ops.iter().rev().filter(is_informative).filter(|op| is_write_to(op, object)).collect();
         // Of the repetitions of one write, the last two are enough.
         let is_repeat = |at: &usize| {
             writes[..*at].iter().filter(|it| it.signature == writes[*at].signature).nth(1).is_some()

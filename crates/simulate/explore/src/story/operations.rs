@@ -34,6 +34,24 @@ pub struct Operation {
     pub is_extra: bool,
 }
 
+impl Operation {
+    fn new(place: usize, at: Duration, process: &str, text: String, is_step: bool) -> Self {
+        Self {
+            place,
+            at,
+            process: process.to_owned(),
+            who: process.to_owned(),
+            signature: text.clone(),
+            text,
+            event: None,
+            is_major: false,
+            is_step,
+            is_server_error: false,
+            is_extra: false,
+        }
+    }
+}
+
 /// Returns the fields that an update changes, the most informative first.
 pub(crate) fn changed_fields(event: &Event) -> Vec<FieldPath> {
     differing(event.previous.as_ref().unwrap_or(&Value::Null), &event.object)
@@ -45,7 +63,7 @@ pub(super) fn differing(before: &Value, after: &Value) -> Vec<FieldPath> {
     fields.retain(|field| !matches!(&field.0[..], [top, key, ..] if top == "metadata" && routine.contains(&key.as_str())));
     fields.sort_by_key(|field| {
         let has = |key: &str| field.0.iter().any(|it| it == key);
-        let is_dull = has("observedGeneration")
+        let is_uninformative = has("observedGeneration")
             || has("message")
             || field.get(after).as_time().is_some()
             || field.get(after).as_list().is_some();
@@ -53,7 +71,7 @@ pub(super) fn differing(before: &Value, after: &Value) -> Vec<FieldPath> {
             !has("deletionTimestamp"),
             field.0.first().is_some_and(|it| it == "status"),
             has("metadata"),
-            is_dull,
+            is_uninformative,
             !has("phase"),
             field.0.len(),
         )
@@ -117,81 +135,72 @@ fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
     }
 }
 
-pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> {
-    let mut acts = Vec::new();
+/// Lists the writes and the rejected requests of a run, in order.
+pub(super) fn operations_of(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> {
+    let mut ops = Vec::new();
     let mut names = GeneratedNames::of(history.state(0));
-    let mut lives: BTreeMap<String, usize> =
+    let mut incarnations: BTreeMap<String, usize> =
         history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
     // Numbers the successive objects with one name, by UID.
     let mut numbers: BTreeMap<&str, (String, usize)> =
         history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect();
-    for (place, (at, happening)) in history.entries.iter().enumerate() {
-        let act = |process: &str, text: String| {
-            let who = process.to_owned();
-            let signature = text.clone();
-            let is_step = users.contains(process);
-            Operation {
-                place,
-                at: *at,
-                process: who.clone(),
-                who,
-                text,
-                event: None,
-                signature,
-                is_major: false,
-                is_step,
-                is_server_error: false,
-                is_extra: false,
-            }
-        };
-        match happening {
+
+    for (place, (at, entry)) in history.entries.iter().enumerate() {
+        let new_op =
+            |process: &str, text: String| Operation::new(place, *at, process, text, users.contains(process));
+
+        match entry {
             HistoryEntry::Commit(commit) if &*commit.user_agent != LOAD_AGENT => {
                 for event in commit.events.iter().filter(|event| !is_sign_of_life(&event.object)) {
                     let object = &event.object;
                     let (verb, fields) = verb(event);
-                    let mut act = act(&commit.process(), describe(event));
+                    let mut op = new_op(&commit.process(), describe(event));
                     let owner = object.controller_of().and_then(|it| numbers.get(it.uid)).cloned();
                     let which = match &owner {
-                        Some((name, number)) if *number < lives[name] => "the old ",
+                        Some((name, number)) if *number < incarnations[name] => "the old ",
                         Some((_, 2..)) => "the new ",
                         _ => "",
                     };
-                    let life = lives.entry(named(object)).or_default();
+                    let incarnation = incarnations.entry(named(object)).or_default();
                     if event.kind == EventKind::Created {
                         names.learn(&event.resource.resource, object);
-                        *life += 1;
-                        numbers.insert(object.uid(), (named(object), *life));
-                        act.text += &object
+                        *incarnation += 1;
+                        numbers.insert(object.uid(), (named(object), *incarnation));
+                        op.text += &object
                             .controller_of()
                             .map_or(String::new(), |it| format!(" for {which}{} {}", it.kind, it.name));
                     }
-                    if *life > 1 && fields.is_empty() {
-                        act.text += if event.kind == EventKind::Created {
+
+                    if *incarnation > 1 && fields.is_empty() {
+                        op.text += if event.kind == EventKind::Created {
                             " again (same name, new uid)"
                         } else {
                             " (the new one)"
                         };
                     }
+
                     if let Some((_, controller)) =
                         commit.user_agent.split_once('/').filter(|(_, it)| it.contains("-co"))
                     {
-                        act.who = controller.to_owned();
+                        op.who = controller.to_owned();
                     }
+
+                    // The signature leaves out what differs between any two runs, such as generated names.
                     let part = fields
                         .first()
                         .map_or(String::new(), |field| field.0[..field.0.len().min(2)].join("."));
-                    act.is_major = !part.starts_with("status")
+                    op.is_major = !part.starts_with("status")
                         && !part.ends_with("deletionTimestamp")
                         && (verb != "updates" || !fields.is_empty());
                     let owner =
                         owner.filter(|_| event.kind == EventKind::Created).map_or(0, |(_, number)| number);
-                    act.signature = format!(
+                    op.signature = format!(
                         "{verb} {} {}/{} {part} {owner}",
                         object.kind(),
                         object.namespace(),
                         names.stable(object.name())
                     );
-                    acts.push(Operation { event: Some(event.clone()), ..act });
+                    ops.push(Operation { event: Some(event.clone()), ..op });
                 }
             }
             HistoryEntry::Receipt(receipt)
@@ -206,25 +215,25 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
                         receipt.resource,
                         names.stable(name)
                     );
-                    let rejected = act(&receipt.client, text.trim_end().to_owned());
-                    acts.push(Operation { is_server_error: *code >= 500, ..rejected });
+                    let rejected = new_op(&receipt.client, text.trim_end().to_owned());
+                    ops.push(Operation { is_server_error: *code >= 500, ..rejected });
                 }
             }
             _ => {}
         }
     }
-    acts
+    ops
 }
 
 /// Marks the operations that one run has more often than the other. Among identical ones, marks those that
 /// are surplus by the time of the user's next step.
 pub(super) fn mark_extra(own: &mut [Operation], other: &[Operation]) {
-    let index = |acts: &[Operation]| {
+    let index = |ops: &[Operation]| {
         let mut by_signature = BTreeMap::<String, Vec<(usize, usize)>>::new();
         let mut steps = 0;
-        for (at, act) in acts.iter().enumerate() {
-            steps += usize::from(act.is_step);
-            by_signature.entry(act.signature.clone()).or_default().push((steps, at));
+        for (at, op) in ops.iter().enumerate() {
+            steps += usize::from(op.is_step);
+            by_signature.entry(op.signature.clone()).or_default().push((steps, at));
         }
         by_signature
     };

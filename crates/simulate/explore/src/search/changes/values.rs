@@ -19,6 +19,7 @@ pub(super) fn others(name: &str, meaning: Meaning, schema: &Value, value: &Value
         let others = schema["enum"].items().iter().filter(|it| *it != value && !it.is_empty());
         return others.take(ENUM_VALUES_MAX).map(|it| vec![it.clone()]).collect();
     }
+
     let numbers = |numbers: &[i64]| numbers.iter().copied().map(Value::from).collect::<Vec<_>>();
     let alternatives = match (meaning, value) {
         (Meaning::Switch | Meaning::Choice, _) => vec![(!value.bool()).into()],
@@ -52,6 +53,7 @@ pub(super) fn others(name: &str, meaning: Meaning, schema: &Value, value: &Value
         _ if schema.is_null() => Vec::new(),
         _ => vec![example(name, schema)],
     };
+
     vec![alternatives]
 }
 
