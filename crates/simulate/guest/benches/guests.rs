@@ -62,7 +62,7 @@ fn main() {
     let (copying, copy) = median(|| template.copy(&mut booted));
     let (resuming, mut running) = median(|| template.resume(&copy));
     let args = ["kube-controller-manager", "--master=http://api", "--secure-port=0", "--leader-elect=false"];
-    running.tell(&HostMessage::Start { draws: 1, args: &args.map(str::to_owned), environment: &[] });
+    running.send(&HostMessage::Start { draws: 1, args: &args.map(str::to_owned), environment: &[] });
     let mut now_ns = 1_000_000_000;
     running.step(now_ns, 0).expect("it starts");
     let (stepping, ()) = median(|| {

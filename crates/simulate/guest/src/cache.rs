@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_used_longest_ago_goes_first_and_what_is_damaged_is_not_loaded() {
+    fn cache_evicts_the_least_recently_used_and_skips_corrupt_files() {
         let directory = host::files::temporary_directory("test").unwrap();
         let cache = Cache::new(&Engine::default(), Some(directory.path()));
         for name in ["a", "b", "c"] {

@@ -38,6 +38,8 @@ struct Spec {
 impl FailedTests {
     pub(crate) fn read(&mut self, line: &str) {
         let text = line.trim();
+
+        // The output may be Ginkgo's, whose specs end at a separator, or that of `go test -v`.
         if line == SEPARATOR {
             self.spec = None;
         } else if let Some(spec) = &mut self.spec {

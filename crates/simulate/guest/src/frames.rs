@@ -53,7 +53,7 @@ pub enum HostMessage<'a> {
     Failed {
         id: u32,
         /// The error, worded as by Go's dialer.
-        why: &'a str,
+        message: &'a str,
     },
     /// Requests a path of the program, such as `/metrics`.
     Ask(&'a str),
@@ -141,6 +141,8 @@ impl HostMessage<'_> {
             Self::Serve { .. } => 7,
             Self::Failed { .. } => 8,
         };
+
+        // The length is filled in below, once the payload is written. It does not count these five bytes.
         out.extend([0, 0, 0, 0, kind]);
         let mut put = Encoder(out);
         match self {
@@ -170,9 +172,9 @@ impl HostMessage<'_> {
             }
             Self::End { id } | Self::Lost { id } => put.number(*id),
             Self::Ask(path) => put.text(path),
-            Self::Failed { id, why } => {
+            Self::Failed { id, message } => {
                 put.number(*id);
-                put.text(why);
+                put.text(message);
             }
             Self::Serve { id, port, target, body } => {
                 put.number(*id);
@@ -181,6 +183,7 @@ impl HostMessage<'_> {
                 put.text(body);
             }
         }
+
         let length = (out.len() - begin - 5) as u32;
         out[begin..begin + 4].copy_from_slice(&length.to_le_bytes());
     }
@@ -204,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_that_is_cut_anywhere_is_refused() {
+    fn a_truncated_message_is_rejected() {
         let mut whole = vec![1, 7, 0, 0, 0];
         for part in ["GET", "/api"] {
             Encoder(&mut whole).text(part);
@@ -223,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_says_its_length() {
+    fn a_frame_starts_with_its_length() {
         let mut out = Vec::new();
         HostMessage::Idle.write(&mut out);
         HostMessage::Body { id: 3, bytes: b"ab" }.write(&mut out);

@@ -62,7 +62,7 @@ pub(crate) struct Host {
     /// The time of its next timer.
     pub(crate) deadline_ns: Option<u64>,
     /// The messages that it sent in the current step, with their times.
-    pub(crate) said: Vec<(u64, GuestMessage)>,
+    pub(crate) messages: Vec<(u64, GuestMessage)>,
     /// A digest of all its output.
     pub(crate) digest: u64,
     pub(crate) unfinished_line: Vec<u8>,
@@ -186,6 +186,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     let code = guest.code.clone();
     linker
         .func_wrap(LOAD.0, LOAD.1, move |caller: Context<'_>, slot: i32| load(caller, &code, slot as u32))?;
+
     // Stub every WASI import first. The definitions below shadow the supported ones.
     linker.allow_shadowing(true);
     for import in module.imports().filter(|import| import.module() == WASI) {
@@ -195,6 +196,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
             linker.func_new(WASI, import.name(), ty, move |_, _, given| refuse(&results, given, error))?;
         }
     }
+
     linker.func_wrap("seaworthy", "send", send)?;
     linker.func_wrap(WASI, "clock_time_get", clock_time_get)?;
     linker.func_wrap(WASI, "poll_oneoff", poll_oneoff)?;
@@ -206,6 +208,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
     // There is no other thread to yield to, and time advances with every instruction.
     linker.func_wrap(WASI, "sched_yield", || i32::from(ERRNO_SUCCESS))?;
     linker.func_wrap(WASI, "fd_fdstat_set_flags", |_: i32, _: i32| i32::from(ERRNO_SUCCESS))?;
+
     for (which, (sizes, list)) in
         [("args_sizes_get", "args_get"), ("environ_sizes_get", "environ_get")].into_iter().enumerate()
     {
@@ -228,6 +231,7 @@ pub(crate) fn linker(guest: &Guest) -> wasmtime::Result<Linker<Host>> {
             wasmtime::Result::Ok(i32::from(ERRNO_SUCCESS))
         })?;
     }
+
     wasi_files::add(&mut linker)?;
     Ok(linker)
 }
@@ -264,7 +268,7 @@ fn send(mut caller: Context<'_>, at: i32, length: i32) -> wasmtime::Result<()> {
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
     let message = part(bytes, at, length)?;
     host.fold(message);
-    host.said.push((now, GuestMessage::read(message).map_err(wasmtime::Error::new)?));
+    host.messages.push((now, GuestMessage::read(message).map_err(wasmtime::Error::new)?));
     Ok(())
 }
 
@@ -369,25 +373,28 @@ fn poll_oneoff(
     let now = elapsed(&caller);
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
+
     let mut alarm = None::<(u64, [u8; 8])>;
     let mut reader = None::<[u8; 8]>;
+    // A WASI `subscription` has its user data at offset 0, its tag at 8, a descriptor at 16 and a timeout at 24.
     for n in 0..count.max(0) as usize {
         let at = subscriptions as u32 as usize + n * SUBSCRIPTION_BYTES;
         let subscription: [u8; SUBSCRIPTION_BYTES] =
             part(bytes, at as i32, SUBSCRIPTION_BYTES as i32)?.try_into().expect("this long");
-        let name: [u8; 8] = subscription[..8].try_into().expect("eight bytes");
+        let user_data: [u8; 8] = subscription[..8].try_into().expect("eight bytes");
         match subscription[8] {
             EVENT_CLOCK => {
                 let timeout = u64::from_le_bytes(subscription[24..32].try_into().expect("eight bytes"));
                 if alarm.is_none_or(|(earliest, _)| timeout < earliest) {
-                    alarm = Some((timeout, name));
+                    alarm = Some((timeout, user_data));
                 }
             }
-            EVENT_READ if u32_at(&subscription, 16)? == SIMULATION as u32 => reader = Some(name),
+            EVENT_READ if u32_at(&subscription, 16)? == SIMULATION as u32 => reader = Some(user_data),
             _ => {}
         }
     }
-    let (name, kind) = match (reader, alarm) {
+
+    let (user_data, kind) = match (reader, alarm) {
         (Some(reader), _) if !host.inbox.is_empty() => (reader, EVENT_READ),
         // A zero timeout only polls.
         (_, Some((0, alarm))) => (alarm, EVENT_CLOCK),
@@ -406,8 +413,10 @@ fn poll_oneoff(
         }
         (None, None) => return Err(wasmtime::Error::msg("the guest waits for nothing, for ever")),
     };
+
+    // A WASI `event` has its user data at offset 0, its type at 10 and the number of readable bytes at 16.
     let mut event = [0_u8; 32];
-    event[..8].copy_from_slice(&name);
+    event[..8].copy_from_slice(&user_data);
     event[10] = kind;
     event[16] = 1;
     put(bytes, events, event)?;

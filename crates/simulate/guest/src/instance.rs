@@ -57,7 +57,7 @@ pub enum Termination {
 #[derive(Clone, Debug, Default)]
 pub struct Step {
     /// The messages that it sent, with the nanoseconds since the start of the step.
-    pub said: Vec<(u64, GuestMessage)>,
+    pub messages: Vec<(u64, GuestMessage)>,
     /// The lines it logged.
     pub lines: Vec<String>,
     /// The virtual time that its instructions took.
@@ -237,14 +237,14 @@ impl Template {
 
 impl RunningGuest {
     /// Queues a message for the guest's next step.
-    pub fn tell(&mut self, frame: &HostMessage<'_>) {
+    pub fn send(&mut self, frame: &HostMessage<'_>) {
         let mut bytes = Vec::new();
         frame.write(&mut bytes);
-        self.tell_bytes(&bytes);
+        self.send_bytes(&bytes);
     }
 
     /// Queues messages that are already encoded.
-    pub(crate) fn tell_bytes(&mut self, frames: &[u8]) {
+    pub(crate) fn send_bytes(&mut self, frames: &[u8]) {
         self.store.data_mut().inbox.extend(frames);
     }
 
@@ -264,7 +264,7 @@ impl RunningGuest {
         let host = self.store.data_mut();
         assert!(host.is_idle && host.inbox.is_empty(), "a step ends when there is nothing left to do");
         Ok(Step {
-            said: std::mem::take(&mut host.said),
+            messages: std::mem::take(&mut host.messages),
             lines: std::mem::take(&mut host.lines),
             busy_ns,
             deadline_ns: host.deadline_ns,
@@ -291,12 +291,12 @@ impl RunningGuest {
     /// Requests a path such as `/metrics` from the program; `None` if it does not serve that path or has
     /// terminated.
     pub fn ask(&mut self, path: &str) -> Option<String> {
-        self.tell(&HostMessage::Ask(path));
+        self.send(&HostMessage::Ask(path));
         let host = self.store.data();
         let now_ns = host.began_ns;
         let wall_offset_ns = host.wall_offset_ns;
         let step = self.step(now_ns, wall_offset_ns).ok()?;
-        step.said.into_iter().find_map(|(_, said)| match said {
+        step.messages.into_iter().find_map(|(_, message)| match message {
             GuestMessage::Answer(text) => Some(text),
             _ => None,
         })

@@ -64,6 +64,7 @@ fn build_in(
     for component in Component::ALL {
         write(&module.join(component.name()).join("main.go"), main_source(component))?;
     }
+
     if release == PINNED {
         write(&module.join("go.mod"), MODULE)?;
         write(&module.join("go.sum"), SUMS)?;
@@ -73,6 +74,8 @@ fn build_in(
         // This also records the indirect requirements and checksums.
         Go::in_directory(&module).run(&["list", "-mod=mod", "-deps", "./..."])?;
     }
+
+    // Kubernetes gets its own version from linker flags.
     let mut flags = Vec::new();
     for package in ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"] {
         for (name, value) in [
@@ -84,6 +87,7 @@ fn build_in(
             flags.push(format!("-X {package}.{name}={value}"));
         }
     }
+
     let directory = library.release(release);
     fs::create_dir_all(&directory).map_err(|source| BuildError::File { path: directory.clone(), source })?;
     for component in Component::ALL {

@@ -17,7 +17,9 @@ use wasm_encoder::{
     GlobalType, ImportSection, MemoryType, Module, RawSection, SectionId, TableSection, TableType,
     TypeSection, ValType,
 };
-use wasmparser::{ElementItems, ElementKind, ExternalKind, Operator, Parser, Payload, TypeRef};
+use wasmparser::{
+    ElementItems, ElementKind, ElementSectionReader, ExternalKind, Operator, Parser, Payload, TypeRef,
+};
 
 /// The name prefix of the core's exports that parts import. A number follows.
 pub(crate) const LINK: &str = "seaworthy_link_";
@@ -71,6 +73,7 @@ impl Parts {
         let mut tables = Vec::new();
         let mut memories = Vec::new();
         let mut sections = BTreeMap::new();
+
         for payload in Parser::new(0).parse_all(&bytes) {
             let payload = payload.map_err(malformed)?;
             match &payload {
@@ -112,23 +115,7 @@ impl Parts {
                         exports.push((export.name.to_owned(), export.kind, export.index));
                     }
                 }
-                Payload::ElementSection(section) => {
-                    for element in section.clone() {
-                        let element = element.map_err(malformed)?;
-                        let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
-                            (&element.kind, &element.items)
-                        else {
-                            return Err(WasmError::UnsupportedElementSegment);
-                        };
-                        let Ok(Operator::I32Const { value }) = offset_expr.get_operators_reader().read()
-                        else {
-                            return Err(WasmError::NonConstantTableOffset);
-                        };
-                        for (slot, function) in (value as u32..).zip(functions.clone()) {
-                            slots.insert(function.map_err(malformed)?, slot);
-                        }
-                    }
-                }
+                Payload::ElementSection(section) => read_table_slots(section, &mut slots)?,
                 Payload::CodeSectionEntry(body) => bodies.push(body.range()),
                 Payload::StartSection { .. } => return Err(WasmError::StartFunction),
                 _ => {}
@@ -137,9 +124,11 @@ impl Parts {
                 sections.insert(id, range);
             }
         }
+
         let (&[mut table], &[memory]) = (&tables[..], &memories[..]) else {
             return Err(WasmError::MemoryOrTableCount);
         };
+
         let count = hosts.len() as u32;
         // A function that is only called directly has no slot yet, and needs one now.
         let mut own = Vec::with_capacity(bodies.len());
@@ -151,6 +140,7 @@ impl Parts {
             own.push(DefinedFunction { ty, body, slot });
         }
         table.maximum = table.maximum.map(|maximum| maximum.max(table.minimum));
+
         let mut used = own.iter().map(|own| own.ty).chain(hosts.iter().map(|host| host.2));
         let mut exported = exports.iter().filter(|export| export.1 == ExternalKind::Func);
         if used.any(|ty| ty as usize >= types.len())
@@ -158,6 +148,7 @@ impl Parts {
         {
             return Err(WasmError::IndexOutOfRange);
         }
+
         let parts = divide(&own);
         Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })
     }
@@ -211,6 +202,7 @@ impl Parts {
             imports.import(module, name, EntityType::Function(*ty));
         }
         imports.import(LOAD.0, LOAD.1, EntityType::Function(self.types.len() as u32));
+
         let mut functions = FunctionSection::new();
         let mut code = CodeSection::new();
         let mut exports = ExportSection::new();
@@ -236,24 +228,28 @@ impl Parts {
                 _ => {}
             }
         }
+
         for (number, (kind, index)) in self.links().enumerate() {
             exports.export(&format!("{LINK}{number}"), kind, index);
         }
+
         let mut tables = TableSection::new();
         tables.table(self.table);
         let mut module = Module::new();
         module.section(&self.types()).section(&imports).section(&functions).section(&tables);
-        let as_it_is = |module: &mut Module, id: SectionId| {
+        let copy_section = |module: &mut Module, id: SectionId| {
             if let Some(range) = self.sections.get(&(id as u8)) {
                 module.section(&RawSection { id: id as u8, data: &self.bytes[range.clone()] });
             }
         };
-        as_it_is(&mut module, SectionId::Memory);
-        as_it_is(&mut module, SectionId::Global);
+
+        // WebAssembly prescribes the order of the sections.
+        copy_section(&mut module, SectionId::Memory);
+        copy_section(&mut module, SectionId::Global);
         module.section(&exports);
-        as_it_is(&mut module, SectionId::DataCount);
+        copy_section(&mut module, SectionId::DataCount);
         module.section(&code);
-        as_it_is(&mut module, SectionId::Data);
+        copy_section(&mut module, SectionId::Data);
         module.finish()
     }
 }
@@ -271,6 +267,29 @@ fn trampoline(ty: u32, given: usize, load: u32) -> Function {
     }
     code.return_call_indirect(0, ty).end();
     function
+}
+
+/// Records the table slot of each function that an element section lists.
+fn read_table_slots(
+    section: &ElementSectionReader<'_>,
+    slots: &mut BTreeMap<u32, u32>,
+) -> Result<(), WasmError> {
+    for element in section.clone() {
+        let element = element.map_err(malformed)?;
+        let (ElementKind::Active { offset_expr, .. }, ElementItems::Functions(functions)) =
+            (&element.kind, &element.items)
+        else {
+            return Err(WasmError::UnsupportedElementSegment);
+        };
+        let Ok(Operator::I32Const { value }) = offset_expr.get_operators_reader().read() else {
+            return Err(WasmError::NonConstantTableOffset);
+        };
+
+        for (slot, function) in (value as u32..).zip(functions.clone()) {
+            slots.insert(function.map_err(malformed)?, slot);
+        }
+    }
+    Ok(())
 }
 
 /// Groups adjacent small functions into parts. A large function is a part by itself, so a change to the

@@ -80,23 +80,27 @@ impl Program for LoadedProgram {
         HostMessage::Start { draws, args: &self.arguments(&place.options), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
+
         // The metrics of a crashed process are lost with it.
-        let asked = Rc::downgrade(&actor);
-        let ask = move || asked.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
-        place.world.metrics_of_programs.borrow_mut().push(Box::new(ask));
+        let weak_actor = Rc::downgrade(&actor);
+        let read_metrics = move || weak_actor.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
+        place.world.metrics_of_programs.borrow_mut().push(Box::new(read_metrics));
         Box::pin(async move {
             if place.options.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
             }
+
             // Only Go tests must end.
             let mut tests = place.hosting.must_end.then(FailedTests::default);
             let TerminationWithLog { end, mut log, lines } =
                 run(&ctx, &actor, &place, &mailbox, &mut tests).await;
             ctx.trace("guest-end", &process, || end.to_string());
+
             // A component that lost its Lease exits by design, and is restarted (`leaderElectAndRun`
             // upstream).
             let lost_lease =
                 place.options.elect && log.iter().rev().take(3).any(|line| line.contains(LOST_LEASE));
+
             let panic = lines.iter().position(|line| is_panic(line));
             // A panic message precedes its stack trace, which may be longer than the tail of the log.
             if let Some(at) = panic.filter(|at| lines.len() - at > log.len()) {
@@ -107,15 +111,17 @@ impl Program for LoadedProgram {
             if !reasons.is_empty() {
                 log = if is_crash { [reasons, log].concat() } else { reasons };
             }
+
             let stub = panic.and_then(|at| lines[at].strip_prefix("fatal error: "));
-            let stub = stub.filter(|why| why.starts_with(ProgramFailure::STUB_CALLED));
+            let stub = stub.filter(|reason| reason.starts_with(ProgramFailure::STUB_CALLED));
             if stub.is_some() {
                 log.retain(|line| !line.is_empty() && !line.contains(ProgramFailure::STUB_CALLED));
             }
+
             let failure = (end != Termination::Exited(0) && !lost_lease).then(|| {
                 let process = process.to_string();
-                let why = stub.map_or_else(|| end.to_string(), str::to_owned);
-                ProgramFailure { process, at: ctx.now(), why, log, is_crash }
+                let reason = stub.map_or_else(|| end.to_string(), str::to_owned);
+                ProgramFailure { process, at: ctx.now(), why: reason, log, is_crash }
             });
             place.end(&ctx, failure);
             ctx.exit(&end.to_string()).await;
@@ -141,7 +147,7 @@ async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
         ctx.spawn("question", async move {
             let Ok(question) = connection.recv().await else { return };
             let WebhookRequest { port, target, body } = question.take();
-            mailbox.asked.borrow_mut().insert(id, connection);
+            mailbox.webhook_calls.borrow_mut().insert(id, connection);
             mailbox.put(&HostMessage::Serve { id, port, target: &target, body: &body });
         });
     }
@@ -152,22 +158,22 @@ struct Mailbox {
     /// The user that it authenticates as.
     user: User,
     /// The connections that wait for a webhook response.
-    asked: RefCell<BTreeMap<u32, Connection>>,
+    webhook_calls: RefCell<BTreeMap<u32, Connection>>,
     frames: RefCell<Vec<u8>>,
     /// The number of queued events of each watch.
     events: RefCell<BTreeMap<u64, u64>>,
-    came: Notify,
+    input_ready: Notify,
 }
 
 impl Mailbox {
     fn of(user: User) -> Self {
-        let (frames, events, asked, came) = Default::default();
-        Self { user, asked, frames, events, came }
+        let (frames, events, webhook_calls, input_ready) = Default::default();
+        Self { user, webhook_calls, frames, events, input_ready }
     }
 
     fn put(&self, frame: &HostMessage<'_>) {
         frame.write(&mut self.frames.borrow_mut());
-        self.came.notify_one();
+        self.input_ready.notify_one();
     }
 }
 
@@ -185,6 +191,7 @@ async fn run(
         for (id, events) in mailbox.events.take() {
             place.client.grant(id, events);
         }
+
         let began = ctx.now();
         let began_ns = nanoseconds(began);
         let outcome = guest.borrow_mut().step(&frames, began_ns, ctx.wall() - began_ns.cast_signed());
@@ -194,6 +201,7 @@ async fn run(
                 tests.read(line);
             }
         }
+
         let step = match outcome {
             Ok(step) => step,
             Err(ended) => {
@@ -202,23 +210,26 @@ async fn run(
             }
         };
         log(ctx, place, &step.lines);
-        if !step.said.is_empty() {
+
+        if !step.messages.is_empty() {
             ctx.trace("guest-said", &format!("{process} {:016x}", guest.borrow().digest()), String::new);
         }
-        for (at_ns, said) in step.said {
+        // Each message takes effect at the simulated time at which the guest sent it.
+        for (at_ns, message) in step.messages {
             ctx.sleep_until(began + Duration::from_nanos(at_ns)).await;
-            carry_out(ctx, said, place, mailbox);
+            handle_message(ctx, message, place, mailbox);
         }
+
         ctx.sleep_until(began + Duration::from_nanos(step.busy_ns)).await;
         if !mailbox.frames.borrow().is_empty() {
             continue;
         }
         match step.deadline_ns {
-            None => mailbox.came.notified().await,
+            None => mailbox.input_ready.notified().await,
             Some(at_ns) => {
                 let left = Duration::from_nanos(at_ns.saturating_sub(nanoseconds(ctx.now())));
                 // A timeout only means that the guest's timer is due.
-                let _ = ctx.timeout(left, mailbox.came.notified()).await;
+                let _ = ctx.timeout(left, mailbox.input_ready.notified()).await;
             }
         }
     }
@@ -234,11 +245,11 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     let mut failures = place.world.failures.borrow_mut();
     if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
     {
-        let why = "the controller panicked and recovered".to_owned();
+        let reason = "the controller panicked and recovered".to_owned();
         failures.push(ProgramFailure {
             process,
             at: ctx.now(),
-            why,
+            why: reason,
             log: vec![line.clone()],
             is_crash: true,
         });
@@ -262,15 +273,15 @@ fn nanoseconds(now: Instant) -> u64 {
     u64::try_from(now.elapsed().as_nanos()).unwrap_or(u64::MAX - 1) + 1
 }
 
-fn carry_out(ctx: &Ctx, said: GuestMessage, place: &ProgramContext, mailbox: &Rc<Mailbox>) {
-    match said {
+fn handle_message(ctx: &Ctx, message: GuestMessage, place: &ProgramContext, mailbox: &Rc<Mailbox>) {
+    match message {
         GuestMessage::Cancel { id } => place.client.cancel(u64::from(id)),
         // The caller of `ask` has already received it.
         GuestMessage::Answer(_) => {}
         GuestMessage::Served { id, code, body } => {
-            let asked = mailbox.asked.borrow_mut().remove(&id);
+            let waiting = mailbox.webhook_calls.borrow_mut().remove(&id);
             // The caller may have given up.
-            let _ = asked.map(|connection| connection.send(WebhookResponse(code, body), "webhook"));
+            let _ = waiting.map(|connection| connection.send(WebhookResponse(code, body), "webhook"));
         }
         GuestMessage::Request { id, request } if !is_for_api(&request) => {
             let ctx = ctx.clone();
@@ -278,46 +289,51 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &ProgramContext, mailbox: &Rc
             let mailbox = mailbox.clone();
             ctx.clone().spawn("http", browse(ctx, world, id, request, mailbox));
         }
-        GuestMessage::Request { id, mut request } => {
-            let asked = (Text::from(&*ctx.process_name()), described(&request));
-            *place.world.program_requests.borrow_mut().entry(asked).or_default() += 1;
-            request.certificate_user = Some(mailbox.user.clone());
-            let ctx = ctx.clone();
-            let mailbox = mailbox.clone();
-            let method = request.method.clone();
-            let target = request.target.clone();
-            let sent = HttpRequest { method, target, ..HttpRequest::default() };
-            let world = place.options.component.is_none().then(|| place.world.clone());
-            let mut form = EventEncoder::default();
-            let listener = move |heard: controlplane::HttpEvent| match heard {
-                controlplane::HttpEvent::Response(response) => {
-                    if let Some(world) = &world {
-                        world.program_received(&ctx, &sent, &response);
-                    }
-                    let HttpResponse { code, headers, body } = *response;
-                    mailbox.put(&HostMessage::Head { id, code, headers: &headers });
-                    if let Some(wanted) = body.events() {
-                        form = wanted.clone();
-                    } else {
-                        mailbox.put(&HostMessage::Body { id, bytes: &body.into_bytes() });
-                        mailbox.put(&HostMessage::End { id });
-                    }
-                }
-                controlplane::HttpEvent::Event(event) => {
-                    let mut bytes = form.write(&event, Time::from_nanos(ctx.wall()));
-                    if matches!(form, EventEncoder::Channels) {
-                        // Chunks are length-prefixed, because frames are concatenated.
-                        bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
-                    }
-                    *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
-                    mailbox.put(&HostMessage::Body { id, bytes: &bytes });
-                }
-                controlplane::HttpEvent::End => mailbox.put(&HostMessage::End { id }),
-                controlplane::HttpEvent::Lost => mailbox.put(&HostMessage::Lost { id }),
-            };
-            place.client.send_request(u64::from(id), request, Box::new(listener));
-        }
+        GuestMessage::Request { id, request } => send_to_api(ctx, id, request, place, mailbox),
     }
+}
+
+/// Sends a guest's request to the API server, and queues the response and its events for the guest.
+fn send_to_api(ctx: &Ctx, id: u32, mut request: HttpRequest, place: &ProgramContext, mailbox: &Rc<Mailbox>) {
+    let counter_key = (Text::from(&*ctx.process_name()), described(&request));
+    *place.world.program_requests.borrow_mut().entry(counter_key).or_default() += 1;
+    request.certificate_user = Some(mailbox.user.clone());
+
+    let ctx = ctx.clone();
+    let mailbox = mailbox.clone();
+    let method = request.method.clone();
+    let target = request.target.clone();
+    let sent = HttpRequest { method, target, ..HttpRequest::default() };
+    let world = place.options.component.is_none().then(|| place.world.clone());
+
+    let mut encoder = EventEncoder::default();
+    let listener = move |received: controlplane::HttpEvent| match received {
+        controlplane::HttpEvent::Response(response) => {
+            if let Some(world) = &world {
+                world.program_received(&ctx, &sent, &response);
+            }
+            let HttpResponse { code, headers, body } = *response;
+            mailbox.put(&HostMessage::Head { id, code, headers: &headers });
+            if let Some(wanted) = body.events() {
+                encoder = wanted.clone();
+            } else {
+                mailbox.put(&HostMessage::Body { id, bytes: &body.into_bytes() });
+                mailbox.put(&HostMessage::End { id });
+            }
+        }
+        controlplane::HttpEvent::Event(event) => {
+            let mut bytes = encoder.write(&event, Time::from_nanos(ctx.wall()));
+            if matches!(encoder, EventEncoder::Channels) {
+                // Chunks are length-prefixed, because frames are concatenated.
+                bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
+            }
+            *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
+            mailbox.put(&HostMessage::Body { id, bytes: &bytes });
+        }
+        controlplane::HttpEvent::End => mailbox.put(&HostMessage::End { id }),
+        controlplane::HttpEvent::Lost => mailbox.put(&HostMessage::Lost { id }),
+    };
+    place.client.send_request(u64::from(id), request, Box::new(listener));
 }
 
 /// Describes a request without object names: `PUT /apis/apps/v1/deployments/status`.
@@ -354,6 +370,6 @@ async fn browse(ctx: Ctx, world: Rc<World>, id: u32, request: HttpRequest, mailb
             mailbox.put(&HostMessage::Body { id, bytes: body.as_bytes() });
             mailbox.put(&HostMessage::End { id });
         }
-        Err(error) => mailbox.put(&HostMessage::Failed { id, why: &error.to_string() }),
+        Err(error) => mailbox.put(&HostMessage::Failed { id, message: &error.to_string() }),
     }
 }

@@ -5,10 +5,11 @@
 //! new, the guest is restored from the latest snapshot and executes the steps since then. It takes snapshots on the
 //! way, because two runs have now needed these steps. Models are cheap enough to run again.
 
+use crate::code::lock;
 use crate::instance::{RunningGuest, Snapshot, Step, Template, Termination};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// The memory for the recorded steps and for the snapshots of one program.
 const STEPS_BYTES_MAX: usize = 256 << 20;
@@ -44,7 +45,7 @@ struct RecordedStep {
 
 impl RecordedStep {
     fn bytes(&self) -> usize {
-        let items = self.outcome.as_ref().map_or(0, |step| step.said.len() + step.lines.len());
+        let items = self.outcome.as_ref().map_or(0, |step| step.messages.len() + step.lines.len());
         size_of::<Self>() + items * ITEM_BYTES
     }
 
@@ -95,10 +96,6 @@ impl<T> Recent<T> {
         self.young_bytes += bytes;
         self.young.insert(key, (entry, bytes));
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One incarnation of a guest, which executes only the steps that are not recorded.
@@ -228,7 +225,7 @@ impl Drop for GuestExecutor {
 }
 
 fn execute(running: &mut RunningGuest, input: &Input) -> Result<Step, TerminationWithLog> {
-    running.tell_bytes(&input.frames);
+    running.send_bytes(&input.frames);
     running.step(input.now_ns, input.wall_offset_ns).map_err(|end| TerminationWithLog {
         end,
         lines: running.take_lines(),

@@ -13,14 +13,14 @@ const REGULAR_FILE: u8 = 4;
 fn answer<T>(
     caller: &mut Context<'_>,
     done: Result<T, Errno>,
-    tell: impl FnOnce(&mut [u8], T) -> wasmtime::Result<()>,
+    write_result: impl FnOnce(&mut [u8], T) -> wasmtime::Result<()>,
 ) -> wasmtime::Result<i32> {
     let found = match done {
         Ok(found) => found,
         Err(refused) => return Ok(i32::from(refused as u16)),
     };
     let memory = memory(caller)?;
-    tell(memory.data_mut(caller), found).map(|()| 0)
+    write_result(memory.data_mut(caller), found).map(|()| 0)
 }
 
 /// Performs a file operation on a path in guest memory.
@@ -54,11 +54,13 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.func_wrap(WASI, "fd_prestat_dir_name", |mut caller: Context<'_>, _: i32, at: i32, _: i32| {
         answer(&mut caller, Ok(()), |bytes, ()| put(bytes, at, *b"/"))
     })?;
+
     linker.func_wrap(WASI, "path_open", path_open)?;
     linker.func_wrap(WASI, "fd_close", |mut caller: Context<'_>, fd: i32| {
         let done = caller.data_mut().files.close(fd);
         answer(&mut caller, done, |_, ()| Ok(()))
     })?;
+
     linker.func_wrap(WASI, "fd_filestat_get", |mut caller: Context<'_>, fd: i32, at: i32| {
         let about = caller.data().files.about_open(fd);
         answer(&mut caller, about, |bytes, about| put_stat(bytes, at, about))
@@ -71,6 +73,7 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
             answer(&mut caller, about, |bytes, about| put_stat(bytes, at, about))
         },
     )?;
+
     linker.func_wrap(
         WASI,
         "fd_pread",
@@ -93,11 +96,13 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
             answer(&mut caller, place, |bytes, place| put(bytes, at, place.to_le_bytes()))
         },
     )?;
+
     linker.func_wrap(WASI, "fd_filestat_set_size", |mut caller: Context<'_>, fd: i32, size: i64| {
         let done = caller.data_mut().files.resize(fd, size as u64);
         answer(&mut caller, done, |_, ()| Ok(()))
     })?;
     linker.func_wrap(WASI, "fd_sync", |_: i32| 0_i32)?;
+
     linker.func_wrap(WASI, "fd_readdir", fd_readdir)?;
     for (name, act) in [
         ("path_create_directory", (|files, path| files.make_directory(path)) as fn(&mut Files, &str) -> _),
@@ -118,6 +123,7 @@ pub(crate) fn add(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
             answer(&mut caller, done, |_, ()| Ok(()))
         },
     )?;
+
     Ok(())
 }
 

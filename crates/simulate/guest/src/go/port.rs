@@ -69,6 +69,7 @@ pub(super) fn run(
     for (name, text) in SOURCES {
         write(&directory.join(name), text)?;
     }
+
     let environment: Vec<String> =
         go.environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let request = json!({
@@ -76,6 +77,7 @@ pub(super) fn run(
         "Environment": environment, "Overlay": overlay, "Generated": generated, "Cache": program.checked,
     });
     write(&directory.join("request.json"), &request.to_string())?;
+
     // Go caches the executable.
     go.for_host(&directory)?.run(&["run", "-trimpath", ".", "request.json", "response.json"])?;
     let path = directory.join("response.json");
@@ -85,6 +87,7 @@ pub(super) fn run(
     if !problems.is_empty() {
         return Err(BuildError::Unported(problems));
     }
+
     let mut ported = Ported {
         packages: texts(&response["Packages"]),
         repairs: Vec::new(),
@@ -101,6 +104,7 @@ pub(super) fn run(
             .repairs
             .push(Repair { package: text(&repair["Package"]).into(), stubs: texts(&repair["Stubs"]) });
     }
+
     Ok(ported)
 }
 

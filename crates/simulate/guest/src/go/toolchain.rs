@@ -105,8 +105,8 @@ impl Go {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
         let command = arguments.first().copied().unwrap_or_default().to_owned();
-        let said = [output.stderr, output.stdout].concat();
-        Err(BuildError::Go { command, output: String::from_utf8_lossy(&said).trim_end().to_owned() })
+        let printed = [output.stderr, output.stdout].concat();
+        Err(BuildError::Go { command, output: String::from_utf8_lossy(&printed).trim_end().to_owned() })
     }
 }
 

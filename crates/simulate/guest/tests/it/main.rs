@@ -64,7 +64,7 @@ fn start(template: &Template, what: &str, seed: u64) -> RunningGuest {
         template.copy(&mut template.boot(&Container::named(what)).expect("it gets as far as its start"));
     let mut running = template.resume(&booted);
     running.seed(seed);
-    running.tell(&HostMessage::Start { draws: seed as u32 * 7, args: &[what.to_owned()], environment: &[] });
+    running.send(&HostMessage::Start { draws: seed as u32 * 7, args: &[what.to_owned()], environment: &[] });
     running
 }
 
@@ -106,7 +106,7 @@ fn a_seed_gives_the_same_run_and_another_seed_another() {
 }
 
 #[test]
-fn a_copy_at_rest_goes_on_as_the_original_does() {
+fn a_copy_of_an_idle_guest_behaves_like_the_original() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
     let mut original = start(&template, "order", 3);
@@ -130,7 +130,7 @@ fn a_request_during_package_initialization_fails_instead_of_blocking() {
 }
 
 #[test]
-fn a_program_that_hangs_or_panics_says_so_with_its_log() {
+fn a_hang_or_panic_is_reported_with_the_log() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
     let (end, _, _) = play(&mut start(&template, "hang", 1), 1);
@@ -170,7 +170,7 @@ fn in_cluster(
 }
 
 #[test]
-fn a_program_in_the_cluster_asks_and_watches_and_meets_faults() {
+fn a_program_in_the_cluster_sends_requests_watches_and_sees_faults() {
     let Some(program) = &*PROGRAM else { return };
     let program: Arc<dyn controlplane::Program> = Arc::new(load(program, Container::named("client")));
     let (lines, hash) = in_cluster(&program, None, SEED);
@@ -183,7 +183,7 @@ fn a_program_in_the_cluster_asks_and_watches_and_meets_faults() {
 }
 
 #[test]
-fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
+fn runs_with_a_shared_prefix_match_independent_runs() {
     let Some(program) = &*PROGRAM else { return };
     let environment = [("WHO".to_owned(), "me".to_owned())].into();
     let plain =
@@ -201,7 +201,7 @@ fn runs_that_share_their_past_go_on_as_if_each_had_run_it() {
 
 /// Unoptimized parts and optimized groups produce the same output in the same virtual time.
 #[test]
-fn nobody_can_tell_how_a_program_was_translated() {
+fn compilation_mode_does_not_change_a_run() {
     let Some(_) = &*PROGRAM else { return };
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
     let kept = directory.join("tiers");
@@ -227,7 +227,7 @@ fn nobody_can_tell_how_a_program_was_translated() {
 }
 
 #[test]
-fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
+fn a_changed_program_reuses_the_code_of_its_unchanged_functions() {
     let Some(_) = &*PROGRAM else { return };
     let directory = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
     let _ = std::fs::remove_dir_all(directory);
@@ -282,10 +282,10 @@ fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec
 fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
     let Some((mut cluster, logged)) = hosted("serve", Hosting::default(), 1) else { return };
     assert_eq!(logged, ["ahoy pod-1 Europe/Berlin"]);
-    let heard = Rc::new(RefCell::new(None));
-    let told = heard.clone();
+    let response = Rc::new(RefCell::new(None));
+    let response_slot = response.clone();
     cluster.user("asker", move |ctx, _| {
-        let told = told.clone();
+        let response_slot = response_slot.clone();
         async move {
             let connection = ctx.connect("hosted", SERVING).await.expect("it serves");
             let began = ctx.now();
@@ -293,17 +293,17 @@ fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
                 WebhookRequest { port: 9443, target: "/greet".to_owned(), body: "hello".to_owned() };
             connection.send(question, "webhook").expect("it hears");
             let WebhookResponse(code, body) = connection.recv().await.expect("it answers").take();
-            *told.borrow_mut() =
+            *response_slot.borrow_mut() =
                 Some((code, body, ctx.now().elapsed().as_secs() - began.elapsed().as_secs()));
         }
     });
     cluster.sim.run_until(Instant::from_secs(10));
-    assert_eq!(heard.take(), Some((200, "hello to you".to_owned(), 1)));
+    assert_eq!(response.take(), Some((200, "hello to you".to_owned(), 1)));
 }
 
 /// A program that exits is restarted with backoff, and each crash is recorded.
 #[test]
-fn a_program_that_ends_is_started_again_as_in_a_deployment() {
+fn a_program_that_exits_is_restarted_as_in_a_deployment() {
     let hosting =
         Hosting { is_restarted: true, start_at: std::time::Duration::from_secs(5), ..Hosting::default() };
     let Some((cluster, _)) = hosted("panic", hosting, 60) else { return };
@@ -315,7 +315,7 @@ fn a_program_that_ends_is_started_again_as_in_a_deployment() {
 }
 
 #[test]
-fn a_panic_is_told_however_long_its_stack_and_though_the_program_goes_on() {
+fn a_panic_is_reported_despite_a_long_stack_or_a_recovery() {
     for (command, reason) in [("deep", "panic: at the bottom"), ("recovered", "ERROR Observed a panic")] {
         let Some((cluster, logged)) =
             hosted(command, Hosting { is_restarted: true, ..Hosting::default() }, 1)
