@@ -152,6 +152,7 @@ fn choose_samples(
     // The files of a directory are among those of the repository, unless they are large.
     let distance = if options.manifests.is_dir() { usize::MAX } else { 1 };
     files.push(File { path: options.manifests.clone(), distance, objects: all.to_vec() });
+
     let known = || evidence.crds.iter().map(|crd| kind_of(crd).to_owned()).collect::<Vec<_>>();
     let mut chosen = Vec::new();
     for name in &options.kinds {
@@ -162,6 +163,7 @@ fn choose_samples(
             None => return Err(ScaffoldError::UnknownKind { kind: name.clone(), known: known() }),
         }
     }
+
     if options.kinds.is_empty() {
         let objects = || files.iter().flat_map(|file| &file.objects);
         let main =
@@ -173,6 +175,7 @@ fn choose_samples(
         }
         chosen.push(main);
     }
+
     let mut found = Vec::new();
     for crd in chosen {
         let objects =
@@ -186,6 +189,7 @@ fn choose_samples(
         let new: Vec<Value> = objects.into_iter().filter(is_new).collect();
         found.extend(new);
     }
+
     Ok(redacted(options, found, notes))
 }
 

@@ -75,7 +75,7 @@ fn webhook(old: &Value) -> Value {
 /// Moves the schema, the subresources and the columns into each version.
 fn crd(crd: &mut Value) {
     let mut take = |name| crd.remove(&["spec", name]).unwrap_or_default();
-    let [only, versions, schema, subresources, columns, preserves] = [
+    let [single_version, versions, schema, subresources, columns, preserves] = [
         "version",
         "versions",
         "validation",
@@ -85,10 +85,12 @@ fn crd(crd: &mut Value) {
     ]
     .map(&mut take);
     let versions = if versions.is_empty() {
-        value!([{"name": only, "served": true, "storage": true}])
+        value!([{"name": single_version, "served": true, "storage": true}])
     } else {
         versions
     };
+
+    // In v1beta1 the schema, subresources and columns may apply to all versions; in v1 each has its own.
     for mut version in versions.items().iter().cloned() {
         let schema = &version.get("schema").unwrap_or(&schema)["openAPIV3Schema"];
         let schema = structural::of_root(schema, preserves.as_bool().unwrap_or(true));
@@ -105,16 +107,20 @@ fn crd(crd: &mut Value) {
         version.set_or_omit(&["additionalPrinterColumns"], columns.collect::<Value>());
         crd.push(&["spec", "versions"], version);
     }
+
     default(crd, &["spec", "scope"], "Namespaced");
-    let reviews = crd.remove(&["spec", "conversion", "conversionReviewVersions"]);
+    let review_versions = crd.remove(&["spec", "conversion", "conversionReviewVersions"]);
     if let Some(client) = crd.remove(&["spec", "conversion", "webhookClientConfig"]) {
-        let reviews = reviews.unwrap_or_else(|| vec!["v1beta1"].into());
-        let webhook = value!({"clientConfig": client, "conversionReviewVersions": reviews});
+        let review_versions = review_versions.unwrap_or_else(|| vec!["v1beta1"].into());
+        let webhook = value!({"clientConfig": client, "conversionReviewVersions": review_versions});
         crd.set(&["spec", "conversion", "webhook"], webhook);
     }
+
+    // v1 rejects a CRD in one of Kubernetes' own groups unless it has this annotation.
     let group = format!(".{}", crd["spec"]["group"].str());
     if [".k8s.io", ".kubernetes.io"].iter().any(|protected| group.ends_with(protected)) {
         default(crd, &["metadata", "annotations", APPROVAL], "unapproved, converted from v1beta1");
     }
+
     crd.remove(&["status"]);
 }

@@ -48,21 +48,26 @@ fn convert(old: &Value, preserves: bool) -> Value {
     for keyword in UNSUPPORTED {
         new.remove(&[keyword]);
     }
+
     let types = |junctor: &str| old[junctor].items().iter().map(|it| it["type"].str()).collect::<Vec<_>>();
     let is_int_or_string = old[INT_OR_STRING].bool()
         || ["anyOf", "oneOf"]
             .iter()
             .any(|it| matches!(types(it)[..], ["integer", "string"] | ["string", "integer"]));
+
+    // In a structural schema, a junctor may validate values but not declare types or fields.
     for junctor in JUNCTORS {
         let parts = if junctor == "not" { std::slice::from_ref(&old[junctor]) } else { old[junctor].items() };
         if !parts.iter().all(has_only_value_checks) {
             new.remove(&[junctor]);
         }
     }
+
     if is_int_or_string {
         new.remove(&["type"]);
         return new.with(&[INT_OR_STRING], true);
     }
+
     let additional = new.remove(&["additionalProperties"]).filter(|it| it.as_map().is_some());
     let kind = match old["type"].str() {
         "" if !old["properties"].is_empty() || additional.is_some() => "object",
@@ -70,6 +75,7 @@ fn convert(old: &Value, preserves: bool) -> Value {
         given => given,
     };
     new.set_or_omit(&["type"], kind);
+
     for (name, property) in old["properties"].entries() {
         new.set(&["properties", name.as_str()], convert(property, preserves));
     }
@@ -81,6 +87,7 @@ fn convert(old: &Value, preserves: bool) -> Value {
         None if kind.is_empty() || kind == "object" && preserves => new.set(&[PRESERVE], true),
         None => {}
     }
+
     // Since Kubernetes 1.18, each key of a map list must be required or have a default.
     let is_always_set = |key: &Value| {
         old["items"]["required"].items().contains(key)
@@ -90,6 +97,7 @@ fn convert(old: &Value, preserves: bool) -> Value {
         new.remove(&["x-kubernetes-list-map-keys"]);
         new.remove(&["x-kubernetes-list-type"]);
     }
+
     new
 }
 
