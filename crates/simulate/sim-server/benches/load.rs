@@ -80,13 +80,13 @@ fn pod(index: usize) -> Value {
 const PODS_PATH: &str = "/api/v1/namespaces/default/pods";
 
 /// A server that is measured.
-struct KubeconfigFile {
+struct Target {
     name: String,
     address: SocketAddr,
     tls: TlsConnector,
 }
 
-impl KubeconfigFile {
+impl Target {
     async fn client(&self) -> Client {
         Client::connect(self.address, &self.tls, Protocol::Http2).await.with_token(Some(TOKEN))
     }
@@ -132,17 +132,18 @@ impl KubeconfigFile {
     /// Changes one object again and again while many watch; the times are those until each watcher was told.
     async fn fan_out(&self) -> Timing {
         let mut writer = self.client().await;
-        let (_, made) = writer
+        let (_, created) = writer
             .ask(
                 "POST",
                 "/api/v1/namespaces/default/configmaps",
                 Some(&value!({"metadata": {"name": "told"}})),
             )
             .await;
-        let revision = made["metadata"]["resourceVersion"].str().to_owned();
+        let revision = created["metadata"]["resourceVersion"].str().to_owned();
+
         let mut tasks = JoinSet::new();
         let (ready, mut opened) = tokio::sync::mpsc::unbounded_channel();
-        let (tell, told) = tokio::sync::watch::channel(Vec::<Instant>::new());
+        let (record_sent, sent_times) = tokio::sync::watch::channel(Vec::<Instant>::new());
         for _ in 0..WATCH_CONNECTIONS {
             let mut client = self.client().await;
             for _ in 0..WATCHERS / WATCH_CONNECTIONS {
@@ -150,37 +151,41 @@ impl KubeconfigFile {
                     format!("/api/v1/namespaces/default/configmaps?watch=true&resourceVersion={revision}");
                 let mut events = client.send("GET", &path, &[], "").await.expect("a watch").into_body();
                 let ready = ready.clone();
-                let told = told.clone();
+                let sent_times = sent_times.clone();
                 tasks.spawn(async move {
                     let _ = ready.send(());
-                    let mut each = Vec::with_capacity(CHANGES);
-                    while each.len() < CHANGES {
+                    let mut latencies = Vec::with_capacity(CHANGES);
+                    while latencies.len() < CHANGES {
                         let frame = events.frame().await.expect("the watch goes on").expect("a frame");
                         let arrived = Instant::now();
+                        // Each event is one line, and a frame may hold several.
                         let ends =
                             frame.data_ref().map_or(0, |data| data.split(|byte| *byte == b'\n').count() - 1);
                         for _ in 0..ends {
-                            let sent = told.borrow()[each.len()];
-                            each.push(arrived - sent);
+                            let sent = sent_times.borrow()[latencies.len()];
+                            latencies.push(arrived - sent);
                         }
                     }
-                    each
+                    latencies
                 });
             }
         }
+
         for _ in 0..WATCHERS {
             opened.recv().await.expect("every watch opens");
         }
+
         let began = Instant::now();
         for change in 0..CHANGES {
-            tell.send_modify(|times| times.push(Instant::now()));
+            record_sent.send_modify(|times| times.push(Instant::now()));
             let body = json::to_vec(&value!({"data": {"change": change.to_string()}}));
             let headers = [("content-type", "application/merge-patch+json")];
             let path = "/api/v1/namespaces/default/configmaps/told";
-            let answer = writer.send("PATCH", path, &headers, body).await.expect("an answer");
-            assert!(answer.status().is_success());
-            answer.into_body().collect().await.expect("whole");
+            let response = writer.send("PATCH", path, &headers, body).await.expect("an answer");
+            assert!(response.status().is_success());
+            response.into_body().collect().await.expect("whole");
         }
+
         let each = tasks.join_all().await.concat();
         Timing { each, all: began.elapsed() }
     }
@@ -198,7 +203,7 @@ fn list(_: usize) -> (&'static str, String, Vec<u8>) {
     ("GET", PODS_PATH.to_owned(), Vec::new())
 }
 
-async fn over_https(target: &KubeconfigFile) {
+async fn over_https(target: &Target) {
     let name = &target.name;
     target.measure(PODS, CLIENTS, create).await.row(name, "create a pod");
     target.measure(GETS, CLIENTS, get).await.row(name, "get a pod");
@@ -262,8 +267,7 @@ fn main() {
     if servers.is_empty() {
         let server = serve_here(runtime.handle());
         let tls = client::tls(&server.authority().certificate, Protocol::Http2, None);
-        let target =
-            KubeconfigFile { name: "seaworthy over HTTPS".to_owned(), address: server.address(), tls };
+        let target = Target { name: "seaworthy over HTTPS".to_owned(), address: server.address(), tls };
         runtime.block_on(over_https(&target));
         server.stop_handle().stop();
         server.until_stopped().expect("a good end");
@@ -274,7 +278,7 @@ fn main() {
         let address = SocketAddr::from(([127, 0, 0, 1], port.parse().expect("a port")));
         let tls =
             client::tls(&authority(&std::fs::read_to_string(file).expect("a file")), Protocol::Http2, None);
-        let target = KubeconfigFile { name: name.to_owned(), address, tls };
+        let target = Target { name: name.to_owned(), address, tls };
         runtime.block_on(over_https(&target));
     }
 }

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn tls_is_made_from_an_authority_that_was_kept() {
+    fn tls_can_be_configured_from_a_saved_ca() {
         let authority = CertificateAuthority::generate().expect("made");
         let tls = authority.tls(IpAddr::from([10, 0, 0, 7])).expect("a configuration");
         assert_eq!(tls.alpn_protocols[0], b"h2");

@@ -185,7 +185,7 @@ mod tests {
     use tokio::time::{Instant, sleep};
 
     #[test]
-    fn a_connection_is_idle_90_s_after_its_last_answer_ended() {
+    fn a_connection_is_idle_90_s_after_its_last_response_ended() {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime").block_on(async {
             let (requests, open) = watch::channel(0);

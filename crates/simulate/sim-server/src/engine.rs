@@ -123,7 +123,7 @@ impl Engine {
             }
         };
         *cluster.world.external_webhooks.borrow_mut() = Some(Box::new(ask));
-        let (registered, told) = oneshot::channel();
+        let (registered, on_registered) = oneshot::channel();
         let engine = Self {
             awaited: Some((cluster.nodes().to_vec(), registered)),
             cluster,
@@ -136,7 +136,7 @@ impl Engine {
             ahead: Duration::ZERO,
             passing: None,
         };
-        (engine, sender, told)
+        (engine, sender, on_registered)
     }
 
     /// Runs until it is stopped and has finished the open requests, or until all command senders are dropped.
@@ -249,8 +249,8 @@ impl Engine {
     /// timeout before it can respond. Time still advances for newer requests, which the webhook may depend
     /// on.
     fn waits_for_webhook(&self) -> bool {
-        let is_asked = !self.webhooks.waiting.borrow().is_empty();
-        is_asked && self.pending.borrow().last().copied() <= self.webhooks.newest_request.get()
+        let has_open_call = !self.webhooks.waiting.borrow().is_empty();
+        has_open_call && self.pending.borrow().last().copied() <= self.webhooks.newest_request.get()
     }
 
     /// Returns the clock of the first API server.
@@ -270,10 +270,12 @@ impl Engine {
                 self.pending.borrow_mut().insert(id);
                 let mut waiting =
                     Some(PendingRequest { answer, _counted: PendingGuard(self.pending.clone(), id) });
+
                 let mut events: Option<EventSender> = None;
                 let recent = self.recent.clone();
                 let clock = self.clock();
                 let has_responded = self.has_responded.clone();
+
                 let listener = move |event: HttpEvent| match event {
                     HttpEvent::Response(response) => {
                         let Some(waiting) = waiting.take() else { return };
@@ -299,6 +301,7 @@ impl Engine {
                         events = None;
                     }
                 };
+
                 self.gateway.send_request(id, &program, *request, Box::new(listener));
             }
             Command::Grant { id, events } => self.gateway.grant(id, events),

@@ -93,7 +93,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn watches_that_are_told_the_same_share_it() {
+    fn watches_share_identical_events() {
         let object = value!({"metadata": {"name": "a"}});
         let event = |kind| WatchEvent { kind, object: object.clone() };
         let now = Time::from_unix_seconds(1_790_000_000);

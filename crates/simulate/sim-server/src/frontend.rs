@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gzip_is_taken_by_those_who_say_so() {
+    fn gzip_follows_accept_encoding() {
         let takes = |value: &'static str| {
             let mut headers = HeaderMap::new();
             headers.insert(ACCEPT_ENCODING, HeaderValue::from_static(value));

@@ -101,7 +101,7 @@ mod tests {
     const ACCESS: Connection<'_> = Connection { url: "https://127.0.0.1:7", authority: "PEM", token: "t" };
 
     #[test]
-    fn a_new_file_holds_all_that_a_client_needs() {
+    fn a_new_kubeconfig_has_all_that_a_client_needs() {
         let config = merged(&Value::Null, &ACCESS);
         assert_eq!(
             yaml::to_string(&config),
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn other_clusters_stay_and_an_older_entry_goes() {
+    fn merging_keeps_other_clusters_and_replaces_an_older_entry() {
         let first = merged(
             &value!({"kind": "Config", "clusters": [{"name": "work"}], "current-context": "work"}),
             &ACCESS,

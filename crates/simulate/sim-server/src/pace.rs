@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn speeds_are_read_as_they_are_written() {
+    fn speeds_parse() {
         for text in ["1x", "10x", "0.5x", "max", "step"] {
             assert_eq!(text.parse::<Speed>().map(|speed| speed.to_string()), Ok(text.to_owned()));
         }

@@ -126,46 +126,54 @@ impl RecordedRun {
     }
 
     /// Executes a command, such as `step` or `stop`, with its argument. Returns the text to print.
-    pub fn execute(&mut self, command: &str, what: &str) -> Result<String, NavigationError> {
+    pub fn execute(&mut self, command: &str, argument: &str) -> Result<String, NavigationError> {
         let from = self.here;
         let end = (self.history.entries.len(), self.result.virtual_time);
         let skip = || {
-            if what.is_empty() {
+            if argument.is_empty() {
                 Ok(0)
             } else {
-                what.parse::<std::num::NonZeroUsize>()
+                argument
+                    .parse::<std::num::NonZeroUsize>()
                     .map(|count| count.get() - 1)
-                    .map_err(|_| NavigationError::InvalidCount(what.to_owned()))
+                    .map_err(|_| NavigationError::InvalidCount(argument.to_owned()))
             }
         };
+
         let steps: Vec<Position> =
             self.changes().filter(|(.., event)| !is_sign_of_life(&event.object)).map(|(at, ..)| at).collect();
         let passed = steps.partition_point(|at| at.0 <= from.0);
+
         match command {
             "step" | "s" => self.here = steps[passed..].get(skip()?).copied().unwrap_or(end),
             "back" | "b" => {
                 self.here = steps[..passed].iter().rev().skip(1).nth(skip()?).copied().unwrap_or_default()
             }
             "continue" | "c" => self.here = self.stops.iter().copied().find(|at| *at > from).unwrap_or(end),
-            "at" => self.go_to(parse_run_time(what)?)?,
-            "stop" if what.is_empty() => self.stops.clear(),
-            "stop" => self.stops.extend(self.stops_at(what)?),
-            "as" if what.is_empty() || what == "etcd" => self.viewer = None,
+            "at" => self.go_to(parse_run_time(argument)?)?,
+            "stop" if argument.is_empty() => self.stops.clear(),
+            "stop" => self.stops.extend(self.stops_at(argument)?),
+            "as" if argument.is_empty() || argument == "etcd" => self.viewer = None,
             "as" => {
                 let watches = self
                     .history
                     .receipts()
                     .filter(|(_, it)| matches!(it.what, controlplane::ReceiptKind::Watch { .. }));
                 let known: BTreeSet<&str> = watches.map(|(_, it)| &*it.client).collect();
-                if !known.contains(what) {
+                if !known.contains(argument) {
                     let some = known.into_iter().take(LISTED_MAX).map(str::to_owned).collect();
-                    return Err(NavigationError::UnknownProcess { process: what.to_owned(), known: some });
+                    return Err(NavigationError::UnknownProcess {
+                        process: argument.to_owned(),
+                        known: some,
+                    });
                 }
-                self.viewer = Some(what.to_owned());
+                self.viewer = Some(argument.to_owned());
             }
             "help" => return Ok(format!("{HELP}\n")),
             _ => return Err(NavigationError::UnknownCommand(command.to_owned())),
         }
+
+        // A step lists every change that it passed; other commands list only the one that they stop at.
         let is_stepped = |at: &Position| {
             matches!(command, "step" | "s")
                 && from < *at
@@ -195,13 +203,13 @@ impl RecordedRun {
         let (kind, name) = what.split_once('/').unwrap_or((what, ""));
         let (namespace, name) = name.split_once('/').unwrap_or(("", name));
         let kind = Schema::for_version(self.version).find(kind).map_or(kind, |resource| &resource.kind);
-        let is_it = |it: &Event| {
+        let matches_argument = |it: &Event| {
             (it.object.kind().eq_ignore_ascii_case(kind) || *it.resource.resource == *kind)
                 && name_fits(namespace, it.namespace())
                 && name_fits(name, it.name())
         };
         let stops: Vec<Position> =
-            self.changes().filter(|(.., event)| is_it(event)).map(|(at, ..)| at).collect();
+            self.changes().filter(|(.., event)| matches_argument(event)).map(|(at, ..)| at).collect();
         if stops.is_empty() {
             let properties = self.result.verdicts.iter().map(|verdict| verdict.property.clone()).collect();
             return Err(NavigationError::UnknownStop { what: what.to_owned(), properties });

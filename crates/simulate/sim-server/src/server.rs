@@ -136,14 +136,14 @@ impl SimServer {
         let speed = options.speed;
         let writer = options.state.map(|directory| directory.writer(stop.clone())).transpose()?;
         let ended = stop.clone();
-        let entrance = writer.as_ref().map(StateWriter::sender);
+        let state_sender = writer.as_ref().map(StateWriter::sender);
         let (call_sender, calls) = tokio::sync::mpsc::unbounded_channel();
         let simulation = std::thread::Builder::new().name("simulation".to_owned()).spawn(move || {
             // The cluster's clock is set while it is built, and must not lag by the time that takes.
             let began = Instant::now();
             let cluster = make()?;
-            if let Some(entrance) = entrance {
-                StateWriter::follow(entrance, &cluster.world);
+            if let Some(state_sender) = state_sender {
+                StateWriter::follow(state_sender, &cluster.world);
             }
             let (mut engine, commands, registered) = Engine::new(cluster, call_sender);
             // The caller may have given up.

@@ -227,23 +227,25 @@ type Objects = BTreeMap<(GroupResource, Text, Text), Value>;
 
 /// Reads everything; `None` if there is no file of objects.
 fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateError> {
-    let mut held = Objects::new();
+    let mut stored = Objects::new();
     let mut revision = 0;
-    let mut has_head = false;
+    let mut has_header = false;
     let found = each_line(objects, |line| {
-        if !has_head {
-            has_head = true;
+        // The first line holds the format and the revision; every other line holds an object.
+        if !has_header {
+            has_header = true;
             if line["format"] != FORMAT {
                 return Err(RecordError::UnsupportedFormat);
             }
             revision = revision_of(line)?;
             return Ok(());
         }
-        put(&mut held, line).map(drop)
+        put(&mut stored, line).map(drop)
     })?;
-    if !found || !has_head {
+    if !found || !has_header {
         return Ok(None);
     }
+
     let mut last = revision;
     each_line(changes, |line| {
         let at = revision_of(line)?;
@@ -251,16 +253,17 @@ fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateE
         // The log may still contain changes from before the snapshot.
         if at > revision {
             if line["object"].is_null() {
-                held.remove(&(resource_of(line)?, text(line, "namespace"), text(line, "name")));
+                stored.remove(&(resource_of(line)?, text(line, "namespace"), text(line, "name")));
             } else {
-                put(&mut held, line)?;
+                put(&mut stored, line)?;
             }
         }
         Ok(())
     })?;
+
     let mut state = Snapshot::empty_at(last);
     let indexes = Indexes::kubernetes();
-    for ((resource, ..), object) in held {
+    for ((resource, ..), object) in stored {
         // Every object had a valid key when it was written.
         let _ = state.insert(&resource, object, &indexes);
     }
@@ -416,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_committed_is_there_again() {
+    fn committed_objects_survive_reopening() {
         let temporary = host::files::temporary_directory("state").expect("a directory");
         let maps = GroupResource::new("", "configmaps");
         let mut store = Store::new();
@@ -434,7 +437,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_was_cut_off_is_left_out_and_a_broken_one_is_named() {
+    fn a_truncated_line_is_skipped_and_a_corrupt_one_is_reported() {
         let temporary = host::files::temporary_directory("state").expect("a directory");
         let maps = GroupResource::new("", "configmaps");
         write(
@@ -454,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_belongs_to_one_process() {
+    fn a_state_directory_is_locked_by_one_process() {
         let temporary = host::files::temporary_directory("state").expect("a directory");
         let first = StateDirectory::open(temporary.path()).expect("a folder");
         assert!(matches!(StateDirectory::open(temporary.path()), Err(StateError::InUse(_))));

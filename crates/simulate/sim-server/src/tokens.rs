@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_stand_for_users_with_their_groups() {
+    fn tokens_map_to_users_and_groups() {
         let text =
             "admintoken,admin,admin,\"system:masters\"\n\nusertoken,alice,7,\"devs, ops\"\nbare,bob,8\n";
         let tokens = parse_tokens(text).expect("a good file");
@@ -131,16 +131,16 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_line_is_named() {
-        let said = |text: &str| parse_tokens(text).expect_err(text).to_string();
+    fn token_file_errors_include_the_line_number() {
+        let error_of = |text: &str| parse_tokens(text).expect_err(text).to_string();
         assert_eq!(
-            said("a,b,c\nd,e\n"),
+            error_of("a,b,c\nd,e\n"),
             "line 2: expected at least 3 fields (`token,user,uid`), but found 2 fields"
         );
-        assert_eq!(said("a"), "line 1: expected at least 3 fields (`token,user,uid`), but found 1 field");
-        assert_eq!(said(",b,c"), "line 1: the token is empty");
-        assert_eq!(said("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
-        assert_eq!(said("a,b\"x,c"), "line 1: missing or misplaced quotation mark");
-        assert!(said("\n").starts_with("the token file contains no tokens"));
+        assert_eq!(error_of("a"), "line 1: expected at least 3 fields (`token,user,uid`), but found 1 field");
+        assert_eq!(error_of(",b,c"), "line 1: the token is empty");
+        assert_eq!(error_of("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
+        assert_eq!(error_of("a,b\"x,c"), "line 1: missing or misplaced quotation mark");
+        assert!(error_of("\n").starts_with("the token file contains no tokens"));
     }
 }

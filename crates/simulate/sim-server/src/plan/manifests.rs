@@ -65,10 +65,10 @@ impl Manifests {
 
     /// Stubs out the webhooks outside the copied cluster, which would mistake the copy for the original.
     fn stub_external_webhooks(&mut self) {
-        let leads_out = |service: &&Value| {
+        let is_external = |service: &&Value| {
             service["spec"]["type"] == "ExternalName" || service["spec"]["selector"].is_empty()
         };
-        let services = self.restored.iter().filter(|object| object.kind() == "Service").filter(leads_out);
+        let services = self.restored.iter().filter(|object| object.kind() == "Service").filter(is_external);
         let outside: BTreeSet<String> = services.map(ObjectExt::full_name).collect();
         let is_outside = |hook: &Value| {
             let client = &hook["clientConfig"];
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_cluster_only_showed_is_left_out_and_told_once() {
+    fn objects_that_are_never_stored_are_skipped_and_reported_once() {
         let manifests = classified(vec![
             object("v1", "ComponentStatus", value!({"name": "etcd-0"})),
             object("metrics.k8s.io/v1beta1", "NodeMetrics", value!({"name": "n"})),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_asks_nobody_who_belongs_to_the_original() {
+    fn a_copy_never_calls_the_backends_of_the_original_cluster() {
         let configuration = |client: Value| {
             let mut object = object(
                 "admissionregistration.k8s.io/v1",
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_cluster_says_what_it_lacks() {
+    fn a_partial_cluster_reports_what_it_lacks() {
         let mut pod = object(
             "v1",
             "Pod",

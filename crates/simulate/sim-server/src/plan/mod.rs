@@ -124,49 +124,58 @@ impl ClusterPlan {
         let scenario = spec.scenario.clone();
         let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose()?;
         let version = spec.version.or(of_scenario.map(|scenario| scenario.version));
+
         let Objects { objects: given, record, .. } = read_manifests(&spec.manifests)?;
         let table = spec.token_file.as_ref().map(|path| {
             read_tokens(path).map_err(|source| PlanError::TokenFile { path: path.clone(), source })
         });
         let table = table.transpose()?;
+
         if let Some(file) = spec.state_directory.as_ref().filter(|path| path.exists() && !path.is_dir()) {
             return Err(PlanError::StateIsFile(file.clone()));
         }
         let opened = spec.state_directory.as_deref().map(StateDirectory::open).transpose();
         let opened = opened.map_err(PlanError::OpenState)?;
-        let (directory, kept) =
-            opened.map_or((None, SavedState::default()), |(directory, kept)| (Some(directory), kept));
-        let authority = kept.authority.map_or_else(CertificateAuthority::generate, Ok)?;
+        let (directory, saved) =
+            opened.map_or((None, SavedState::default()), |(directory, saved)| (Some(directory), saved));
+
+        // Saved credentials are reused, so that existing kubeconfig files keep working.
+        let authority = saved.authority.map_or_else(CertificateAuthority::generate, Ok)?;
         let (tokens, token) = match table {
             Some(table) => table,
             None => {
-                let token = kept.token.map_or_else(generate_token, Ok)?;
+                let token = saved.token.map_or_else(generate_token, Ok)?;
                 (TokenTable::default().with(&token, User::new("admin", &["system:masters"])), token)
             }
         };
         if let Some(directory) = &directory {
             directory.save_credentials(&authority, &token).map_err(PlanError::SaveCredentials)?;
         }
+
+        // Unless a version is given, it is that of the manifests or of the saved nodes.
         let nodes_given = given.iter().map(|given| &given.object).filter(|object| object.kind() == "Node");
-        let nodes_kept = kept.state.iter().flat_map(|state| state.list("nodes", None));
+        let nodes_saved = saved.state.iter().flat_map(|state| state.list("nodes", None));
         let dumped =
             ClusterVersion::of(record.as_ref().map(|record| &*record.kubernetes_version), nodes_given);
-        let runs = dumped.or_else(|| ClusterVersion::of(None, nodes_kept)).filter(|_| version.is_none());
+        let runs = dumped.or_else(|| ClusterVersion::of(None, nodes_saved)).filter(|_| version.is_none());
         let version =
             version.or(runs.map(ClusterVersion::nearest_supported)).unwrap_or(KubernetesVersion::V1_36);
+
         let mut manifests = Manifests::of(version, given);
         let exported_at = manifests.moment().filter(|_| !spec.without.stand_ins);
         let stand_ins =
             exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut manifests.restored, now)));
-        if kept.state.is_some() {
+        if saved.state.is_some() {
             // A cluster with saved state already has these objects, or has deleted them since.
             manifests = Manifests::default();
         }
-        let own_nodes = match &kept.state {
+
+        let own_nodes = match &saved.state {
             Some(state) => state.count("nodes"),
             None => manifests.restored.iter().filter(|object| object.kind() == "Node").count(),
         };
         let nodes = node_count(spec, own_nodes)?;
+
         let plan = Self {
             version,
             detected_version: runs,
@@ -181,10 +190,11 @@ impl ClusterPlan {
             nodes,
             starts_at_dump_time: spec.starts_at_dump_time,
             min_request_timeout: spec.min_request_timeout,
-            state: kept.state,
+            state: saved.state,
             manifests,
             stand_ins,
         };
+
         if plan.starts_at_dump_time && plan.moment().is_none() {
             return Err(PlanError::NoDumpTime);
         }
@@ -254,7 +264,9 @@ impl ClusterPlan {
             self.manifests.move_to(now);
             now
         };
+
         config.sim.epoch_unix_ns = start.as_nanos();
+        // A served cluster runs indefinitely, so the limits of a test run do not apply.
         config.sim.limits = Limits {
             time_max: Duration::MAX,
             events_max: u64::MAX,
@@ -262,6 +274,7 @@ impl ClusterPlan {
             choices_recorded_max: 0,
             ..Limits::default()
         };
+
         config.version = self.version;
         config.keeps_past = true;
         config.root_ca = Some(self.authority.certificate.as_str().into());
@@ -276,10 +289,12 @@ impl ClusterPlan {
             allow_privileged: self.allow_privileged,
             ..ServerOptions::default()
         };
+
         if let Some(nodes) = self.nodes {
             let version = Schema::for_version(self.version).patch_version();
             config.nodes = (1..=nodes).map(|n| NodeConfig::new(&format!("node-{n}"), version)).collect();
         }
+
         if self.without.kubelets {
             config.kubelets = false;
         }
@@ -292,19 +307,22 @@ impl ClusterPlan {
         if self.without.controllers {
             config.controller_managers = 0;
         }
+
         config.min_request_timeout = self.min_request_timeout;
         config.storage.installed.push(DRIVER.to_owned());
+
         let has_class = self.manifests.to_create.iter().any(|given| given.object.kind() == "StorageClass");
         let state = self.state;
         let restored = self.manifests.restored;
-        let kept = state.iter().flat_map(Snapshot::iter).map(|(_, object)| object);
-        let present: Vec<&Value> = kept.chain(&restored).collect();
+        let saved = state.iter().flat_map(Snapshot::iter).map(|(_, object)| object);
+        let present: Vec<&Value> = saved.chain(&restored).collect();
         config.owners_elsewhere = owners_elsewhere(&present);
         if lacks_nodes(&present) {
             // It would delete the pods of nodes that were merely not exported.
             config.without_controllers.push("pod-garbage-collector-controller".to_owned());
         }
         config.objects.extend(restored);
+
         if state.is_some() {
             // The saved state already contains the initial objects.
             config.objects.clear();
@@ -317,6 +335,7 @@ impl ClusterPlan {
             }
             config.objects.extend(own);
         }
+
         config.state = state;
         self.stand_ins.inspect(|stand_ins| stand_ins.configure(config))
     }

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_have_the_texts_of_go() {
+    fn error_texts_match_go() {
         let address = SocketAddr::from(([127, 0, 0, 1], 9443));
         let refused = TransportError::Connect { address, source: ErrorKind::ConnectionRefused.into() };
         assert_eq!(refused.to_string(), "dial tcp 127.0.0.1:9443: connect: connection refused");

@@ -30,7 +30,7 @@ pub(super) fn handshake_error_text(error: &std::io::Error) -> String {
             error.to_string()
         };
     };
-    let unverified = |why: String| format!("tls: failed to verify certificate: x509: {why}");
+    let unverified = |reason: String| format!("tls: failed to verify certificate: x509: {reason}");
     let outdated = |now: &UnixTime, how: &str, limit: &UnixTime| {
         let time = |time: &UnixTime| {
             Time::from_nanos(i64::try_from(time.as_secs()).unwrap_or(0).saturating_mul(1_000_000_000))
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_do_not_fit_are_told_as_go_tells_them() {
+    fn hostname_mismatch_errors_match_go() {
         let presented =
             ["DnsName(\"a.io\")", "DnsName(\"*.b.io\")", "IpAddress(10.0.0.1)"].map(str::to_owned);
         assert_eq!(

@@ -56,7 +56,7 @@ fn stop(server: SimServer) {
 }
 
 #[test]
-fn both_versions_of_http_are_spoken() {
+fn http1_and_http2_are_supported() {
     let server = up();
     for (protocol, name) in [(Protocol::Http1, "one"), (Protocol::Http2, "two")] {
         block_on(async {
@@ -72,7 +72,7 @@ fn both_versions_of_http_are_spoken() {
 }
 
 #[test]
-fn nobody_is_let_in_without_credentials_that_are_known() {
+fn requests_without_valid_credentials_are_rejected() {
     let server = up();
     block_on(async {
         let mut client = Client::new(&server, Protocol::Http2).await.with_token(Some("wrong"));
@@ -84,7 +84,7 @@ fn nobody_is_let_in_without_credentials_that_are_known() {
 }
 
 #[test]
-fn a_certificate_of_the_clusters_authority_names_a_user() {
+fn a_certificate_from_the_cluster_ca_authenticates_its_user() {
     let server = up();
     let authority = server.authority();
     let key = rcgen::KeyPair::generate().expect("a key");
@@ -108,7 +108,7 @@ fn a_certificate_of_the_clusters_authority_names_a_user() {
 }
 
 #[test]
-fn a_watch_tells_of_changes_as_they_happen() {
+fn a_watch_streams_changes_as_they_happen() {
     let server = up();
     for protocol in [Protocol::Http1, Protocol::Http2] {
         block_on(async {
@@ -148,7 +148,7 @@ fn a_connection_carries_a_hundred_requests_at_once_and_the_next_one_waits() {
 }
 
 #[test]
-fn a_watch_without_a_limit_of_its_own_ends_after_that_of_the_server() {
+fn a_watch_without_a_timeout_uses_that_of_the_server() {
     let start = || {
         let min_request_timeout = Duration::from_secs(1);
         Ok(Cluster::new(ClusterConfig { min_request_timeout, ..small(None) })?)
@@ -168,7 +168,7 @@ fn a_watch_without_a_limit_of_its_own_ends_after_that_of_the_server() {
 }
 
 #[test]
-fn a_reader_that_stands_still_holds_up_nobody_and_loses_its_watch() {
+fn a_stalled_reader_blocks_no_other_client_and_loses_its_watch() {
     let server = up();
     block_on(async {
         let mut slow = Client::new(&server, Protocol::Http1).await;
@@ -186,20 +186,20 @@ fn a_reader_that_stands_still_holds_up_nobody_and_loses_its_watch() {
             assert_eq!(writer.ask("PUT", &format!("{MAPS}/big"), Some(&map)).await.0, 200);
             events.next().await.expect("the quick reader is told of all");
         }
-        let mut told = 0;
+        let mut received = 0;
         while stuck.next().await.is_some() {
-            told += 1;
+            received += 1;
         }
         assert!(
-            told < rounds,
-            "the slow reader was told of {told} changes, which must have been kept for it"
+            received < rounds,
+            "the slow reader was told of {received} changes, which must have been kept for it"
         );
     });
     stop(server);
 }
 
 #[test]
-fn large_answers_are_compressed_for_those_who_take_it() {
+fn large_responses_are_compressed_for_clients_that_accept_gzip() {
     let server = up();
     block_on(async {
         let mut client = Client::new(&server, Protocol::Http2).await;
@@ -219,7 +219,7 @@ fn large_answers_are_compressed_for_those_who_take_it() {
 }
 
 #[test]
-fn a_body_that_is_too_large_is_refused_as_such() {
+fn an_oversized_body_is_rejected_as_too_large() {
     let server = up();
     block_on(async {
         let mut client = Client::new(&server, Protocol::Http1).await;
@@ -230,7 +230,7 @@ fn a_body_that_is_too_large_is_refused_as_such() {
 }
 
 #[test]
-fn what_a_cluster_held_is_there_when_it_is_up_again() {
+fn a_cluster_keeps_its_objects_across_a_restart() {
     let directory = host::files::temporary_directory("state").expect("a directory");
     let open = || StateDirectory::open(directory.path()).expect("a folder");
     let (state, kept) = open();
@@ -259,7 +259,7 @@ fn what_a_cluster_held_is_there_when_it_is_up_again() {
 }
 
 #[test]
-fn time_goes_as_fast_as_asked() {
+fn simulated_time_runs_at_the_requested_speed() {
     for (speed, passes) in [(Speed::Times(1000.0), true), (Speed::Max, true), (Speed::Step, false)] {
         let server =
             SimServer::start(RUNTIME.handle(), ServeOptions { speed, ..ServeOptions::default() }, || {
