@@ -52,7 +52,7 @@ pub(crate) struct Driver {
     /// Descriptions of the active faults.
     faults: RefCell<BTreeMap<FaultId, String>>,
     /// The webhook calls that are waiting for a program's response.
-    asked: Rc<RefCell<BTreeMap<u64, WebhookReplySender>>>,
+    webhook_calls: Rc<RefCell<BTreeMap<u64, WebhookReplySender>>>,
     /// The wall-clock time at the start of the run.
     epoch: Time,
     start: Instant,
@@ -92,7 +92,7 @@ impl Driver {
             log: Rc::default(),
             checker,
             faults: RefCell::default(),
-            asked: Rc::default(),
+            webhook_calls: Rc::default(),
             epoch,
             start: Instant::now(),
             wake_driver,
@@ -164,8 +164,8 @@ impl Driver {
             Command::Grant { id, events } => self.gateway.grant(id, events),
             Command::Cancel { id } => self.gateway.cancel(id),
             Command::WebhookResponse { id, replied } => {
-                let asked = self.asked.borrow_mut().remove(&id);
-                let _ = asked.map(|asked| asked.send(replied));
+                let caller = self.webhook_calls.borrow_mut().remove(&id);
+                let _ = caller.map(|caller| caller.send(replied));
             }
             Command::Note(note) => self.note(note),
         }
@@ -198,8 +198,8 @@ impl Driver {
                 }
             }
         };
-        let asked = tokio::time::timeout(within, asks).await;
-        asked.map_err(|_| RunError::ApiNotReady(within))
+        let answered = tokio::time::timeout(within, asks).await;
+        answered.map_err(|_| RunError::ApiNotReady(within))
     }
 
     /// Waits for the next commit.
@@ -234,12 +234,12 @@ impl Driver {
 
     /// Routes a Service's webhook calls to a program.
     pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: AsyncWebhookHandler) {
-        let asked = self.asked.clone();
+        let webhook_calls = self.webhook_calls.clone();
         let commands = self.commands.clone();
         let answerer = move |request: WebhookRequest, sender: WebhookReplySender| {
             // All programs share one ID space.
-            let id = asked.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
-            asked.borrow_mut().insert(id, sender);
+            let id = webhook_calls.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
+            webhook_calls.borrow_mut().insert(id, sender);
             let replied = answer(request);
             let commands = commands.clone();
             tokio::spawn(

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_is_told_with_its_target() {
+    fn fault_description_includes_its_target() {
         let jobs = || Target::new("ship", "jobs.batch");
         let all = || Target::new("ship", "*");
         let delay = Duration::from_millis(1_500);
@@ -55,8 +55,8 @@ mod tests {
                 "100 % of requests to create of ship for jobs.batch are refused with 429",
             ),
         ];
-        for (fault, told) in cases {
-            assert_eq!(describe(&fault), told);
+        for (fault, expected) in cases {
+            assert_eq!(describe(&fault), expected);
         }
     }
 }

@@ -57,9 +57,9 @@ pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) ->
         // SAFETY: the arguments are passed on as they came; the kernel checks them, and sets errno through `syscall`.
         return unsafe { libc::syscall(SYS_clock_gettime, clock, time) } as c_int;
     };
-    let told = timespec { tv_sec: now.as_secs() as _, tv_nsec: now.subsec_nanos().into() };
+    let simulated = timespec { tv_sec: now.as_secs() as _, tv_nsec: now.subsec_nanos().into() };
     // SAFETY: the caller provides a writable `timespec`.
-    unsafe { time.write(told) };
+    unsafe { time.write(simulated) };
     0
 }
 

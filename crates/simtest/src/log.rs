@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_differs_changes_the_hash() {
+    fn every_field_of_a_request_changes_the_hash() {
         let with = |target: &str, body: &[u8], code| {
             let mut log = Log::default();
             let number = log.request(request(target), body);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_requests_are_kept_with_what_became_of_them() {
+    fn log_keeps_the_newest_requests_with_their_outcomes() {
         let mut log = Log::default();
         for number in 0..=REQUESTS_KEPT_MAX as u64 {
             assert_eq!(log.request(request("/a"), b""), number);

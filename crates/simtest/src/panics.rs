@@ -41,9 +41,9 @@ fn keep(info: &PanicHookInfo<'_>) -> bool {
     let keep = |run: &RefCell<Option<PanicRecorder>>| {
         let mut run = run.try_borrow_mut().ok()?;
         let run = run.as_mut()?;
-        let said = info.payload_as_str().unwrap_or("a panic value that is not a string");
+        let message = info.payload_as_str().unwrap_or("a panic value that is not a string");
         let location = info.location().map_or_else(String::new, |location| format!(" ({location})"));
-        run.first.get_or_insert_with(|| format!("{said}{location}"));
+        run.first.get_or_insert_with(|| format!("{message}{location}"));
         run.notify.notify_one();
         Some(())
     };

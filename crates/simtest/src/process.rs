@@ -220,8 +220,8 @@ async fn supervise(
                 down
             }
             ended = &mut task => {
-                let why = ended.ok().flatten().map_or(String::new(), |why| format!(": {why}"));
-                commands.send(Command::Note(format!("{name} ended by itself, and is started again{why}")));
+                let reason = ended.ok().flatten().map_or(String::new(), |reason| format!(": {reason}"));
+                commands.send(Command::Note(format!("{name} ended by itself, and is started again{reason}")));
                 incarnation.set_state(State::Dead(RESTART_PAUSE));
                 RESTART_PAUSE
             }

@@ -75,8 +75,8 @@ fn untested<'a>(runs: &'a [Run], optional: &[&str]) -> Option<TestError<'a>> {
         if outcomes().all(|outcome| outcome == Outcome::NeverReached) {
             return Some(TestError::NeverApplied { property, runs });
         }
-        let is_nothing = |outcome| matches!(outcome, Outcome::NeverReached | Outcome::DidNotHappen);
-        outcomes().all(is_nothing).then_some(TestError::NeverHappened { property, runs })
+        let is_untested = |outcome| matches!(outcome, Outcome::NeverReached | Outcome::DidNotHappen);
+        outcomes().all(is_untested).then_some(TestError::NeverHappened { property, runs })
     })
 }
 

@@ -31,8 +31,11 @@ pub(crate) fn run_seed(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run 
     let mut verdict = Verdict::of_run(RULE, None);
     if has_fault_fired {
         let (control_run, faultless, _) = once(true);
-        if let Some(why) = &control_run.failure {
-            return Run { failure: Some(format!("the run fails even without faults: {why}")), ..control_run };
+        if let Some(reason) = &control_run.failure {
+            return Run {
+                failure: Some(format!("the run fails even without faults: {reason}")),
+                ..control_run
+            };
         }
         verdict = tally.verdict(RULE, &tally.differences(&faultless, masks));
         run.failure = describe(&verdict, Time::from_nanos(setup.config(seed).sim.epoch_unix_ns));
@@ -50,6 +53,7 @@ fn run_once(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool
     let config = setup.config(seed);
     let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
     let runtime = runtime::make();
+
     let driver: OnceCell<Rc<Driver>> = OnceCell::new();
     let mut verdicts = Vec::new();
     let future = async {
@@ -63,15 +67,19 @@ fn run_once(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool
                 tally.borrow_mut().observe(commit.at.elapsed(), &commit.events)
             }));
         }
+
         let (created, receiver) = Driver::new(cluster, epoch, checker, is_faultless);
         let driver = driver.get_or_init(|| created);
         driver.checker().borrow_mut().begin(&driver.view());
-        let played = async {
+
+        let scenario_run = async {
             driver.ready(START_TIMEOUT).await?;
             let scenario = timeout(setup.time_limit, scenario(Sim { driver: driver.clone() }));
             let limit = setup.time_limit;
             let ended = scenario.await.map_err(|_| RunError::TimeLimit(limit))?;
-            ended.map_or(Ok(()), |why| Err(RunError::ScenarioFailed(why)))?;
+            ended.map_or(Ok(()), |reason| Err(RunError::ScenarioFailed(reason)))?;
+
+            // Runs with and without faults are compared after the same length of time.
             let compared = setup.faultless.as_ref().map(|(after, _)| Instant::now() + *after);
             wind_down(driver).await;
             if let Some(compared) = compared {
@@ -79,18 +87,22 @@ fn run_once(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool
             }
             Ok(())
         };
+
+        // `biased` fixes the order in which the two are polled.
         tokio::select! {
             biased;
             error = driver.drive(receiver) => Err(error),
-            played = played => played,
+            outcome = scenario_run => outcome,
         }
     };
+
     // A panic is a finding. Only the run's records are used afterwards.
     let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future)));
     let outcome =
         outcome.unwrap_or_else(|_| Err(panics::first().map_or(RunError::UnknownPanic, RunError::Panicked)));
     // A task may have panicked at the instant at which the scenario ended.
     let failure = outcome.err().map(|error| error.to_string()).or_else(panics::first);
+
     let mut run = Run { seed, failure, ..Run::default() };
     if let Some(driver) = driver.get() {
         run.log = driver.log();
@@ -100,9 +112,11 @@ fn run_once(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool
         run.failure = run.failure.take().or_else(|| checker.catch_up(run.virtual_time, &view));
         verdicts = checker.finish(run.virtual_time, &view);
     }
+
     // A verdict is more detailed than the driver's report of a violation.
     run.failure = verdicts.iter().find_map(|verdict| describe(verdict, epoch)).or(run.failure);
     run.verdicts = verdicts;
+
     let driver = driver.get().filter(|_| setup.faultless.is_some());
     let tally = driver.map(|driver| tally.take().finish(run.virtual_time, &driver.world().snapshot()));
     (run, tally.unwrap_or_default(), driver.is_some_and(|driver| driver.has_fault_fired()))

@@ -29,9 +29,9 @@ pub(crate) fn check() {
     if let Err(error) = runtime::private_seed::offset() {
         assert!(!IS_SUPPORTED || leaks.contains(&HASH_MAPS), "runs are not reproducible: {error}");
     }
-    let is_as_it_should = !IS_SUPPORTED || leaks.iter().all(|leak| *leak == AHASH);
+    let is_expected = !IS_SUPPORTED || leaks.iter().all(|leak| *leak == AHASH);
     assert!(
-        is_as_it_should,
+        is_expected,
         "runs are not reproducible, because the seed does not control: {}. The test binary must use getrandom and \
          clock_gettime from seaworthy-simtest",
         leaks.join(", ")

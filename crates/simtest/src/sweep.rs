@@ -84,7 +84,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn seeds_are_named_one_by_one_or_from_first_to_last() {
+    fn seeds_parse_as_single_numbers_or_ranges() {
         assert_eq!(parse("17"), Some(17..=17));
         assert_eq!(parse("1-10000"), Some(1..=10_000));
         for wrong in ["", "seventeen", "1-", "-5", "1..5"] {

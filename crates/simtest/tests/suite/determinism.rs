@@ -49,7 +49,7 @@ fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
 }
 
 #[test]
-fn a_seed_alone_is_the_same_run_as_among_others() {
+fn a_seed_gives_the_same_run_alone_or_in_a_sweep() {
     // Both branches are ready, and tokio begins with either.
     let choosy = async |sim: Sim| {
         let maps = Api::<ConfigMap>::default_namespaced(sim.client("choosy"));
@@ -72,7 +72,7 @@ fn ambient() -> (SystemTime, u64, Vec<u8>) {
 }
 
 #[test]
-fn in_a_run_time_and_chance_are_the_seeds_and_beside_it_the_machines() {
+fn time_and_randomness_are_simulated_only_inside_a_run() {
     let scratch = testkit::TestDir::new();
     let file = scratch.path().join("now");
     let real_now = || {

@@ -44,12 +44,12 @@ fn an_interrupted_write_is_found_without_any_rule() {
 
 #[test]
 #[should_panic(expected = "same-as-faultless was not tested")]
-fn a_fault_that_never_struck_is_no_pass() {
+fn a_fault_that_never_fired_is_not_a_pass() {
     Setup::new().same_as_faultless(SECOND, []).run(|sim| crash_after(sim, "other", true));
 }
 
 #[test]
-fn an_operator_that_starts_again_at_a_stalled_server_does_its_work_twice() {
+fn an_operator_that_restarts_against_a_stalled_server_repeats_its_work() {
     let once = async |client: kube::Client| {
         let secrets = Api::<Secret>::default_namespaced(client);
         if secrets.list(&ListParams::default().match_any()).await.unwrap().items.is_empty() {

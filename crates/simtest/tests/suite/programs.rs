@@ -28,7 +28,7 @@ fn rounds(view: &View) -> usize {
 }
 
 #[test]
-fn a_program_that_crashes_starts_again_with_nothing() {
+fn a_crashed_program_restarts_without_its_state() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);
         tokio::time::sleep(Duration::from_secs(25)).await;
@@ -46,7 +46,7 @@ fn a_program_that_crashes_starts_again_with_nothing() {
 }
 
 #[test]
-fn a_paused_program_goes_on_where_it_was() {
+fn a_paused_program_resumes_where_it_stopped() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);
         tokio::time::sleep(Duration::from_secs(25)).await;
@@ -61,7 +61,7 @@ fn a_paused_program_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_program_that_is_cut_off_gets_no_answer_until_it_is_reachable() {
+fn an_isolated_program_gets_no_response_until_it_is_reachable() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);
         tokio::time::sleep(Duration::from_secs(5)).await;
@@ -83,7 +83,7 @@ fn a_service_account_may_do_what_its_roles_allow() {
 }
 
 #[test]
-fn a_lost_answer_is_an_error_although_the_write_was_made() {
+fn a_lost_response_is_an_error_although_the_write_is_stored() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let maps = Api::<ConfigMap>::default_namespaced(sim.client("writer"));
         let target = Target::new("writer", "configmaps");
@@ -96,7 +96,7 @@ fn a_lost_answer_is_an_error_although_the_write_was_made() {
 }
 
 #[test]
-fn a_program_that_ends_by_itself_is_started_again() {
+fn a_program_that_exits_is_restarted() {
     let runs = Setup::new().explore(async |sim: Sim| {
         sim.start("hasty", async |client: Client| {
             let _ = count_once(client).await;

@@ -19,7 +19,7 @@ fn report(test: impl Fn()) -> String {
 }
 
 #[test]
-fn a_failed_seed_says_what_went_before_and_how_to_run_it_again() {
+fn a_failed_seed_reports_its_last_requests_and_how_to_rerun_it() {
     let text = report(|| {
         setup(100).run(|sim| a_bad_minute(sim, Naming::Generated));
     });
@@ -28,7 +28,7 @@ fn a_failed_seed_says_what_went_before_and_how_to_run_it_again() {
         " has 2 Jobs: ",
         "POST   /apis/batch/v1/namespaces/default/jobs",
         "SEAWORTHY_SEED=",
-        "cargo test reports::a_failed_seed_says_what_went_before_and_how_to_run_it_again",
+        "cargo test reports::a_failed_seed_reports_its_last_requests_and_how_to_rerun_it",
     ] {
         assert!(text.contains(part), "{part:?} is missing in:\n{text}");
     }
@@ -44,7 +44,7 @@ async fn touch(client: kube::Client) {
 }
 
 #[test]
-fn an_operator_that_answers_its_own_writes_is_named_with_the_object() {
+fn an_operator_in_a_hot_loop_is_reported_with_the_object() {
     let tides = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "tides"}});
     let run = |is_operator: bool| {
         Setup::new().run(async |sim: Sim| {
@@ -67,7 +67,7 @@ fn an_operator_that_answers_its_own_writes_is_named_with_the_object() {
 }
 
 #[test]
-fn whatever_goes_wrong_in_a_scenario_fails_its_seed() {
+fn any_error_in_a_scenario_fails_its_seed() {
     let fails = |scenario: fn(Sim) -> Course| {
         report(|| {
             Setup::new().seeds(3..=3).time_limit(Duration::from_hours(1)).run(scenario);
@@ -96,7 +96,7 @@ fn whatever_goes_wrong_in_a_scenario_fails_its_seed() {
 }
 
 #[test]
-fn a_property_that_was_never_put_to_the_test_fails_the_test() {
+fn an_untested_property_fails_the_test() {
     let text = report(|| {
         Setup::new().seeds(1..=2).property("one-daemon-pod-per-node", ()).run(async |_: Sim| {});
     });
@@ -104,7 +104,7 @@ fn a_property_that_was_never_put_to_the_test_fails_the_test() {
 }
 
 #[test]
-fn a_report_says_when_a_seed_may_not_fail_again() {
+fn a_report_warns_when_a_failure_may_not_be_reproducible() {
     const ASKED: &str = "SIMTEST_USE_AHASH_FIRST";
     let fails = || {
         report(|| {
@@ -119,7 +119,7 @@ fn a_report_says_when_a_seed_may_not_fail_again() {
     }
     assert!(!fails().contains("may not be reproducible"));
     let binary = std::env::current_exe().expect("this test is a program");
-    let name = "reports::a_report_says_when_a_seed_may_not_fail_again";
+    let name = "reports::a_report_warns_when_a_failure_may_not_be_reproducible";
     let run = Command::new(binary).args(["--exact", name, "--nocapture"]).env(ASKED, "1").output();
     let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
     assert!(

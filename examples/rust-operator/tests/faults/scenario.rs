@@ -45,8 +45,8 @@ pub async fn a_bad_minute(sim: Sim, naming: Naming) -> kube::Result<()> {
     operator.answer_webhooks(SERVICE, |_, review| std::future::ready(rust_operator::fill_in(review)));
     install_webhook(sim.client("user")).await?;
     let user = ask_for_backups(sim.client("user"));
-    let (asked, ()) = tokio::join!(user, sim.disturb(&operator, Duration::from_mins(1)));
-    asked?;
+    let (requested, ()) = tokio::join!(user, sim.disturb(&operator, Duration::from_mins(1)));
+    requested?;
     sim.eventually("every backup is done", Duration::from_mins(10), |view| {
         let done = |backup: &Backup| backup.status.as_ref().is_some_and(|status| status.phase == "Done");
         view.list::<Backup>().iter().all(done)
@@ -77,15 +77,15 @@ async fn ask_for_backups(client: Client) -> kube::Result<()> {
     for volume in ["orders", "users", "photos"] {
         let backup = Backup::new(volume, BackupSpec { volume: volume.to_owned(), keep_days: None });
         // While the operator is down its webhook is, too, and nobody can ask.
-        let mut asked = backups.create(&PostParams::default(), &backup).await;
+        let mut created = backups.create(&PostParams::default(), &backup).await;
         for _ in 0..120 {
-            if !matches!(&asked, Err(kube::Error::Api(status)) if status.code == 500) {
+            if !matches!(&created, Err(kube::Error::Api(status)) if status.code == 500) {
                 break;
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
-            asked = backups.create(&PostParams::default(), &backup).await;
+            created = backups.create(&PostParams::default(), &backup).await;
         }
-        assert_eq!(asked?.spec.keep_days, Some(30), "the webhook fills it in");
+        assert_eq!(created?.spec.keep_days, Some(30), "the webhook fills it in");
         tokio::time::sleep(Duration::from_secs(20)).await;
     }
     Ok(())
