@@ -42,8 +42,7 @@ impl Manifest {
     /// Returns whether the workflow declares a parameter, or mentions it without a declaration.
     pub fn takes_parameter(&self, name: &str) -> bool {
         let spec = &self.value["spec"];
-        spec["config"].get(name).is_some()
-            || crate::parameters::mentions(&object::json::to_string(spec), name)
+        spec["config"].get(name).is_some() || crate::parameters::is_referenced(spec, name)
     }
 
     /// Returns the annotation with this key, or else the label, or else an empty string.

@@ -1,11 +1,11 @@
 //! Expands templates into the workflows, steps and services that use them.
 
-use crate::error::{ParameterError, PlanError};
+use crate::error::PlanError;
 use crate::expression::Scope;
 use crate::fields::{ObjectType, SERVICE, SPEC, STEP};
 use crate::interpolate::interpolate;
 use crate::library::Library;
-use crate::parameters::{bind_parameters, parse_value};
+use crate::parameters;
 use object::{Value, value};
 
 /// Lists that an overlay replaces. All other lists are concatenated.
@@ -61,24 +61,19 @@ impl TemplateExpander<'_> {
     /// Returns the spec of a referenced template, with its parameters substituted.
     fn template(&self, used: &Value) -> Result<Value, PlanError> {
         let name = used["name"].str();
-        let manifest = self.library.template(name)?;
-        let spec = &manifest.value["spec"];
-        let in_template =
-            |error: PlanError| PlanError::InTemplate { name: name.to_owned(), source: Box::new(error) };
-        let arguments = used["config"].entries().map(|(name, value)| {
-            let name = name.as_str().to_owned();
-            // The caller's parameters are already substituted, and must not be taken for the template's.
-            match parse_value(value).and_then(|value| value.resolve(&Scope::default())) {
-                Ok(value) => Ok((name, value)),
-                Err(source) => Err(PlanError::Parameters(vec![ParameterError::Expression { name, source }])),
-            }
-        });
-        let arguments = arguments.collect::<Result<Vec<_>, _>>().map_err(in_template)?;
-        let scope = bind_parameters(&spec["config"], &arguments, self.scope).map_err(in_template)?;
-        let mut spec = interpolate(spec, &SPEC, &scope).map_err(|error| in_template(error.into()))?;
-        spec.remove(&["config"]);
+        let spec = self.library.template(name)?.value["spec"].clone();
+
+        self.instantiate(spec, &used["config"])
+            .map_err(|error| PlanError::InTemplate { name: name.to_owned(), source: Box::new(error) })
+    }
+
+    fn instantiate(&self, mut spec: Value, arguments: &Value) -> Result<Value, PlanError> {
+        // A template's parameters and events do not become those of the workflow.
+        let config = spec.remove(&["config"]).unwrap_or_default();
         spec.remove(&["events"]);
-        Ok(spec)
+
+        let scope = parameters::bind(&config, parameters::template_arguments(arguments)?, self.scope)?;
+        Ok(interpolate(&spec, &SPEC, &scope)?)
     }
 
     /// Removes the `use` field and returns the merged specs of its templates.

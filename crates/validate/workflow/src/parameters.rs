@@ -1,172 +1,134 @@
-//! Parameter values. Unlike Testkube, this enforces their declared types, patterns and bounds.
+//! Gives the parameters of a workflow or template their values, as `config.NAME` variables.
+//!
+//! A parameter takes the caller's argument, or else its default; without either it is an error. Arguments of
+//! templates and defaults may contain expressions. If one needs a variable that exists only at run time, such
+//! as `env.HOST`, the parameter is *late*: its expression is substituted for `config.NAME`, and the value is
+//! checked in each step that uses it. An argument without a declaration is accepted as a string.
+//!
+//! The format is described in Testkube's documentation:
+//!
+//! - <https://docs.testkube.io/articles/test-workflows-examples-configuration>
+//! - <https://docs.testkube.io/articles/test-workflows-examples-templates>
+//! - <https://docs.testkube.io/articles/test-workflows-expressions>
+//! - <https://docs.testkube.io/articles/test-executions>
 
-use crate::error::{ConstraintError, ParameterError, PlanError};
-use crate::expression::{CHECK_PARAMETER, EvalError, Expression, Scope, Template, text};
+mod declaration;
+
+pub(crate) use declaration::Declaration;
+
+use crate::error::{ParameterError, PlanError};
+use crate::expression::{EvalError, Expression, Scope, Template};
 use object::Value;
-use regex::Regex;
+use std::collections::BTreeMap;
 
-/// The fields of a declaration that do not restrict the value.
-const DESCRIPTIVE_FIELDS: [&str; 4] = ["description", "example", "default", "format"];
+/// The values that a caller passes, by parameter name. They are already evaluated in the caller's scope.
+pub(crate) type Arguments<'a> = BTreeMap<&'a str, Expression>;
 
-/// Parses a default or an argument of a template, which may contain expressions.
-pub(crate) fn parse_value(value: &Value) -> Result<Expression, EvalError> {
-    match value.as_str() {
-        Some(source) if source.contains("{{") => Ok(Template::parse(source)?.to_expression()),
-        _ => Ok(Expression::Value(value.clone())),
-    }
-}
+/// Returns `outer` with a variable for each parameter, or all the errors. `config` is `spec.config`.
+pub(crate) fn bind(config: &Value, arguments: Arguments<'_>, outer: &Scope) -> Result<Scope, PlanError> {
+    let mut binder = Binder { scope: outer.clone(), errors: Vec::new() };
+    let mut defaulted = Vec::new();
 
-/// Returns the scope with a `config.NAME` variable for each argument, declared or not, and for each default.
-/// All errors are reported together.
-pub(crate) fn bind_parameters(
-    parameters: &Value,
-    arguments: &[(String, Expression)],
-    scope: &Scope,
-) -> Result<Scope, PlanError> {
-    let (mut bound, mut errors) = (scope.clone(), Vec::new());
-    let mut bind = |bound: &mut Scope, name: &str, value: Result<Expression, EvalError>| {
-        let value = value.map_err(|source| ParameterError::Expression { name: name.to_owned(), source });
-        let value = value.and_then(|value| declare(name, &parameters[name], value)).unwrap_or_else(|error| {
-            errors.push(error);
-            Expression::Name(format!("config.{name}"))
-        });
-        bound.set_expression(format!("config.{name}"), value);
-    };
-    for (at, (name, value)) in arguments.iter().enumerate() {
-        if arguments[at + 1..].iter().all(|(later, _)| later != name) {
-            bind(&mut bound, name, Ok(value.clone()));
-        }
-    }
-    let (mut defaults, mut unbound) = (Vec::new(), Vec::new());
-    for (name, parameter) in parameters.entries() {
-        let name = name.as_str();
-        if arguments.iter().any(|(given, _)| given == name) {
+    for (name, fields) in config.entries() {
+        let declaration = Declaration::new(name.as_str(), fields);
+        // An overridden default is still a secret.
+        declaration.mask_if_sensitive(declaration.default());
+
+        if arguments.contains_key(declaration.name) {
             continue;
         }
-        if parameter["default"].is_null() {
-            let description = parameter["description"].as_str().map(str::to_owned);
-            unbound.push(ParameterError::Missing { name: name.to_owned(), description });
-            bound.set_expression(format!("config.{name}"), Expression::Name(format!("config.{name}")));
+        if declaration.default().is_null() {
+            binder.define(declaration.name, Err(declaration.missing()));
         } else {
-            defaults.push((name, &parameter["default"]));
+            binder.scope.set_pending(variable(declaration.name));
+            defaulted.push(declaration);
         }
     }
-    // A default may use other parameters, which are bound first.
-    while let Some(&(first, _)) = defaults.first() {
-        let is_ready =
-            |(_, default): &(&str, &Value)| !defaults.iter().any(|(other, _)| uses(default.str(), other));
-        let Some(at) = defaults.iter().position(is_ready) else {
-            unbound.push(ParameterError::Circular { name: first.to_owned() });
-            break;
-        };
-        let (name, default) = defaults.remove(at);
-        let value = parse_value(default).and_then(|value| value.resolve(&bound));
-        bind(&mut bound, name, value);
+
+    for (name, argument) in arguments {
+        binder.define(name, Declaration::new(name, &config[name]).apply(argument));
     }
-    errors.extend(unbound);
-    if errors.is_empty() { Ok(bound) } else { Err(PlanError::Parameters(errors)) }
+    binder.define_defaults(defaulted);
+
+    if binder.errors.is_empty() { Ok(binder.scope) } else { Err(PlanError::Parameters(binder.errors)) }
 }
 
-/// Returns whether a text contains the variable of a parameter.
-pub(crate) fn mentions(source: &str, parameter: &str) -> bool {
-    let name = format!("config.{parameter}");
-    source.match_indices(&name).any(|(at, _)| {
-        !source[at + name.len()..].starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_')
-    })
-}
-
-/// Returns whether an expression in a default uses a parameter.
-fn uses(default: &str, parameter: &str) -> bool {
-    Template::parse(default).is_ok_and(|template| {
-        template.expressions().any(|expression| mentions(&expression.to_string(), parameter))
-    })
-}
-
-/// Applies a declaration to a value. If the value is not known yet, the returned expression does so later.
-fn declare(name: &str, parameter: &Value, value: Expression) -> Result<Expression, ParameterError> {
-    if let Expression::Value(value) = &value {
-        return accept(name, parameter, value).map(Expression::Value);
-    }
-    let rules = parameter.entries().filter(|(field, rule)| {
-        !DESCRIPTIVE_FIELDS.contains(&field.as_str()) && rule.as_str() != Some("string")
+/// Evaluates the arguments in the `config` field of a template reference, which the workflow's own parameters
+/// have already been substituted into.
+pub(crate) fn template_arguments(config: &Value) -> Result<Arguments<'_>, PlanError> {
+    let arguments = config.entries().map(|(name, value)| match evaluate_field(value, &Scope::default()) {
+        Ok(argument) => Ok((name.as_str(), argument)),
+        Err(source) => {
+            let name = name.as_str().to_owned();
+            Err(PlanError::Parameters(vec![ParameterError::Expression { name, source }]))
+        }
     });
-    let rules: Value = rules.map(|(field, rule)| (field.clone(), rule.clone())).collect();
-    if rules.entries().next().is_none() && !redact::suggests_secret(name) {
-        return Ok(value);
-    }
-    let arguments = [Expression::Value(Value::from(name)), Expression::Value(rules), value];
-    Ok(Expression::Call(CHECK_PARAMETER.to_owned(), arguments.map(|argument| (argument, false)).into()))
+    arguments.collect()
 }
 
-/// Masks the value of a parameter if it is secret, and checks it against the declaration.
-pub(crate) fn accept(name: &str, parameter: &Value, value: &Value) -> Result<Value, ParameterError> {
-    let is_sensitive = parameter["sensitive"].bool();
-    if is_sensitive {
-        redact::register(&text(value));
-    } else if !name.to_lowercase().ends_with("secret") {
-        // A parameter such as `tlsSecret` holds the name of a Secret.
-        redact::learn_variable(name, &text(value));
+/// Evaluates a field that may contain `{{ expressions }}`, as far as the scope allows.
+pub(crate) fn evaluate_field(value: &Value, scope: &Scope) -> Result<Expression, EvalError> {
+    let Some(source) = value.as_str() else { return Ok(Expression::Value(value.clone())) };
+    let template = Template::parse(source)?;
+
+    match template.single_expression() {
+        Some(expression) => expression.resolve(scope),
+        None => template.to_expression().resolve(scope),
     }
-    coerce(parameter, value).map_err(|source| {
-        if is_sensitive {
-            ParameterError::InvalidSensitive { name: name.to_owned(), source }
-        } else {
-            ParameterError::Invalid { name: name.to_owned(), value: value.clone(), source }
+}
+
+/// Returns whether `config.NAME` occurs anywhere in a spec. The text is searched, and not its expressions,
+/// because `eval`, `map` and `filter` take expressions in strings.
+pub(crate) fn is_referenced(spec: &Value, name: &str) -> bool {
+    let text = object::json::to_string(spec);
+    let continues_name = |next: char| next.is_ascii_alphanumeric() || next == '_';
+
+    text.split(&variable(name)).skip(1).any(|rest| !rest.starts_with(continues_name))
+}
+
+/// Returns the name of a parameter's variable.
+pub(crate) fn variable(name: &str) -> String {
+    format!("config.{name}")
+}
+
+struct Binder {
+    scope: Scope,
+    errors: Vec<ParameterError>,
+}
+
+impl Binder {
+    fn define(&mut self, name: &str, value: Result<Expression, ParameterError>) {
+        let value = value.unwrap_or_else(|error| {
+            self.errors.push(error);
+            // The variable stays unevaluated, so that the defaults that use it add no errors of their own.
+            Expression::Name(variable(name))
+        });
+        self.scope.set_expression(variable(name), value);
+    }
+
+    /// Evaluates defaults, which may use each other in any order. One that needs a pending parameter is tried
+    /// again in the next round, so a round without progress means a cycle.
+    fn define_defaults(&mut self, mut pending: Vec<Declaration<'_>>) {
+        loop {
+            let count = pending.len();
+            pending.retain(|declaration| !self.try_default(declaration));
+            if pending.len() == count {
+                break;
+            }
         }
-    })
-}
 
-/// Converts a value to the parameter's type and checks its constraints.
-pub(crate) fn coerce(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
-    let value = convert(parameter, value)?;
-    check_bounds(parameter, &value).map(|()| value)
-}
+        let cycles = pending.iter().map(|blocked| ParameterError::Circular { name: blocked.name.to_owned() });
+        self.errors.extend(cycles);
+    }
 
-fn convert(parameter: &Value, value: &Value) -> Result<Value, ConstraintError> {
-    let string = text(value);
-    let number = || string.trim().parse::<f64>().ok().filter(|number| number.is_finite());
-    match parameter["type"].str() {
-        "integer" => {
-            let whole = string.trim().parse::<i64>().ok();
-            whole
-                .or(number().filter(|number| number.fract() == 0.0).map(|number| number as i64))
-                .map(Value::Int)
-                .ok_or(ConstraintError::NotAnInteger)
-        }
-        "number" => number().map(Value::Float).ok_or(ConstraintError::NotANumber),
-        "boolean" => string.trim().parse().map(Value::Bool).map_err(|_| ConstraintError::NotABoolean),
-        _ => Ok(Value::from(string)),
+    /// Defines a parameter from its default. Returns false if that needs a pending parameter.
+    fn try_default(&mut self, declaration: &Declaration<'_>) -> bool {
+        let value = match evaluate_field(declaration.default(), &self.scope) {
+            Ok(default) => declaration.apply(default),
+            Err(error) if error.is_pending() => return false,
+            Err(source) => Err(ParameterError::Expression { name: declaration.name.to_owned(), source }),
+        };
+        self.define(declaration.name, value);
+        true
     }
-}
-
-/// A field with a bound, whether a value satisfies that bound, and the error if it does not.
-type Bound<'a> = (&'a str, &'a dyn Fn(f64) -> bool, fn(i64) -> ConstraintError);
-
-fn check_bounds(parameter: &Value, value: &Value) -> Result<(), ConstraintError> {
-    let string = text(value);
-    let allowed = parameter["enum"].items();
-    if !allowed.is_empty() && !allowed.iter().any(|one| text(one) == string) {
-        return Err(ConstraintError::NotInEnum { allowed: allowed.iter().map(text).collect() });
-    }
-    if let Some(pattern) = parameter["pattern"].as_str()
-        && !Regex::new(pattern)?.is_match(&string)
-    {
-        return Err(ConstraintError::PatternMismatch { pattern: pattern.to_owned() });
-    }
-    let (length, size) = (string.chars().count() as f64, string.trim().parse::<f64>().unwrap_or(f64::NAN));
-    let bounds: [Bound<'_>; 7] = [
-        ("minLength", &|bound| length >= bound, ConstraintError::MinLength),
-        ("maxLength", &|bound| length <= bound, ConstraintError::MaxLength),
-        ("minimum", &|bound| size >= bound, ConstraintError::Minimum),
-        ("maximum", &|bound| size <= bound, ConstraintError::Maximum),
-        ("exclusiveMinimum", &|bound| size > bound, ConstraintError::ExclusiveMinimum),
-        ("exclusiveMaximum", &|bound| size < bound, ConstraintError::ExclusiveMaximum),
-        ("multipleOf", &|bound| (size / bound).fract() == 0.0, ConstraintError::MultipleOf),
-    ];
-    for (field, is_satisfied, error) in bounds {
-        if let Some(bound) = parameter[field].as_i64().filter(|bound| !is_satisfied(*bound as f64)) {
-            return Err(error(bound));
-        }
-    }
-    Ok(())
 }

@@ -6,7 +6,7 @@ use crate::fields::SPEC;
 use crate::interpolate::interpolate;
 use crate::library::{Library, Manifest};
 use crate::merge::{TemplateExpander, merge};
-use crate::parameters::{bind_parameters, parse_value};
+use crate::parameters::{self, Arguments};
 use object::{Value, value};
 use std::collections::BTreeSet;
 
@@ -97,11 +97,16 @@ impl Plan {
             }
             tracing::warn!("workflow {} does not use the parameter {name}", workflow.name);
         }
-        let arguments: Vec<(String, Expression)> =
-            overrides.iter().map(|(name, value)| (name.clone(), Expression::Value(value.clone()))).collect();
+
+        // Of several values for one name, the last wins.
+        let mut arguments = Arguments::new();
+        for (name, value) in overrides {
+            arguments.insert(name, Expression::Value(value.clone()));
+        }
+
         let mut scope = scope.clone();
-        scope.has_all_parameters = true;
-        Self::expand(library, workflow, &arguments, scope)
+        scope.require_parameters();
+        Self::expand(library, workflow, arguments, scope)
     }
 
     /// Plans a workflow whose caller is not known, to find its errors. Parameters without a default stay open.
@@ -109,16 +114,16 @@ impl Plan {
         let required = workflow.value["spec"]["config"]
             .entries()
             .filter(|(_, parameter)| parameter["default"].is_null());
-        let arguments: Vec<(String, Expression)> = required
-            .map(|(name, _)| (name.as_str().to_owned(), Expression::Name(format!("config.{name}"))))
+        let arguments = required
+            .map(|(name, _)| (name.as_str(), Expression::Name(parameters::variable(name.as_str()))))
             .collect();
-        Self::expand(library, workflow, &arguments, Scope::default()).map(drop)
+        Self::expand(library, workflow, arguments, Scope::default()).map(drop)
     }
 
     fn expand(
         library: &Library,
         workflow: &Manifest,
-        arguments: &[(String, Expression)],
+        arguments: Arguments<'_>,
         scope: Scope,
     ) -> Result<Self, PlanError> {
         let mut scope = scope
@@ -127,8 +132,9 @@ impl Plan {
         for (label, text) in workflow.value["metadata"]["labels"].entries() {
             scope.set(format!("labels.{}", label.as_str().replace(['.', '-', '/'], "_")), text.clone());
         }
+
         let spec = &workflow.value["spec"];
-        let own = bind_parameters(&spec["config"], arguments, &scope)?;
+        let own = parameters::bind(&spec["config"], arguments, &scope)?;
         let spec = interpolate(spec, &SPEC, &own)?;
         let spec = TemplateExpander { library, scope: &scope }.spec(&spec)?;
         let spec = with_tags(spec)?;
@@ -188,7 +194,7 @@ fn with_tags(spec: Value) -> Result<Value, FieldError> {
     let mut scope = Scope::default();
     let mut known = Value::map();
     for (name, tag) in spec["execution"]["tags"].entries() {
-        match parse_value(tag)?.resolve(&Scope::default())? {
+        match parameters::evaluate_field(tag, &Scope::default())? {
             Expression::Value(tag) => {
                 known.set(&[name.as_str()], tag);
             }

@@ -2,7 +2,7 @@
 
 use crate::expression::{Expression, ParseError, Scope, Template, is_function, known_functions};
 use crate::fields::{EXECUTED, Field, FieldType, ObjectType, PARAMETER, RUN, TEMPLATE, TEMPLATE_REFERENCES};
-use crate::parameters::coerce;
+use crate::parameters::Declaration;
 use document::{Document, DocumentError, unknown};
 use object::yaml::Position;
 use object::{GoDuration, Value, json};
@@ -127,18 +127,27 @@ impl Validator<'_> {
             self.report(pointer, "an item of execute.workflows needs exactly one of name and selector");
         }
         if object_type.is(&PARAMETER) {
-            if let Some(error) =
-                value["pattern"].as_str().and_then(|pattern| regex::Regex::new(pattern).err())
-            {
-                return self
-                    .report(&format!("{pointer}/pattern"), format!("invalid regular expression: {error}"));
-            }
-            let default = &value["default"];
-            if let Some(error) =
-                coerce(value, default).err().filter(|_| !default.is_null() && !default.str().contains("{{"))
-            {
-                self.report(&format!("{pointer}/default"), format!("{} {error}", describe(default)));
-            }
+            self.check_parameter(value, pointer);
+        }
+    }
+
+    fn check_parameter(&mut self, fields: &Value, pointer: &str) {
+        if let Some(error) = fields["pattern"].as_str().and_then(|pattern| regex::Regex::new(pattern).err()) {
+            return self
+                .report(&format!("{pointer}/pattern"), format!("invalid regular expression: {error}"));
+        }
+
+        // A default with expressions is checked when it has been evaluated.
+        let declaration = Declaration::new(pointer.rsplit('/').next().unwrap_or_default(), fields);
+        let default = declaration.default();
+        if default.is_null() || default.str().contains("{{") {
+            return;
+        }
+
+        if let Err(error) = declaration.validate(default) {
+            let subject =
+                if declaration.is_sensitive() { "the default".to_owned() } else { describe(default) };
+            self.report(&format!("{pointer}/default"), format!("{subject} {error}"));
         }
     }
 

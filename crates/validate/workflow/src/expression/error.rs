@@ -62,6 +62,9 @@ pub enum EvalError {
     Unresolved(Expression),
     #[error("parameter {name} was not set and is not declared in `spec.config`")]
     UnsetParameter { name: String },
+    /// A default uses a parameter whose own default has not been evaluated yet.
+    #[error("{name} has no value yet")]
+    Pending { name: String },
     /// The value of a parameter became known at run time, and violates its declaration.
     #[error(transparent)]
     Parameter(Box<crate::ParameterError>),
@@ -111,4 +114,14 @@ pub enum EvalError {
         "the function `credential()` works only with Testkube's control plane; store the credential {name} in a Kubernetes Secret instead"
     )]
     CredentialUnsupported { name: String },
+}
+
+impl EvalError {
+    /// Returns whether the cause is [`Self::Pending`], so that a later attempt may succeed.
+    pub(crate) fn is_pending(&self) -> bool {
+        match self {
+            Self::Call { source, .. } => source.is_pending(),
+            cause => matches!(cause, Self::Pending { .. }),
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::value::{is_truthy, normalize_numbers, number, text};
 use super::{EvalError, Expression, Scope, jq};
+use crate::parameters::Declaration;
 use object::{Value, json, yaml};
 
 type Function = fn(&[Value], &Scope) -> Result<Value, EvalError>;
@@ -145,7 +146,7 @@ pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<E
         return Some(evaluate());
     }
     if let (CHECK_PARAMETER, [name, declaration, value]) = (name, args) {
-        let checked = crate::parameters::accept(name.str(), &normalize_numbers(declaration), value);
+        let checked = Declaration::new(name.str(), declaration).check(value);
         return Some(checked.map(Expression::Value).map_err(|error| EvalError::Parameter(Box::new(error))));
     }
     // The working directory is known only when a step runs.

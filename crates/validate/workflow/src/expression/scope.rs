@@ -11,31 +11,58 @@ use std::sync::Arc;
 /// function.
 type RuntimeFunctions = Arc<dyn Fn(&str, &[Value]) -> Option<Result<Value, EvalError>> + Send + Sync>;
 
+#[derive(Clone, Debug)]
+enum Variable {
+    Known(Value),
+    /// Stands for an expression that only a later scope can evaluate.
+    Late(Expression),
+    /// A parameter whose default has not been evaluated yet.
+    Pending,
+}
+
 /// Variables and their values. A missing variable may be defined in a later scope.
 #[derive(Clone, Default)]
 pub struct Scope {
-    values: BTreeMap<String, Value>,
-    /// Variables that stand for an expression, which a later scope evaluates.
-    deferred: BTreeMap<String, Expression>,
-    /// Whether every parameter is bound, so that any other `config.NAME` is an error.
-    pub(crate) has_all_parameters: bool,
-    /// Whether no later scope follows, so that a missing variable stays missing.
-    pub(super) is_final: bool,
+    variables: BTreeMap<String, Variable>,
     /// Prefixes whose variables are all defined. A missing one evaluates to an empty string.
     closed_prefixes: Vec<&'static str>,
     runtime_functions: Option<RuntimeFunctions>,
+    /// Whether a missing `config.NAME` is an error.
+    requires_parameters: bool,
+    /// Whether no later scope follows, so that a missing variable stays missing.
+    pub(super) is_final: bool,
 }
 
 impl fmt::Debug for Scope {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_map().entries(&self.values).finish()
+        // Values may be secret.
+        out.debug_set().entries(self.variables.keys()).finish()
     }
 }
 
 impl Scope {
     /// Defines a variable. The name may be dotted, as in `config.replicas`.
     pub fn set(&mut self, name: impl Into<String>, value: impl Into<Value>) {
-        self.values.insert(name.into(), value.into());
+        self.variables.insert(name.into(), Variable::Known(value.into()));
+    }
+
+    /// Defines a variable as the result of an evaluation, which may be partial.
+    pub(crate) fn set_expression(&mut self, name: String, expression: Expression) {
+        let variable = match expression {
+            Expression::Value(value) => Variable::Known(value),
+            late => Variable::Late(late),
+        };
+        self.variables.insert(name, variable);
+    }
+
+    /// Makes every use of a variable fail with [`EvalError::Pending`] until it is set.
+    pub(crate) fn set_pending(&mut self, name: String) {
+        self.variables.insert(name, Variable::Pending);
+    }
+
+    /// Makes the use of a parameter that is not set an error, because no later scope will set it.
+    pub(crate) fn require_parameters(&mut self) {
+        self.requires_parameters = true;
     }
 
     /// The builder form of [`Self::set`].
@@ -45,30 +72,10 @@ impl Scope {
         self
     }
 
-    /// Defines a variable as an expression that may not be fully evaluated yet.
-    pub(crate) fn set_expression(&mut self, name: String, expression: Expression) {
-        match expression {
-            Expression::Value(value) => self.set(name, value),
-            unresolved => drop(self.deferred.insert(name, unresolved)),
-        }
-    }
-
-    /// Returns what a variable stands for. An undefined variable stands for itself.
-    pub(super) fn substitute(&self, name: &str) -> Result<Expression, EvalError> {
-        let found = self.deferred.get(name).cloned().or_else(|| self.find(name).map(Expression::Value));
-        match (found, name.strip_prefix("config.")) {
-            (Some(found), _) => Ok(found),
-            (None, Some(parameter)) if self.has_all_parameters => {
-                Err(EvalError::UnsetParameter { name: parameter.to_owned() })
-            }
-            (None, _) => Ok(Expression::Name(name.to_owned())),
-        }
-    }
-
     /// Removes all variables with this prefix. From now on, one that is not set again evaluates to an empty
     /// string.
     pub fn close_prefix(&mut self, prefix: &'static str) {
-        self.values.retain(|name, _| !name.starts_with(prefix));
+        self.variables.retain(|name, _| !name.starts_with(prefix));
         self.closed_prefixes.push(prefix);
     }
 
@@ -77,22 +84,35 @@ impl Scope {
         self.runtime_functions = Some(function);
     }
 
-    /// Returns the variables with this prefix, with the prefix removed from their names.
-    pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a Value)> {
-        self.values.iter().filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value)))
+    /// Returns the value of a variable or of one of its members, if it is known.
+    pub fn find(&self, name: &str) -> Option<Value> {
+        match self.lookup(name) {
+            Some((Variable::Known(value), path)) => member(value, path),
+            Some(_) => None,
+            None => self.closed_prefixes.iter().any(|prefix| name.starts_with(prefix)).then(|| "".into()),
+        }
     }
 
-    /// Returns the value of a variable or of one of its members, if it is defined.
-    pub fn find(&self, name: &str) -> Option<Value> {
-        let ends = name.match_indices('.').map(|(at, _)| at).chain([name.len()]);
-        let ends: Vec<usize> = ends.collect();
-        for end in ends.into_iter().rev() {
-            if let Some(value) = self.values.get(&name[..end]) {
-                return member(value, name[end..].split('.').skip(1));
+    /// Returns the variable that the longest prefix of a dotted name refers to, and the remaining components.
+    fn lookup<'a>(&self, name: &'a str) -> Option<(&Variable, impl Iterator<Item = &'a str> + Clone)> {
+        let mut ends = [name.len()].into_iter().chain(name.rmatch_indices('.').map(|(at, _)| at));
+        ends.find_map(|end| Some((self.variables.get(&name[..end])?, name[end..].split('.').skip(1))))
+    }
+
+    /// Returns what a name stands for, which is the name itself if a later scope may define it.
+    pub(super) fn substitute(&self, name: &str) -> Result<Expression, EvalError> {
+        match (self.lookup(name), name.strip_prefix("config.")) {
+            // The expression is not evaluated here: its names belong to the scope that it came from.
+            (Some((Variable::Late(expression), path)), _) => Ok(path
+                .fold(expression.clone(), |operand, step| {
+                    Expression::Member(operand.into(), step.to_owned())
+                })),
+            (Some((Variable::Pending, _)), _) => Err(EvalError::Pending { name: name.to_owned() }),
+            (None, Some(parameter)) if self.requires_parameters => {
+                Err(EvalError::UnsetParameter { name: parameter.to_owned() })
             }
+            _ => Ok(self.find(name).map_or_else(|| Expression::Name(name.to_owned()), Expression::Value)),
         }
-        let is_closed = self.closed_prefixes.iter().any(|prefix| name.starts_with(prefix));
-        is_closed.then(|| Value::from(""))
     }
 
     /// Returns a variable as a string, or an empty string if it is undefined.

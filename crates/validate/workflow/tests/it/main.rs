@@ -2,4 +2,5 @@
 
 mod errors;
 mod expressions;
+mod parameters;
 mod public;
