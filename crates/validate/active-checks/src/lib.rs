@@ -74,6 +74,7 @@ pub async fn run(
     let client = Client::open(config).await?;
     let resources = TestResources::new(&client, options);
     resources.remove_abandoned_runs(progress).await?;
+
     progress(&format!(
         "creating temporary test objects in namespace {}, which is deleted afterwards:",
         resources.namespace
@@ -81,6 +82,7 @@ pub async fn run(
     for check in checks {
         progress(&format!("  {}: {}", check.name, check.makes));
     }
+
     let shutdown = host::shutdown::requested();
     let work = async {
         resources.set_up().await?;
@@ -89,6 +91,7 @@ pub async fn run(
     let interrupted = async {
         select(pin!(shutdown), pin!(resources.send_heartbeats())).await;
     };
+
     let failed = |error: String| {
         let mut chapter = Chapter::new("active", "Active checks");
         chapter.errors.push(error);
@@ -99,6 +102,7 @@ pub async fn run(
         Either::Left((Err(error), _)) => failed(error.to_string()),
         Either::Right(_) => failed("the active checks were interrupted".to_owned()),
     };
+
     progress("cleaning up");
     match resources.clean_up().await {
         Ok(summary) => chapter.headline = summary,

@@ -32,16 +32,18 @@ impl<'a> CanaryPod<'a> {
     pub(crate) fn object(&self, image: &str) -> Value {
         let command: Vec<&str> = [PROGRAM].into_iter().chain(self.args.iter().map(String::as_str)).collect();
         let user = self.user.unwrap_or(USER);
-        let volume = |&(claim, reads): &(&str, bool)| {
-            let source = value!({"claimName": claim, "readOnly": reads});
+
+        let volume = |&(claim, is_read_only): &(&str, bool)| {
+            let source = value!({"claimName": claim, "readOnly": is_read_only});
             value!({"name": claim, "persistentVolumeClaim": source})
         };
-        let mount = |&(claim, reads): &(&str, bool)| {
+        let mount = |&(claim, is_read_only): &(&str, bool)| {
             let path = format!("/volumes/{claim}");
-            value!({"name": claim, "mountPath": path, "readOnly": reads})
+            value!({"name": claim, "mountPath": path, "readOnly": is_read_only})
         };
         let volumes: Vec<Value> = self.claims.iter().map(volume).collect();
         let mounts: Vec<Value> = self.claims.iter().map(mount).collect();
+
         let mut pod = value!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": self.name, "labels": {"role": self.role}},
@@ -62,10 +64,12 @@ impl<'a> CanaryPod<'a> {
                 "volumes": volumes,
             },
         });
-        if self.claims.iter().any(|(_, reads)| !reads) {
+
+        if self.claims.iter().any(|(_, is_read_only)| !is_read_only) {
             // Without `fsGroup`, only root can write to a new volume.
             pod.set(&["spec", "securityContext", "fsGroup"], USER);
         }
+
         if let Some(node) = self.node {
             let field = value!({"key": "metadata.name", "operator": "In", "values": [node]});
             let terms = value!({"nodeSelectorTerms": [{"matchFields": [field]}]});
@@ -73,6 +77,7 @@ impl<'a> CanaryPod<'a> {
                 value!({"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}});
             pod.set(&["spec", "affinity"], affinity);
         }
+
         pod
     }
 }

@@ -37,22 +37,25 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         Ok(listed) => listed,
         Err(error) => return results.fail(&error),
     };
-    let (mounts, left_out) = mounted(&pods, &claims);
-    results.notes.extend(left_out);
+
+    let (mounts, skipped) = mounted(&pods, &claims);
+    results.notes.extend(skipped);
     let count: usize = mounts.values().map(Vec::len).sum();
     if count == 0 {
         return results.skip("no running pod uses a PVC that a second pod can mount");
     }
+
     let mut groups: Vec<(&MountGroup, &[String])> = Vec::new();
     for (mount, claims) in &mounts {
         groups.extend(claims.chunks(CLAIMS_PER_POD_MAX).map(|claims| (mount, claims)));
     }
     groups.truncate(PODS_MAX);
-    let read: usize = groups.iter().map(|(_, claims)| claims.len()).sum();
-    if read < count {
-        results.errors.push(format!("checked only {read} of {count} PVCs in use"));
+    let checked: usize = groups.iter().map(|(_, claims)| claims.len()).sum();
+    if checked < count {
+        results.errors.push(format!("checked only {checked} of {count} PVCs in use"));
     }
-    let asked = (0..).zip(groups).map(async |(nth, (mount, claims))| {
+
+    let test_pods = (0..).zip(groups).map(async |(nth, (mount, claims))| {
         let (namespace, node, user) = mount;
         let directories: Vec<String> = claims.iter().map(|claim| format!("/volumes/{claim}")).collect();
         let args: Vec<&str> = ["look"].into_iter().chain(directories.iter().map(String::as_str)).collect();
@@ -61,8 +64,9 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         let pod = CanaryPod { node: Some(node), user: *user, claims, ..CanaryPod::new(&name, &args) };
         (namespace, directories.clone(), resources.run_pod(namespace, &pod).await)
     });
-    for (namespace, directories, answer) in join_all(asked).await {
-        match answer {
+
+    for (namespace, directories, output_of_pod) in join_all(test_pods).await {
+        match output_of_pod {
             // The pod has mounted all of its PVCs, and hangs while reading one.
             Err(ActiveCheckError::PodTimeout { pod }) if is_running_normally(&pod) => {
                 for directory in &directories {
@@ -76,6 +80,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             )),
         }
     }
+
     results
 }
 

@@ -48,6 +48,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         Ok(nodes) => nodes,
         Err(error) => return results.fail(&error),
     };
+
     let service = value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": "network"},
         "spec": {"selector": {"role": ROLE}, "ports": [{"port": 80, "targetPort": i64::from(PORT)}]},
@@ -56,16 +57,17 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         Ok(service) => service,
         Err(error) => return results.fail(&error),
     };
+
     let names: Vec<String> = (0..nodes.len()).map(|nth| format!("network-{nth}")).collect();
     let started = join_all(nodes.iter().zip(&names).map(async |(node, name)| {
         let pod = CanaryPod { node: Some(node), role: ROLE, ..CanaryPod::new(name, &["serve", node]) };
         resources.start_server(&pod).await
     }));
-    let mut there: BTreeMap<String, &str> = BTreeMap::new();
+    let mut nodes_by_url: BTreeMap<String, &str> = BTreeMap::new();
     for (name, started) in nodes.iter().zip(started.await) {
         match started {
             Ok(pod) => {
-                there.insert(url(&pod["status"]["podIP"], PORT), name);
+                nodes_by_url.insert(url(&pod["status"]["podIP"], PORT), name);
             }
             Err(error) => results.add_finding(
                 Code::ACTIVE_POD_NOT_STARTED,
@@ -74,25 +76,28 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             ),
         }
     }
-    if there.is_empty() {
+    if nodes_by_url.is_empty() {
         return results;
     }
+
+    // A client on each node connects to every server pod, and to the Service by IP address and by name.
     let by_address = url(&service["spec"]["clusterIP"], 80);
     let by_name = format!("http://network.{}.svc/", resources.namespace);
-    let questions = there.keys().chain([&by_address, &by_name]).map(|url| format!("reach={url}"));
-    let questions: Vec<String> = questions.collect();
-    let args: Vec<&str> = ["ask"].into_iter().chain(questions.iter().map(String::as_str)).collect();
-    let asked = join_all(there.values().map(async |name| {
+    let requests = nodes_by_url.keys().chain([&by_address, &by_name]).map(|url| format!("reach={url}"));
+    let requests: Vec<String> = requests.collect();
+    let args: Vec<&str> = ["ask"].into_iter().chain(requests.iter().map(String::as_str)).collect();
+    let clients = join_all(nodes_by_url.values().map(async |name| {
         let pod_name = format!("asks-{}", nodes.iter().position(|node| node == name).unwrap_or_default());
         let pod = CanaryPod { node: Some(name), ..CanaryPod::new(&pod_name, &args) };
         (*name, resources.run_pod(&resources.namespace, &pod).await)
     }));
+
     // The failures by destination: pods on a node, the Service's IP address, and its DNS name.
     let mut pods = BTreeMap::<&str, Failures<'_>>::new();
     let mut services = Failures::new();
     let mut names = Failures::new();
-    for (from, answer) in asked.await {
-        let text = match answer {
+    for (from, output) in clients.await {
+        let text = match output {
             Ok(text) => text,
             Err(error) => {
                 results.add_finding(
@@ -103,11 +108,11 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
                 continue;
             }
         };
-        for (question, reason) in parse_lines(&text).filter(|(_, reason)| *reason != OK) {
-            let asked = question.trim_start_matches("reach=");
-            let failures = match there.get(asked) {
+        for (request, reason) in parse_lines(&text).filter(|(_, reason)| *reason != OK) {
+            let target_url = request.trim_start_matches("reach=");
+            let failures = match nodes_by_url.get(target_url) {
                 Some(to) => pods.entry(to).or_default(),
-                None if asked == by_address => &mut services,
+                None if target_url == by_address => &mut services,
                 // If the name resolves, an unreachable Service is not a DNS problem.
                 None if is_dns_failure(reason) => &mut names,
                 None => continue,
@@ -115,7 +120,34 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             failures.insert(from, reason.to_owned());
         }
     }
-    let all: Vec<&str> = there.into_values().collect();
+
+    let all: Vec<&str> = nodes_by_url.into_values().collect();
+    report_unreachable_nodes(&mut results, pods, &all);
+
+    let cluster_dns = ObjectRef::new("v1", "Service", "kube-system", "kube-dns");
+    report_failures(
+        &mut results,
+        Code::ACTIVE_NAME_UNKNOWN,
+        "resolve the name of the test Service",
+        names,
+        &all,
+        cluster_dns,
+    );
+
+    let any_service = ObjectRef::new("v1", "Service", "", "*");
+    report_failures(
+        &mut results,
+        Code::ACTIVE_SERVICE_UNREACHABLE,
+        "reach the ClusterIP of the test Service",
+        services,
+        &all,
+        any_service,
+    );
+    results
+}
+
+/// Reports each node whose pod could not be reached. `all` lists the nodes that have a server pod.
+fn report_unreachable_nodes(results: &mut CheckResults, pods: BTreeMap<&str, Failures<'_>>, all: &[&str]) {
     for (to, failures) in pods {
         let others = all.iter().filter(|name| **name != to).count();
         let is_cut_off = others > 0 && failures.keys().filter(|name| **name != to).count() == others;
@@ -128,25 +160,6 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         let title = format!("pods on this node are unreachable from {from}: {reason}");
         results.add_finding(Code::ACTIVE_POD_UNREACHABLE, node(to), title);
     }
-    let of_cluster = ObjectRef::new("v1", "Service", "kube-system", "kube-dns");
-    report_failures(
-        &mut results,
-        Code::ACTIVE_NAME_UNKNOWN,
-        "resolve the name of the test Service",
-        names,
-        &all,
-        of_cluster,
-    );
-    let own = ObjectRef::new("v1", "Service", "", "*");
-    report_failures(
-        &mut results,
-        Code::ACTIVE_SERVICE_UNREACHABLE,
-        "reach the ClusterIP of the test Service",
-        services,
-        &all,
-        own,
-    );
-    results
 }
 
 /// The nodes from which a destination is unreachable, each with the reason.

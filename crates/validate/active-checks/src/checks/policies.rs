@@ -53,7 +53,8 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
 }
 
 async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> Result<(), ActiveCheckError> {
-    let are_used = !resources.list(POLICIES, "").await?.is_empty();
+    let has_policies = !resources.list(POLICIES, "").await?.is_empty();
+
     let servers = ["guarded", "open"]
         .map(async |name| resources.start_server(&CanaryPod::new(name, &["serve", name])).await);
     let mut urls = Vec::new();
@@ -61,51 +62,59 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
         let pod = started.map_err(|error| ActiveCheckError::ServerPod(error.into()))?;
         urls.push(format!("http://{}:{PORT}/", host(&pod)));
     }
-    let ask = async |name: &str, role: &str, question: String| {
-        let pod = CanaryPod { role, ..CanaryPod::new(name, &["ask", &question]) };
+
+    let run_client = async |name: &str, role: &str, request: String| {
+        let pod = CanaryPod { role, ..CanaryPod::new(name, &["ask", &request]) };
         let text = resources.run_pod(&resources.namespace, &pod).await?;
         let reason = parse_lines(&text).next().map(|(_, reason)| reason.to_owned());
         reason.ok_or(ActiveCheckError::EmptyLog)
     };
     let guarded = &urls[0];
     let open = &urls[1];
+
     // These connections must work without a policy, or their later failure would prove nothing.
     let before = [("before-stranger", "stranger", guarded), ("before-mute", "mute", open)];
-    let before = before.map(async |(name, role, url)| ask(name, role, format!("reach={url}")).await);
-    for answer in join_all(before).await {
-        let reason = answer?;
+    let before = before.map(async |(name, role, url)| run_client(name, role, format!("reach={url}")).await);
+    for outcome in join_all(before).await {
+        let reason = outcome?;
         if reason != OK {
             return Err(ActiveCheckError::NoConnectivity { reason });
         }
     }
+
     for policy in policies() {
         resources.create_in_namespace(POLICIES, policy).await?;
     }
+
     let after = [
         ("friend", format!("reach={guarded}")),
         ("stranger", format!("miss={guarded}")),
         ("mute", format!("miss={open}")),
     ];
-    let after = join_all(after.map(async |(role, question)| (role, ask(role, role, question).await))).await;
+    let after =
+        join_all(after.map(async |(role, request)| (role, run_client(role, role, request).await))).await;
+
     let object = |name: &str| ObjectRef::new("networking.k8s.io/v1", "NetworkPolicy", "", name);
-    let mut passed = Vec::new();
-    for (role, answer) in after {
-        match (role, answer) {
+    let mut unenforced = Vec::new();
+    for (role, outcome) in after {
+        match (role, outcome) {
             (_, Ok(reason)) if reason == OK => {}
             ("friend", Ok(reason)) => {
                 let title = format!("a connection that the test NetworkPolicy allows was blocked: {reason}");
                 results.add_finding(Code::ACTIVE_POLICY_BLOCKS_ALLOWED, object("guarded"), title);
             }
-            ("stranger", Ok(_)) => passed.push("ingress"),
-            (_, Ok(_)) => passed.push("egress"),
+            ("stranger", Ok(_)) => unenforced.push("ingress"),
+            (_, Ok(_)) => unenforced.push("egress"),
             (_, Err(error)) => results.errors.push(error.to_string()),
         }
     }
-    if !passed.is_empty() {
-        let code = if are_used { Code::ACTIVE_POLICY_NOT_ENFORCED } else { Code::ACTIVE_POLICY_UNKNOWN_HERE };
+
+    if !unenforced.is_empty() {
+        let code =
+            if has_policies { Code::ACTIVE_POLICY_NOT_ENFORCED } else { Code::ACTIVE_POLICY_UNKNOWN_HERE };
         let title = format!(
             "NetworkPolicies are not enforced: denied {} connections succeeded",
-            passed.join(" and ")
+            unenforced.join(" and ")
         );
         results.add_finding(code, object("*"), title);
     }

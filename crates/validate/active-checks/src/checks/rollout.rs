@@ -29,27 +29,30 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     if let Err(error) = resources.create_in_namespace(DEPLOYMENTS, deployment).await {
         return results.fail(&error);
     }
-    let again = value!({"spec": {"template": {"metadata": {"annotations": {"again": "yes"}}}}});
+
+    let restart = value!({"spec": {"template": {"metadata": {"annotations": {"again": "yes"}}}}});
     let steps = [
         ("become available", Value::map(), 2),
-        ("complete a rollout", again, 2),
+        ("complete a rollout", restart, 2),
         ("scale up", value!({"spec": {"replicas": 3}}), 3),
         ("scale down", value!({"spec": {"replicas": 0}}), 0),
     ];
-    for (step, patch, wanted) in steps {
+
+    for (step, patch, desired) in steps {
         if let Err(error) = resources.patch(DEPLOYMENTS, &resources.namespace, NAME, &patch).await {
             return results.fail(&error);
         }
-        let is_there = |deployment: &Value| {
-            let (status, number) = (&deployment["status"], |name: &str| deployment["status"][name].int());
-            let is_seen = status["observedGeneration"] == deployment["metadata"]["generation"];
+
+        let is_complete = |deployment: &Value| {
+            let status = &deployment["status"];
+            let is_observed = status["observedGeneration"] == deployment["metadata"]["generation"];
             let counts = ["replicas", "updatedReplicas", "availableReplicas"];
-            is_seen && counts.iter().all(|name| number(name) == wanted)
+            is_observed && counts.iter().all(|name| status[*name].int() == desired)
         };
-        if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_there).await {
+        if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_complete).await {
             let conditions = last["status"]["conditions"].items().iter();
-            let output: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
-            let title = format!("the test Deployment did not {step} in time: {}", output.join(" "));
+            let messages: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
+            let title = format!("the test Deployment did not {step} in time: {}", messages.join(" "));
             results.add_finding(
                 Code::ACTIVE_ROLLOUT_STUCK,
                 ObjectRef::new("apps/v1", "Deployment", "", NAME),
@@ -58,5 +61,6 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             return results;
         }
     }
+
     results
 }

@@ -69,28 +69,31 @@ async fn write_and_read(
         },
     });
     resources.create_in_namespace(CLAIMS, object).await?;
+
     let directory = format!("/volumes/{claim}");
     let text = format!("{} {class}", resources.namespace);
-    let ran = async |name: &str, args: &[&str]| {
+    let run_test_pod = async |name: &str, args: &[&str]| {
         let name = format!("{name}-{nth}");
         let pod = CanaryPod { claims: vec![(&claim, false)], ..CanaryPod::new(&name, args) };
         resources.run_pod(&resources.namespace, &pod).await
     };
-    let written = ran("writes", &["write", &directory, &text]).await;
+    let written = run_test_pod("writes", &["write", &directory, &text]).await;
+
     // The test volume must be deleted even if its StorageClass retains volumes.
     if let Ok(volumes) = resources.list(VOLUMES, "").await {
         let is_own = |volume: &&Value| {
-            let of = &volume["spec"]["claimRef"];
-            of["namespace"] == resources.namespace.as_str() && of["name"] == claim.as_str()
+            let claim_ref = &volume["spec"]["claimRef"];
+            claim_ref["namespace"] == resources.namespace.as_str() && claim_ref["name"] == claim.as_str()
         };
         if let Some(volume) = volumes.iter().find(is_own) {
-            let given = resources.release_volume(volume).await;
-            given.map_err(|error| ActiveCheckError::VolumeRetained {
+            let released = resources.release_volume(volume).await;
+            released.map_err(|error| ActiveCheckError::VolumeRetained {
                 name: volume.name().to_owned(),
                 source: error.into(),
             })?;
         }
     }
+
     match written.as_deref().map(str::trim) {
         Ok(OK) => {}
         Ok(output) => {
@@ -106,7 +109,8 @@ async fn write_and_read(
             )));
         }
     }
-    match ran("reads", &["read", &directory]).await.as_deref().map(str::trim) {
+
+    match run_test_pod("reads", &["read", &directory]).await.as_deref().map(str::trim) {
         Ok(output) if output == text => Ok(None),
         Ok(output) => Ok(Some((
             Code::ACTIVE_VOLUME_LOST,
