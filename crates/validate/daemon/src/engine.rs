@@ -108,6 +108,7 @@ impl Engine {
         let mut workers = FuturesUnordered::new();
         let mut clocks = (self.now(), Instant::now());
         let mut next_expiry = Instant::now();
+
         loop {
             let mut pause = WRITE_RETRY_INTERVAL;
             if Instant::now() >= next_expiry && self.write(&mut || self.expire()) {
@@ -116,10 +117,13 @@ impl Engine {
             if self.is_outdated.get() {
                 self.is_outdated.set(!self.write(&mut || self.reload_tasks()));
             }
+
+            // The wall clock has jumped by as much as it differs from the monotonic clock since the last reconciliation.
             let jump = self.now() - clocks.0 - clocks.1.elapsed().as_secs() as i64;
             if self.write(&mut || self.reconcile(jump).map(|next| pause = next)) {
                 clocks = (self.now(), Instant::now());
             }
+
             if let Ok(desired_workers) = self.desired_workers() {
                 // A run is not aborted: it stops itself after cleaning up.
                 let is_over =
@@ -130,6 +134,7 @@ impl Engine {
                         self.problems.borrow_mut().remove(&target.component());
                     }
                 }
+
                 for worker in desired_workers {
                     if !handles.contains_key(&worker)
                         && let Some((work, handle)) = self.work(&worker).map(abortable)
@@ -139,6 +144,7 @@ impl Engine {
                     }
                 }
             }
+
             tokio::select! {
                 biased;
                 Some(ended) = workers.next() => drop(ended.map(|worker| handles.remove(&worker))),

@@ -73,35 +73,41 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
         problems.clone_from(&report.verdict.reasons);
     }
     let of_run = (!problems.is_empty()).then(|| CheckResult::new(RUN, "", "").with_errors(problems));
-    let chapters = report
-        .chapters
-        .iter()
-        .filter(|of| !of.findings.is_empty() || of.checks.is_empty() && of.outcome == Outcome::Pass);
-    let of_chapters = chapters.map(|of| CheckResult::new(&of.id, "", "").with_findings(of.findings.clone()));
+
+    let chapters = report.chapters.iter().filter(|chapter| {
+        !chapter.findings.is_empty() || chapter.checks.is_empty() && chapter.outcome == Outcome::Pass
+    });
+    let of_chapters =
+        chapters.map(|chapter| CheckResult::new(&chapter.id, "", "").with_findings(chapter.findings.clone()));
+
     let mut checks: BTreeMap<String, CheckResult> = BTreeMap::new();
-    let mut own = Vec::new();
+    let mut of_checks = Vec::new();
     for chapter in &report.chapters {
         for mut check in chapter.checks.iter().cloned() {
             if check.layer == "workflow" {
                 check.name = format!("{}: {}", chapter.id, check.name);
             }
             check.errors = located(chapter, &check.errors);
-            own.push(check);
+            of_checks.push(check);
         }
     }
-    for check in own.into_iter().chain(of_chapters).chain(of_run) {
-        let whole = match checks.remove(&check.name) {
-            Some(namesake) => namesake.with_findings(check.findings).with_errors(check.errors),
+
+    // Checks with the same name are merged.
+    for check in of_checks.into_iter().chain(of_chapters).chain(of_run) {
+        let merged = match checks.remove(&check.name) {
+            Some(existing) => existing.with_findings(check.findings).with_errors(check.errors),
             None => check,
         };
-        checks.insert(whole.name.clone(), whole);
+        checks.insert(merged.name.clone(), merged);
     }
+
     for check in checks.values_mut().filter(|check| !check.errors.is_empty()) {
         let finding =
             Finding::new(Code::COULD_NOT_LOOK, Outcome::Error, ObjectRef::default(), check.errors.join("; "));
         let hints = report.problems.iter().filter_map(|problem| problem.hint.clone());
         check.findings.push(hints.fold(finding.about([check.name.as_str()]), Finding::remedy));
     }
+
     checks
 }
 
@@ -184,12 +190,14 @@ pub(crate) fn update(
     let open = history.open()?;
     let mut open: BTreeMap<&str, &FindingRow> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
+
     let mut changes = Vec::new();
     let mut positions = BTreeMap::new();
     let found = ranked(report, &history.checks);
     for (position, (urgency, (check, finding))) in urgencies(&found).into_iter().zip(found).enumerate() {
         let id = history.set_finding(check, finding, urgency, position)?;
         positions.insert(id, position);
+
         let what = match open.remove(finding.identity.as_str()).filter(|before| before.standing == "counted")
         {
             None if !finding.counts() => continue,
@@ -201,6 +209,7 @@ pub(crate) fn update(
         };
         changes.push(FindingChange { what, id });
     }
+
     for entry in open.into_values().filter(|entry| history.was_checked(entry, report)) {
         store.execute(
             "UPDATE findings SET gone = ?, last_run = ? WHERE id = ?",
@@ -208,6 +217,7 @@ pub(crate) fn update(
         )?;
         changes.extend((entry.standing == "counted").then_some(FindingChange { what: "gone", id: entry.id }));
     }
+
     if let Some(began) = run.upgrade_began {
         // Without a run before the upgrade, a finding may be older than the upgrade.
         let sql = "UPDATE findings SET is_regression = 1 WHERE task = ?1 AND gone IS NULL AND outcome = 'fail' AND first_seen >= ?2
@@ -218,6 +228,7 @@ pub(crate) fn update(
         changes.extend(marked.into_iter().map(|(id,)| FindingChange { what: "regression", id }));
         changes.sort_by_key(|change| positions.get(&change.id).copied().unwrap_or(usize::MAX));
     }
+
     history.set_checks()?;
     history.prune(!changes.is_empty())?;
     Ok(changes)
@@ -295,6 +306,7 @@ impl History<'_> {
                                              last_seen = ?15, last_run = ?16, why = ?9, label = ?17, consequences = ?18,
                                              urgency = ?19, position = ?20
                    RETURNING id";
+
         let origin = format!("task {}", self.run.task);
         let short = |text: &str| truncated(text, TEXT_CHARS_MAX);
         let values = rusqlite::params![
@@ -319,6 +331,7 @@ impl History<'_> {
             urgency as i64,
             position as i64,
         ];
+
         self.store.number(sql, values)
     }
 

@@ -86,22 +86,25 @@ impl Engine {
         if task.triggers.is_empty() {
             return named.validate(&task.object_fields()).map(|()| stub(kind, namespace));
         }
+
         named.validate(&["name"])?;
         let kinds = task.kinds();
-        let is_meant = |own: &str| own.eq_ignore_ascii_case(kind) || kind.is_empty() && kinds.len() == 1;
+        let matches_kind = |own: &str| own.eq_ignore_ascii_case(kind) || kind.is_empty() && kinds.len() == 1;
         let mut error = ManualError::Kind(kinds.clone());
-        for trigger in task.triggers.iter().filter(|trigger| is_meant(&trigger.target.kind)) {
+        for trigger in task.triggers.iter().filter(|trigger| matches_kind(&trigger.target.kind)) {
             let own = &trigger.target.namespace;
             if !own.is_empty() && !namespace.is_empty() && own != namespace {
                 error = ManualError::NotSelected;
                 continue;
             }
+
             let namespace = if own.is_empty() { namespace } else { own };
             let target = WatchTarget { namespace: namespace.clone(), ..trigger.target.clone() };
             let (path, is_namespaced) = self.discover(&target).await?.ok_or(ClusterError::KindNotServed)?;
             if is_namespaced && namespace.is_empty() {
                 return Err(ManualError::Missing("namespace"));
             }
+
             // A trigger has the permission to list, but not necessarily to get.
             let list = self
                 .get(&format!("{path}?fieldSelector={}", escape(&format!("metadata.name={name}"))))
@@ -112,6 +115,7 @@ impl Engine {
                 error = ManualError::NotFound;
                 continue;
             }
+
             let mut object = found
                 .cloned()
                 .unwrap_or_else(|| stub("", if is_namespaced { namespace.as_str() } else { "" }));
@@ -122,6 +126,7 @@ impl Engine {
             }
             error = ManualError::NotSelected;
         }
+
         Err(error)
     }
 }

@@ -168,22 +168,25 @@ impl ReportWriter<'_> {
         let Self { cluster, api_version, kind, metadata } = *self;
         let name = metadata["name"].str();
         let resource = kind.to_lowercase() + "s";
+
         let mut stored = BTreeMap::new();
         for scope in ["cluster", ""] {
             let objects =
                 list_by_name(cluster, &format!("/apis/{api_version}/{scope}{resource}"), name).await?;
             stored.extend(objects.into_iter().map(|object| (object.namespace().to_owned(), object)));
         }
+
         let is_ours = |object: &Value| object.label(MANAGED_BY) == Some("seaworthy");
         let before: Vec<&Value> = stored.values().filter(|of| is_ours(of)).collect();
-        let wanted = report.map(|report| reports::of(report, &before)).unwrap_or_default();
+        let desired = report.map(|report| reports::of(report, &before)).unwrap_or_default();
         let path = |namespace: &str| match namespace {
             "" => format!("/apis/{api_version}/cluster{resource}/{name}"),
             _ => format!("/apis/{api_version}/namespaces/{}/{resource}/{name}", escape(namespace)),
         };
+
         let mut requests = Vec::new();
-        let mut refused = Vec::new();
-        for (namespace, content) in &wanted {
+        let mut rejected = Vec::new();
+        for (namespace, content) in &desired {
             let object = self.object(namespace, content);
             let is_same = |before: &Value| {
                 [&["summary"][..], &["results"], &["configuration"], &["metadata", "ownerReferences"]]
@@ -192,7 +195,7 @@ impl ReportWriter<'_> {
             };
             match stored.remove(namespace) {
                 Some(other) if !is_ours(&other) => {
-                    refused.push(PublishError::Unmanaged { kind, name: other.full_name() })
+                    rejected.push(PublishError::Unmanaged { kind, name: other.full_name() })
                 }
                 Some(before) if is_same(&before) => {}
                 _ => requests.push((
@@ -202,9 +205,12 @@ impl ReportWriter<'_> {
                 )),
             }
         }
+
+        // The objects that are still in `stored` are no longer desired.
         requests.extend(
             stored.values().filter(|of| is_ours(of)).map(|of| (Method::DELETE, path(of.namespace()), None)),
         );
+
         let mut written = 0;
         let mut deleted = 0;
         for (method, path, object) in requests {
@@ -215,15 +221,16 @@ impl ReportWriter<'_> {
                 // The namespace is gone or terminating.
                 Err(error)
                     if error.code() == Some(404) || error.status().is_some_and(is_namespace_terminating) => {}
-                Err(error) => refused.push(error.into()),
+                Err(error) => rejected.push(error.into()),
             }
         }
-        let count = refused.len();
-        match refused.into_iter().next() {
+
+        let count = rejected.len();
+        match rejected.into_iter().next() {
             Some(first) => Err(PublishError::Rejected { count, first: Box::new(first) }),
             None => Ok(format!(
                 "{} ({api_version}): {written} written, {deleted} deleted",
-                plural(wanted.len(), kind)
+                plural(desired.len(), kind)
             )),
         }
     }

@@ -92,9 +92,9 @@ impl Engine {
         Ok(true)
     }
 
-    pub(crate) fn stop(&self, id: i64, why: &str) -> DbResult<()> {
+    pub(crate) fn stop(&self, id: i64, reason: &str) -> DbResult<()> {
         let sql = "UPDATE runs SET state = 'stopping', summary = ? WHERE id = ? AND state = 'running'";
-        self.store.execute(sql, &[&why, &id]).map(drop)
+        self.store.execute(sql, &[&reason, &id]).map(drop)
     }
 
     pub(crate) fn running(&self) -> DbResult<Vec<Run>> {

@@ -206,10 +206,12 @@ impl ProcessRunner {
         workflows: &[object::Value],
     ) -> Result<Report, RunError> {
         std::fs::create_dir_all(directory)?;
+        // The report is the run's stdout, so a run that outlived an earlier server holds this lock until it exits.
         let report = append(&directory.join(REPORT))?;
         while report.try_lock().is_err() {
             sleep(POLL).await;
         }
+
         let starts = std::fs::read_to_string(directory.join(STARTS)).unwrap_or_default().lines().count();
         let mut output = append(&directory.join(OUTPUT))?;
         match read_report(directory) {
@@ -221,6 +223,7 @@ impl ProcessRunner {
             Err(_) => {}
         }
         report.set_len(0)?;
+
         let mut command = Command::new(&self.program);
         command
             .args(args)
@@ -232,25 +235,30 @@ impl ProcessRunner {
             "workflow" | "catalog" => command.arg("--artifacts").arg(directory.join(FILES)),
             _ => &mut command,
         };
+
         // The web UI shows the colors of workflow steps.
         if ["workflow", "catalog"].contains(&args[0].as_str())
             && !args.iter().any(|word| word.starts_with("--color"))
         {
             command.arg("--color=always");
         }
+
         if !workflows.is_empty() {
             let file = directory.join("workflows.yaml");
             let text = object::yaml::to_string_all(workflows);
             host::files::write(&file, text.as_bytes(), host::files::Readers::Owner)?;
             command.arg(file);
         }
+
         let mut starts = append(&directory.join(STARTS))?;
         writeln!(starts)?;
+
         // In its own process group, the run does not get Ctrl-C before the server does.
         let child = command.stdin(Stdio::null()).stdout(report).stderr(output).process_group(0).spawn()?;
         drop(command);
         drop(std::fs::write(directory.join("pid"), child.id().to_string()));
         self.running.borrow_mut().insert(directory.to_owned(), child);
+
         let status = self.wait(directory).await;
         read_report(directory).map_err(|error| match status {
             Some(status) => RunError::Exited { status, source: Box::new(error) },

@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_nightly_run_is_made_once_when_the_clocks_change() {
+    fn a_nightly_task_runs_once_across_a_daylight_saving_change() {
         let cron = Cron::new("30 2 * * *", "Europe/Berlin", true).unwrap();
         for (from, expected) in [
             ("2026-03-28T12:00:00Z", ["2026-03-29T03:30:00+02:00", "2026-03-30T02:30:00+02:00"]),

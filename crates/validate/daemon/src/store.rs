@@ -150,13 +150,13 @@ mod tests {
 
     #[test]
     fn a_database_of_another_format_or_program_is_refused() {
-        for (sql, said) in [
+        for (sql, message) in [
             ("PRAGMA user_version = 2", "has format version 2"),
             ("CREATE TABLE notes (text)", "not a Seaworthy database"),
         ] {
             let connection = Connection::open_in_memory().unwrap();
             connection.execute_batch(sql).unwrap();
-            assert!(Store::new(Rc::new(connection)).unwrap_err().to_string().contains(said));
+            assert!(Store::new(Rc::new(connection)).unwrap_err().to_string().contains(message));
         }
     }
 }

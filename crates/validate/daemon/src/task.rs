@@ -172,6 +172,7 @@ impl Task {
         let name = read_name(&fields.require("name")?)?;
         let run = fields.require("run")?;
         let command: Vec<String> = run.items()?.iter().map(trigger::scalar).collect::<Read<_>>()?;
+
         let used: BTreeSet<String> = command
             .iter()
             .flat_map(|word| VARIABLE.captures_iter(word))
@@ -181,10 +182,12 @@ impl Task {
             Some((_, path)) => Ok((name, vec![TemplatePart::field(path)])),
             None => Err(run.error(document::unknown("variable", &name, &VARIABLES.map(|(name, _)| name)))),
         };
+
         let mut triggers = Vec::new();
         for node in fields.or("triggers", Vec::new(), Node::items)? {
             triggers.extend(Trigger::read(&name, &node)?.into_iter().map(Rc::new));
         }
+
         let policies = [
             ("queue", Concurrency::Queue),
             ("forbid", Concurrency::Forbid),
@@ -201,6 +204,7 @@ impl Task {
             timeout: fields.or("timeout", TIMEOUT, Node::duration)?,
         };
         fields.finish()?;
+
         if task.needs_event() && (task.cron.is_some() || task.triggers.iter().any(|of| of.is_upgrade())) {
             return Err(
                 run.error("$(KIND), $(NAMESPACE) and $(NAME) need a triggering object, but a schedule or an upgrade has none; use a separate task for it")
@@ -209,6 +213,7 @@ impl Task {
         if task.timeout.is_zero() {
             return Err(node.error("timeout must be greater than 0"));
         }
+
         Ok(task)
     }
 }

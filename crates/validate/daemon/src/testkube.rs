@@ -144,14 +144,15 @@ impl Engine {
 
     pub(crate) fn testkube_tasks(&self) -> Vec<Rc<Task>> {
         let objects = self.testkube.borrow();
-        let mut made = BTreeMap::new();
+        let mut tasks = BTreeMap::new();
         for namespace in self.config.testkube.namespaces.iter().filter(|namespace| objects.has(namespace)) {
             for trigger in
                 objects.all(TRIGGER, namespace).filter(|trigger| !trigger["spec"]["disabled"].bool())
             {
                 let name = format!("{}{}", PREFIXES[0], trigger.full_name());
-                made.insert(name.clone(), self.triggered(name, trigger, &objects));
+                tasks.insert(name.clone(), self.triggered(name, trigger, &objects));
             }
+
             for workflow in objects.all(WORKFLOW, namespace) {
                 let used = |template: &&Value| {
                     workflow["spec"]["use"]
@@ -172,15 +173,20 @@ impl Engine {
                         workflow.full_name(),
                         &digest(&json::to_string(cronjob))[..6]
                     );
-                    made.insert(name.clone(), self.scheduled(name, workflow, cronjob, &objects));
+                    tasks.insert(name.clone(), self.scheduled(name, workflow, cronjob, &objects));
                 }
             }
         }
-        let is_theirs = |part: &str| PREFIXES.iter().any(|prefix| part.starts_with(prefix));
-        self.problems.borrow_mut().retain(|part, _| !is_theirs(part) || made.contains_key(part));
+
+        let is_testkube_task = |component: &str| PREFIXES.iter().any(|prefix| component.starts_with(prefix));
+        self.problems
+            .borrow_mut()
+            .retain(|component, _| !is_testkube_task(component) || tasks.contains_key(component));
         let too_many = EngineError::TooManyTasks { limit: TASKS_MAX };
-        self.track_problem("Testkube", (made.len() <= TASKS_MAX).then_some(()).ok_or(too_many));
-        made.into_iter()
+        self.track_problem("Testkube", (tasks.len() <= TASKS_MAX).then_some(()).ok_or(too_many));
+
+        tasks
+            .into_iter()
             .take(TASKS_MAX)
             .filter_map(|(name, task)| self.track_problem(&name, task).map(Rc::new))
             .collect()
@@ -249,6 +255,7 @@ impl Engine {
         command.extend(workflows.iter().map(|workflow| format!("--only={}", workflow.name())));
         command.extend(variables.iter().map(|(name, _)| format!("--config={name}=$({name})")));
         let timeout = workflows.iter().map(|workflow| TIMEOUT + longest(&workflow["spec"])).sum();
+
         // Testkube also passes undeclared parameters, and exposes the event as environment variables.
         for workflow in &mut workflows {
             let names = variables
@@ -265,11 +272,14 @@ impl Engine {
                 }
             }
         }
+
+        // The list grows while it is read, because the objects that a workflow uses may use others.
         let mut done = 0;
         while let Some(next) = workflows.get(done).cloned() {
             objects.add_used(&next["spec"], &namespace, &mut workflows);
             done += 1;
         }
+
         Task {
             name,
             command,

@@ -93,7 +93,7 @@ mod tests {
     use std::rc::Rc;
 
     #[test]
-    fn figures_start_from_the_kept_runs_and_outlast_them() {
+    fn trends_start_from_the_stored_runs_and_outlast_them() {
         let connection = Rc::new(rusqlite::Connection::open_in_memory().unwrap());
         connection.execute_batch(include_str!("schema.sql")).unwrap();
         let finish = |state: &str, code: &str, seconds: i64| {

@@ -370,7 +370,7 @@ impl Trigger {
             ));
             let path =
                 path.ok_or_else(|| field.error("invalid JSONPath; expected a path such as .status.phase"))?;
-            self.target.check_path(field.text()?).map_err(|why| field.error(why.to_string()))?;
+            self.target.check_path(field.text()?).map_err(|error| field.error(error.to_string()))?;
 
             let from = fields.maybe("from", scalar)?;
             let to = fields.maybe("to", scalar)?;
@@ -401,7 +401,7 @@ fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> 
 
         let kind = fields.require("kind")?;
         let target = WatchTarget::parse(api_version.text()?, kind.text()?, &namespace);
-        return Ok(vec![target.map_err(|why| kind.error(why.to_string()))?]);
+        return Ok(vec![target.map_err(|error| kind.error(error.to_string()))?]);
     }
     let known: Vec<(&str, &str)> = event.kinds.iter().map(|(_, kind)| (*kind, *kind)).collect();
     let only = fields.maybe("kind", |node| node.word_for("kind", &known))?;

@@ -57,22 +57,26 @@ impl Engine {
         let kubelets = self.kubelets.borrow();
         let key = &trigger.key;
         let now = self.now();
-        let others =
+
+        let older =
             kubelets.values().filter(|kubelet| !kubelet.is_empty() && numbers(kubelet) < numbers(server));
-        let behind = others.clone().count() as i64;
-        let generation = match others.map(|kubelet| numbers(kubelet)).min().as_deref() {
+        let behind = older.clone().count() as i64;
+        let generation = match older.map(|kubelet| numbers(kubelet)).min().as_deref() {
             Some([major, minor, patch]) => format!("{server}{BEHIND}v{major}.{minor}.{patch}"),
             _ => server.to_owned(),
         };
+
         let Some(before) = self.record(trigger, UID)? else {
             return self.set_record(trigger, UID, &generation);
         };
+
         let oldest = |generation: &str| numbers(generation.rsplit(BEHIND).next().unwrap_or_default());
         // An older kubelet that joins or leaves, as when a node pool scales from zero, is not an upgrade.
         if before.split(BEHIND).next() == Some(server) && oldest(&generation) <= oldest(&before) {
             let sql = "UPDATE events SET kubelets_behind = ?1, since = ? WHERE trigger = ? AND kubelets_behind > ?1";
             return self.store.execute(sql, &[&behind, &now, key]).map(drop);
         }
+
         self.set_record(trigger, UID, &generation)?;
         let sql = "DELETE FROM events WHERE trigger = ? RETURNING upgrade_from, upgrade_began";
         let (from, began) = self
@@ -84,6 +88,7 @@ impl Engine {
             // The response came from another API server that is not upgraded yet.
             return self.skip(&trigger.task, SkipReason::Merged, 1);
         }
+
         let cause = format!("cluster upgraded from {} to {}", displayed(&from), displayed(&generation));
         let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since, upgrade_began, upgrade_from, kubelets_behind)
                    VALUES (?, ?, ?, ?, '', ?, ?, ?, ?, ?)";

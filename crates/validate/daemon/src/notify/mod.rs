@@ -112,6 +112,7 @@ impl Engine {
                 drop(tokio::time::timeout(PAUSE_MAX, receiver.wake.notified()).await);
                 continue;
             };
+
             let response = match receiver.render(body) {
                 Ok(body) => DeliveryError::check(self.platform.send(receiver.request(body)).await),
                 Err(error) => Err(DeliveryError::Template(redact::text(&error.to_string()))),
@@ -129,14 +130,16 @@ impl Engine {
                 Err(error) => (None, Err(format!("{error}; the notification will be retried"))),
             };
             self.track_problem(&format!("receiver {}", receiver.name), problem);
+
             pause = if result.is_some() { PAUSE_MIN } else { (pause * 2).min(PAUSE_MAX) };
             if let Some(result) = result {
-                let take = || self.store.execute("DELETE FROM outbox WHERE id = ?", &[&id]);
+                let dequeue = || self.store.execute("DELETE FROM outbox WHERE id = ?", &[&id]);
                 self.write_with_retry(&mut || {
-                    self.store.count("notifications", &receiver.name, result, take()?)
+                    self.store.count("notifications", &receiver.name, result, dequeue()?)
                 })
                 .await;
             }
+
             if receiver.kind == ReceiverKind::Slack || result.is_none() {
                 tokio::time::sleep(pause).await;
             }

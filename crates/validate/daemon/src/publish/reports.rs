@@ -29,22 +29,27 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             && result["result"].str() != "skip"
             && !identities.contains(result["properties"]["identity"].str())
     };
+
     let counted = found.filter(|(_, finding)| finding.counts());
     let mut all: Vec<(&str, Value)> = counted.flat_map(|(check, of)| results(check, of)).collect();
+
     for check in checks.values() {
-        for lacking in &check.not_given {
+        for unread in &check.not_given {
             let message =
-                format!("{} were not read, so the rules that need them were skipped", lacking.resource);
+                format!("{} were not read, so the rules that need them were skipped", unread.resource);
             let finding = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), message)
-                .about([check.name.as_str(), &lacking.resource]);
+                .about([check.name.as_str(), &unread.resource]);
             all.push(("", result(check, &finding, &finding.object)));
         }
     }
+
     if let Some(coverage) = report.coverage.as_ref().filter(|coverage| !coverage.gaps.is_empty()) {
         let summary = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), &coverage.summary)
             .about(["coverage"]);
         all.push(("", result(&CheckResult::new("coverage", "coverage", ""), &summary, &summary.object)));
     }
+
+    // A stored result stays while its check cannot tell whether the problem is gone.
     for stored in before {
         all.extend(
             stored["results"]
@@ -54,18 +59,30 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
                 .map(|result| (stored.namespace(), result.clone())),
         );
     }
+
+    fit_into_budget(all, &checks)
+}
+
+/// Groups results by namespace into the contents of Reports, and omits those that exceed the size limits.
+fn fit_into_budget(
+    mut all: Vec<(&str, Value)>,
+    checks: &BTreeMap<String, CheckResult>,
+) -> BTreeMap<String, Value> {
     // Errors come first, so they are never omitted.
     all.sort_by_cached_key(|(_, result)| {
         ["error", "skip", "fail", "warn"].iter().position(|of| *of == result["result"].str())
     });
+
     let mut groups: BTreeMap<&str, Vec<Value>> = BTreeMap::from([("", Vec::new())]);
     for (namespace, result) in all {
         let has_room = groups.len() < REPORTS_MAX || groups.contains_key(namespace);
         groups.entry(if has_room { namespace } else { "" }).or_default().push(result);
     }
+
     // Small Reports come first, so that their unused share of the budget goes to larger ones.
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|(_, found)| found.len());
+
     let mut left = BYTES_MAX;
     let mut contents = BTreeMap::new();
     for (at, (namespace, found)) in groups.iter().enumerate() {
@@ -81,6 +98,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             results.push(result);
         }
         left -= bytes;
+
         let count = |outcome: Outcome| {
             let has_no_result = namespace.is_empty() && matches!(outcome, Outcome::Pass | Outcome::Skip);
             checks.values().filter(|check| has_no_result && check.outcome == outcome).count()
@@ -90,6 +108,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             .into_iter()
             .map(|of| (Key::new(of.as_str()), Value::from(count(of) as i64)))
             .collect();
+
         let limit = if results.len() < found.len() { results.len() } else { RESULTS_MAX } as i64;
         let content = value!({
             "source": "seaworthy", "summary": summary, "results": results.into_iter().collect::<Value>(),
@@ -97,6 +116,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         });
         contents.insert((*namespace).to_owned(), content);
     }
+
     contents
 }
 
@@ -138,7 +158,7 @@ mod tests {
     use report::{Chapter, Draft, Source};
 
     #[test]
-    fn a_result_stays_until_its_check_has_looked_again() {
+    fn a_result_stays_until_its_check_runs_again() {
         let stored = value!({"metadata": {"namespace": "shop"}, "results": [{"policy": "pod-health", "result": "fail"}]});
         for error in [Some("pods could not be listed".to_owned()), None] {
             let mut draft = Draft::new("check", Source::default());
@@ -152,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_stands_once_in_each_namespace_that_it_affects() {
+    fn a_finding_appears_once_in_each_namespace_that_it_affects() {
         let claim = |(namespace, name)| ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
         let finding =
             Finding::new(Code::CLAIM_DRIVER_MISSING, Outcome::Fail, claim(("bank", "a")), "pending")
@@ -162,14 +182,14 @@ mod tests {
         let check = CheckResult::new("volumes", "storage", "").with_findings([finding]);
         draft.chapters.push(Chapter::of_checks("check", "", [check]));
         let contents = of(&draft.conclude(), &[]);
-        let told = contents.iter().map(|(namespace, of)| {
+        let actual = contents.iter().map(|(namespace, of)| {
             (namespace.as_str(), of["summary"]["fail"].int(), of["results"][0]["resources"][0]["name"].str())
         });
-        assert_eq!(told.collect::<Vec<_>>(), [("", 0, ""), ("bank", 1, "a"), ("shop", 1, "b")]);
+        assert_eq!(actual.collect::<Vec<_>>(), [("", 0, ""), ("bank", 1, "a"), ("shop", 1, "b")]);
     }
 
     #[test]
-    fn ten_thousand_sick_pods_keep_to_the_budget_and_are_all_counted() {
+    fn ten_thousand_unhealthy_pods_fit_the_size_limit_and_are_all_counted() {
         for namespaces in [1, 50, 10_000] {
             let finding = |at: usize| {
                 let pod =

@@ -80,46 +80,52 @@ pub(super) fn selector(written: &Value) -> Result<Selector, TestkubeError> {
 
 /// Returns one trigger per kind that a `TestTrigger` matches.
 pub(super) fn read(task: &str, object: &Value) -> Result<Vec<Rc<Trigger>>, TestkubeError> {
-    let (spec, wanted) = (&object["spec"], &object["spec"]["resourceSelector"]);
+    let spec = &object["spec"];
+    let resource_selector = &spec["resourceSelector"];
     for (field, known) in [("execution", "testworkflow"), ("action", "run")] {
         if let Some(other) = spec[field].as_str().filter(|given| *given != known) {
             return Err(TestkubeError::UnsupportedValue { field, value: other.to_owned(), supported: known });
         }
     }
+
     let name = spec["event"].str();
     let event = EVENTS.into_iter().find(|event| event.name == name);
     let event = event.ok_or_else(|| TestkubeError::UnsupportedEvent { name: name.to_owned() })?;
+
     let by_event = selector(&spec["selector"])?;
-    let by_labels = selector(&wanted["labelSelector"])?;
+    let by_labels = selector(&resource_selector["labelSelector"])?;
     let is_unknown = |key: &&str| key.starts_with("testkube.io/agent-") || *key == "testkube.io/namespace";
     if let Some(key) = by_event.requirements().iter().map(Requirement::key).find(is_unknown) {
         return Err(TestkubeError::AgentSelector { key: key.to_owned() });
     }
+
     let (of_kind, others): (Vec<_>, Vec<_>) =
         by_event.requirements().iter().cloned().partition(|of| of.key() == KIND);
-    let name = pattern(wanted, "name")?;
+    let name = pattern(resource_selector, "name")?;
     let is_by_labels = name.is_none() && !(by_event.is_everything() && by_labels.is_everything());
-    let namespace = match (wanted["namespaceRegex"].str(), wanted["namespace"].str()) {
+    let namespace = match (resource_selector["namespaceRegex"].str(), resource_selector["namespace"].str()) {
         ("", "") if is_by_labels => by_event.exact("testkube.io/resource-namespace").unwrap_or_default(),
         ("", "") => object.namespace(),
         ("", namespace) => namespace,
         _ => "",
     };
-    let narrowed: Value = [wanted, &spec["selector"], &spec["match"], &object["metadata"]["uid"]]
+
+    let narrowed: Value = [resource_selector, &spec["selector"], &spec["match"], &object["metadata"]["uid"]]
         .into_iter()
         .cloned()
         .collect();
-    let one = |target: WatchTarget| {
+    let trigger_for = |target: WatchTarget| {
         let mut trigger = Trigger::new(task, event, target, &narrowed);
         trigger.name = name.clone();
-        trigger.namespace = pattern(wanted, "namespace")?.filter(|_| namespace.is_empty());
+        trigger.namespace = pattern(resource_selector, "namespace")?.filter(|_| namespace.is_empty());
         trigger.selector = Selector::from_requirements([&others, by_labels.requirements()].concat());
         trigger.matches =
             spec["match"].items().iter().map(|of| read_match(of, event)).collect::<Result<_, _>>()?;
         read_waits(&mut trigger, spec)?;
         Ok(Rc::new(trigger))
     };
-    targets(spec, &of_kind, namespace)?.into_iter().map(one).collect()
+
+    targets(spec, &of_kind, namespace)?.into_iter().map(trigger_for).collect()
 }
 
 fn targets(

@@ -65,10 +65,12 @@ impl RequestContext<'_> {
         if method != "GET" {
             return Err(ErrorResponse(StatusCode::METHOD_NOT_ALLOWED, "The API is read-only.".to_owned()));
         }
+
         let engine = &self.server.engine;
         let store = &engine.store;
         let task = self.field("task");
         let limit = self.number("limit", LIMIT_DEFAULT, LIMIT_MAX)?;
+
         json_body(&match path {
             ["status"] => {
                 let problems = engine.problems.borrow();
@@ -91,6 +93,7 @@ impl RequestContext<'_> {
                 }
                 let days = self.number("days", 30, DAYS_MAX)?;
                 let now = engine.now();
+
                 let day = |(date, of): &(String, Figures)| {
                     let mut day = figures(of);
                     day.set(&["date"], Value::from(date));
@@ -114,15 +117,17 @@ impl RequestContext<'_> {
             ["runs", id] => {
                 let found = self.find_run(id)?;
                 let mut json = run(&found);
+
                 let here = format!("{}/runs/{}", self.server.prefix.0, found.id);
                 let steps = self.steps(&found, |_| 0).await?;
                 let steps = steps.iter().enumerate().skip(1).map(|(at, step)| {
                     value!({"name": &step.name, "status": &step.status, "reason": &step.reason, "log": format!("{here}/steps/{at}")})
                 });
                 json.set(&["steps"], steps.collect::<Value>());
+
                 let report = self.server.runs.join(found.id.to_string()).join(REPORT);
-                let has_report =
-                    found.ended.is_some() && report.metadata().is_ok_and(|about| about.len() > 0);
+                let has_report = found.ended.is_some()
+                    && report.metadata().is_ok_and(|metadata_of_file| metadata_of_file.len() > 0);
                 json.set(&["report"], Value::from(has_report.then(|| format!("{here}/{REPORT}"))));
                 json
             }

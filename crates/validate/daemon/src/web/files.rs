@@ -40,10 +40,10 @@ pub(super) fn below(directory: &Path) -> Vec<String> {
     let mut directories = vec![String::new()];
     let mut files = Vec::new();
     let mut left = ENTRIES_MAX;
-    while let Some(way) = directories.pop() {
-        for entry in directory.join(&way).read_dir().into_iter().flatten().flatten().take(left) {
+    while let Some(parent) = directories.pop() {
+        for entry in directory.join(&parent).read_dir().into_iter().flatten().flatten().take(left) {
             left -= 1;
-            let path = format!("{way}{}", entry.file_name().to_string_lossy());
+            let path = format!("{parent}{}", entry.file_name().to_string_lossy());
             match entry.file_type() {
                 Ok(kind) if kind.is_dir() => directories.push(path + "/"),
                 Ok(kind) if kind.is_file() => files.push(path),

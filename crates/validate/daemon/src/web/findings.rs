@@ -63,8 +63,9 @@ impl RequestContext<'_> {
             .borrow()
             .iter()
             .take(ROWS as usize)
-            .map(|(part, why)| vec![text(part), text(why)])
+            .map(|(component, error)| vec![text(component), text(error)])
             .collect();
+
         let title = match (count("fail")?, count("error")?, count("warn")?) {
             _ if store.number("SELECT count(*) FROM last_runs", &[])? == 0 => {
                 "No run has finished yet".to_owned()
@@ -78,10 +79,12 @@ impl RequestContext<'_> {
                 format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"))
             }
         };
+
         let mut sections = Vec::new();
         if !problems.is_empty() {
             sections.push(("Server errors", vec![Block::table(&["Component", "Error"], problems, "")]));
         }
+
         let open = store.rows(
             &format!("SELECT * FROM shown_findings WHERE gone IS NULL ORDER BY {WORST_FIRST} LIMIT 10"),
             &[],
@@ -93,11 +96,13 @@ impl RequestContext<'_> {
                 Block::Line(vec![text("All findings").link("/findings")]),
             ],
         ));
+
         sections.extend(self.layers()?.map(|layers| ("Results by layer", vec![layers])));
         sections.push((
             "Recent runs",
             vec![super::runs::table(&store.rows("SELECT * FROM runs ORDER BY id DESC LIMIT 5", &[])?)],
         ));
+
         self.page(&title, &sections)
     }
 
@@ -178,6 +183,7 @@ impl RequestContext<'_> {
             .rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[&id])?
             .pop()
             .ok_or_else(|| not_found("finding"))?;
+
         let rules = if report::Code::parse(&entry.code).is_some() { "" } else { " --rules RULE_FILE" };
         let facts = vec![
             ("Problem", text(&entry.title)),
@@ -190,6 +196,7 @@ impl RequestContext<'_> {
             ("More help", text(format!("seaworthy explain {}{rules}", entry.code)).class("code")),
             ("Task", task(&entry.task)),
         ];
+
         let of_run = |seconds: Option<i64>, run: i64| match store
             .value::<String>("SELECT cause FROM runs WHERE id = ?", &[&run])
         {
@@ -204,6 +211,7 @@ impl RequestContext<'_> {
             };
             vec![of_run(Some(of.first_seen), of.first_run), last, of_run(of.gone, of.last_run)]
         };
+
         let sql = "SELECT * FROM findings WHERE task = ? AND identity = ? ORDER BY id DESC LIMIT ?";
         let rows = store.rows(sql, &[&entry.task, &entry.identity, &ROWS])?.iter().map(row).collect();
         self.page(

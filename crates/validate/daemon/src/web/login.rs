@@ -129,7 +129,7 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn require_admin(&self) -> Result<(), ErrorResponse> {
-        let why = match self.user.as_ref().filter(|user| user.is_admin) {
+        let reason = match self.user.as_ref().filter(|user| user.is_admin) {
             None if self.user.as_ref().is_some_and(|user| !user.name.is_empty()) => {
                 "Your access is read-only. Only users who are named in --proxy-admin can start or stop runs."
             }
@@ -141,6 +141,6 @@ impl RequestContext<'_> {
             }
             Some(_) => return Ok(()),
         };
-        Err(ErrorResponse(StatusCode::FORBIDDEN, why.to_owned()))
+        Err(ErrorResponse(StatusCode::FORBIDDEN, reason.to_owned()))
     }
 }

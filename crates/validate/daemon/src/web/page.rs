@@ -150,11 +150,11 @@ impl RequestContext<'_> {
         body(HTML, page.render()?)
     }
 
-    pub(super) fn error_page(&self, ErrorResponse(status, why): &ErrorResponse) -> Response<Full<Bytes>> {
+    pub(super) fn error_page(&self, ErrorResponse(status, message): &ErrorResponse) -> Response<Full<Bytes>> {
         let mut title = status.canonical_reason().unwrap_or_default();
         let needs_token = *status == StatusCode::UNAUTHORIZED;
         let mut blocks =
-            Vec::from_iter((!why.is_empty()).then(|| Block::Line(vec![text(why).class("problem")])));
+            Vec::from_iter((!message.is_empty()).then(|| Block::Line(vec![text(message).class("problem")])));
         if needs_token {
             title = "Log in";
             blocks.push(Block::Login(if self.head.method == "POST" {
@@ -167,9 +167,12 @@ impl RequestContext<'_> {
             }));
         }
         let response = if self.path.starts_with("/api/") {
-            let why =
-                if why.is_empty() { "Send the header Authorization: Bearer TOKEN." } else { why.as_str() };
-            super::api::json_body(&object::value!({"error": why}))
+            let message = if message.is_empty() {
+                "Send the header Authorization: Bearer TOKEN."
+            } else {
+                message.as_str()
+            };
+            super::api::json_body(&object::value!({"error": message}))
         } else {
             self.page(title, &[("", blocks)])
         };
@@ -194,8 +197,9 @@ impl RequestContext<'_> {
             .filter(|pair| !pair.is_empty() && !pair.starts_with("from="))
             .map(|pair| format!("{pair}&"))
             .collect();
-        let (from, link) =
-            (self.offset(), |words: &str, from: i64| text(words).link(format!("?{kept}from={from}")));
+        let from = self.offset();
+        let link = |words: &str, from: i64| text(words).link(format!("?{kept}from={from}"));
+
         let items = [
             (all > ROWS && from < all)
                 .then(|| text(format!("{} to {} of {all}", from + 1, all.min(from + ROWS))).class("muted")),

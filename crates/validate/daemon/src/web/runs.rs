@@ -64,6 +64,7 @@ impl RequestContext<'_> {
         let run = self.find_run(id)?;
         let directory = self.server.runs.join(run.id.to_string());
         let here = format!("/runs/{}", run.id);
+
         let facts = vec![
             ("Result", badge(&run.state).detail(&run.summary)),
             ("Task", task(&run.task)),
@@ -72,6 +73,7 @@ impl RequestContext<'_> {
             ("Started", time(run.started)),
             ("Duration", took(&run)),
         ];
+
         let is_live = run.ended.is_none() && self.field("paused").is_empty();
         let mut actions = match run.ended {
             None if is_live => vec![text("Pause the live output").link("?paused=1")],
@@ -86,13 +88,16 @@ impl RequestContext<'_> {
             (run.state == "running")
                 .then(|| Item { posts: Some(run.task.clone()), ..text("Stop").link(format!("{here}/stop")) }),
         );
+
         let mut sections = vec![("", vec![Block::Facts(facts), Block::Line(actions)])];
+
         let sql = "SELECT * FROM findings WHERE first_run = ?1 OR last_run = ?1 AND gone ORDER BY gone NOT NULL, urgency, position, id LIMIT ?2";
         let changed =
             if run.changes > 0 { self.server.engine.store.rows(sql, &[&run.id, &ROWS])? } else { Vec::new() };
         sections.extend(
             (!changed.is_empty()).then(|| ("New and resolved findings", vec![findings::table(&changed, "")])),
         );
+
         let logs = self.steps(&run, |_| steps::TAIL_BYTES).await?;
         let full = Block::Line(vec![text("Full output").link(format!("{here}/{OUTPUT}"))]);
         if logs.len() > 1 {
@@ -116,11 +121,13 @@ impl RequestContext<'_> {
         {
             sections.push(("Output", vec![Block::Output(ansi::spans(output.lines())), full]));
         }
+
         let rows: Vec<_> = files::below(&directory.join(FILES))
             .iter()
             .map(|name| vec![files::link(&format!("{here}/{FILES}"), name)])
             .collect();
         sections.extend((!rows.is_empty()).then(|| ("Files", vec![Block::table(&["File"], rows, "")])));
+
         let mut response = self.page(&format!("Run {} of task {}", run.id, run.task), &sections)?;
         response
             .headers_mut()

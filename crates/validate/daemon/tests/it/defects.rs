@@ -20,7 +20,7 @@ async fn create_three(world: &World) {
 }
 
 #[test]
-fn a_trigger_that_is_busy_silences_no_other() {
+fn a_busy_trigger_does_not_block_others() {
     check(async |world| {
         world.run_seconds.set(600);
         let tasks = format!(
@@ -36,7 +36,7 @@ fn a_trigger_that_is_busy_silences_no_other() {
 }
 
 #[test]
-fn a_condition_that_times_out_silences_no_other_trigger() {
+fn a_condition_that_times_out_does_not_block_other_triggers() {
     check(async |world| {
         let tasks = format!(
             "tasks: [{{name: a-never, run: [never], triggers: [{{{CREATED}, conditions: [Ready], timeout: 20s}}]}},
@@ -50,7 +50,7 @@ fn a_condition_that_times_out_silences_no_other_trigger() {
 }
 
 #[test]
-fn an_event_that_waits_holds_up_no_other_of_its_kind() {
+fn a_delayed_event_does_not_block_others_of_its_kind() {
     check(async |world| {
         let tasks = format!(
             "tasks: [{{name: a-late, run: [late], triggers: [{{{CREATED}, name: a, delay: 1h}}]}},
@@ -65,7 +65,7 @@ fn an_event_that_waits_holds_up_no_other_of_its_kind() {
 }
 
 #[test]
-fn what_happens_during_a_restart_is_found_by_the_list() {
+fn changes_during_a_restart_are_found_by_relisting() {
     check(async |world| {
         for name in ["stays", "changes", "goes"] {
             world.apply(&settings(name, "1")).await;
@@ -87,7 +87,7 @@ fn what_happens_during_a_restart_is_found_by_the_list() {
 }
 
 #[test]
-fn events_during_a_run_make_one_more_run_and_are_counted() {
+fn events_during_a_run_queue_one_more_run_and_are_counted() {
     check(async |world| {
         world.run_seconds.set(1_000);
         world.apply(&settings("first", "1")).await;

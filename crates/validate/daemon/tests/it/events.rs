@@ -16,7 +16,7 @@ async fn runs_after(world: &World, manifests: impl IntoIterator<Item = String>) 
 }
 
 #[test]
-fn a_roll_out_fires_when_it_is_done_and_scaling_is_none() {
+fn a_rollout_fires_on_completion_and_scaling_does_not() {
     Setup::new().run(async |sim: Sim| {
         let world = World::new(sim);
         world.apply(&deployment("old", "app:1", 1)).await;
@@ -47,7 +47,7 @@ fn a_roll_out_fires_when_it_is_done_and_scaling_is_none() {
 }
 
 #[test]
-fn claims_certificates_and_fields_fire_once() {
+fn pvc_certificate_and_field_events_fire_once() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         world.define("cert-manager.io", "Certificate").await;
@@ -58,6 +58,7 @@ fn claims_certificates_and_fields_fire_once() {
             {event: changed, apiVersion: v1, kind: ConfigMap, name: from, field: data.mode, from: live},
             {event: created, apiVersion: v1, kind: ConfigMap, selector: tier=web}";
         world.serve(&format!("tasks: [{{name: t, run: [t], triggers: [{triggers}]}}]")).await;
+
         let named = "metadata: {name: a, namespace: default}";
         let spec = "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}";
         let claim = |phase| {
@@ -66,6 +67,7 @@ fn claims_certificates_and_fields_fire_once() {
             )
         };
         assert_eq!(runs_after(&world, ["Pending", "Bound", "Lost"].map(claim)).await, [0, 1, 0]);
+
         let certificate = |status| {
             format!("{{apiVersion: cert-manager.io/v1, kind: Certificate, {named}, status: {{{status}}}}}")
         };
@@ -74,14 +76,18 @@ fn claims_certificates_and_fields_fire_once() {
                 .await,
             [0, 0, 0, 1]
         );
+
         let secret = |data| format!("{{apiVersion: v1, kind: Secret, {named}, data: {{tls.crt: {data}}}}}");
         assert_eq!(runs_after(&world, ["AAAA", "BBBB"].map(secret)).await, [0, 1]);
+
         let modes = |name| ["test", "live", "off", "live"].map(|mode| settings(name, mode));
         assert_eq!(runs_after(&world, modes("to-1")).await, [0, 1, 0, 1]);
         assert_eq!(runs_after(&world, modes("from")).await, [0, 0, 1, 0]);
+
         let second = |image| deployment("web", image, 1).replace("containers: [", "containers: [{name: first, image: a}, ");
-assert_eq!(runs_after(&world, ["app:1", "app:2"].map(second)).await, [0, 1]);
-let labelled = |name| settings(name, "1").replace("namespace:", "labels: {tier: web}, namespace:");
+        assert_eq!(runs_after(&world, ["app:1", "app:2"].map(second)).await, [0, 1]);
+
+        let labelled = |name| settings(name, "1").replace("namespace:", "labels: {tier: web}, namespace:");
         assert_eq!(
             runs_after(&world, [settings("old", "1"), labelled("old"), labelled("new")]).await,
             [0, 0, 1]
@@ -90,15 +96,17 @@ let labelled = |name| settings(name, "1").replace("namespace:", "labels: {tier: 
 }
 
 #[test]
-fn a_condition_that_came_true_while_the_program_was_down_is_not_late() {
+fn a_condition_met_while_the_server_was_down_does_not_time_out() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         world.serve("tasks: [{name: t, run: [t], triggers: [{event: created, apiVersion: v1, kind: Node, conditions: [Ready], timeout: 1m}]}]").await;
         world.node("a", "v1.36.3", "False").await;
         wait(10).await;
         world.clock_ahead_seconds.set(3_600);
-wait(10).await;
-assert!(world.take_ran().is_empty()); world.program().crash(Duration::from_secs(300));
+        wait(10).await;
+        assert!(world.take_ran().is_empty());
+
+        world.program().crash(Duration::from_secs(300));
         world.node("a", "v1.36.3", "True").await;
         wait(320).await;
         assert_eq!(world.take_ran(), ["t"]);

@@ -9,28 +9,28 @@ const TASKS: &str = "keep: 2, tasks: [{name: t, run: [check], schedule: '@every 
 const CRASHES: &str = "FAIL Pod shop/&lt;!channel&gt;: it crashes (POD_CRASH_LOOP)";
 
 /// Waits for several runs, and returns the notifications' lines without their headings.
-async fn told(world: &World) -> Vec<String> {
+async fn notifications(world: &World) -> Vec<String> {
     wait(600).await;
     let texts = world.sent.take().into_iter().map(|of| json::parse(&of.body).unwrap());
     texts.map(|of| of["text"].str().splitn(3, '\n').last().unwrap().to_owned()).collect()
 }
 
 #[test]
-fn a_finding_is_told_when_it_comes_and_goes_and_is_not_gone_while_nobody_can_look() {
+fn findings_notify_when_new_and_resolved_and_stay_open_while_unchecked() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         world.serve(TASKS).await;
-        assert!(told(&world).await.is_empty());
+        assert!(notifications(&world).await.is_empty());
         world.sick.replace(vec!["<!channel>"]);
-        assert_eq!(told(&world).await, [format!("[new] {CRASHES}")]);
+        assert_eq!(notifications(&world).await, [format!("[new] {CRASHES}")]);
         world.is_blind.set(true);
-        assert_eq!(told(&world).await, ["[new] ERROR task t: no answer (COULD_NOT_LOOK)"]);
+        assert_eq!(notifications(&world).await, ["[new] ERROR task t: no answer (COULD_NOT_LOOK)"]);
         assert_eq!(world.metric("findings").len(), 1);
         assert!(world.metric("check_result").iter().all(|series| series.contains("result=error")));
         world.is_blind.set(false);
-        assert_eq!(told(&world).await, ["[resolved] ERROR task t: no answer (COULD_NOT_LOOK)"]);
+        assert_eq!(notifications(&world).await, ["[resolved] ERROR task t: no answer (COULD_NOT_LOOK)"]);
         world.sick.take();
-        assert_eq!(told(&world).await, [format!("[resolved] {CRASHES}")]);
+        assert_eq!(notifications(&world).await, [format!("[resolved] {CRASHES}")]);
         assert!(world.metric("findings").is_empty());
         assert_eq!(world.causes("t").len(), 4, "the last two runs, and the last two that changed something");
     });
@@ -44,11 +44,14 @@ fn notifications_wait_for_their_receiver_across_a_restart() {
         world.sick.replace(vec!["<!channel>"]);
         world.serve(TASKS).await;
         world.sick.take();
-        assert!(told(&world).await.is_empty());
+        assert!(notifications(&world).await.is_empty());
         assert_eq!(world.metric("problems"), ["1"]);
         world.program().crash(Duration::from_secs(5));
         world.refuses.set(false);
-        assert_eq!(told(&world).await, [format!("[new] {CRASHES}"), format!("[resolved] {CRASHES}")]);
+        assert_eq!(
+            notifications(&world).await,
+            [format!("[new] {CRASHES}"), format!("[resolved] {CRASHES}")]
+        );
     });
 }
 
@@ -58,12 +61,12 @@ fn a_task_that_is_removed_stops_and_has_its_history_when_it_is_back() {
         let world = World::new(sim);
         world.sick.replace(vec!["web"]);
         world.serve(TASKS).await;
-        assert_eq!(told(&world).await.len(), 1);
+        assert_eq!(notifications(&world).await.len(), 1);
         for (file, is_there) in [("tasks: []", false), (TASKS, true)] {
             world.file.replace(file.to_owned());
             world.program().crash(Duration::from_secs(1));
             world.take_ran();
-            assert!(told(&world).await.is_empty());
+            assert!(notifications(&world).await.is_empty());
             assert_eq!([world.take_ran(), world.metric("findings")].map(|of| !of.is_empty()), [is_there; 2]);
         }
     });

@@ -60,8 +60,8 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
         assert!(world.metric("skips_total").is_empty());
         assert_eq!(world.metric("regressions"), ["{task=nightly,check=pod-health} 1"]);
         assert!(world.sent.borrow().iter().any(|of| String::from_utf8_lossy(&of.body).contains("1 regressed (cluster upgraded from")));
-        let told: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(&of.body).unwrap()["run"].int()).collect();
-        assert_eq!(told.len(), 5, "the first run of each task, and two after the upgrade");
+        let notified_runs: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(&of.body).unwrap()["run"].int()).collect();
+        assert_eq!(notified_runs.len(), 5, "the first run of each task, and two after the upgrade");
         println!("killed {} times", world.kills.get());
         assert!(world.kills.get() > 4 * 168);
     });
@@ -102,7 +102,7 @@ fn missed_times_get_one_run_or_none_and_are_counted() {
 }
 
 #[test]
-fn a_clock_that_jumps_neither_doubles_runs_nor_ends_them() {
+fn a_clock_jump_neither_repeats_nor_stops_runs() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         world.serve("tasks: [{name: t, run: [t], schedule: '30 * * * *'}, {name: every, run: [every], schedule: '@every 20m'}]").await;
@@ -133,7 +133,7 @@ fn a_thousand_schedules_of_the_same_minute_run_once_each() {
 }
 
 #[test]
-fn an_upgrade_gets_its_run_under_any_concurrency_and_an_older_node_is_none() {
+fn an_upgrade_runs_under_any_concurrency_and_an_older_node_is_not_an_upgrade() {
     with_two_releases().run(async |sim: Sim| {
         let world = World::new(sim);
         let old = switch_to(&world, 0).await;
@@ -154,7 +154,7 @@ fn an_upgrade_gets_its_run_under_any_concurrency_and_an_older_node_is_none() {
 }
 
 #[test]
-fn an_interval_begins_anew_with_another_command_and_not_with_a_restart() {
+fn an_interval_is_reset_by_a_new_command_but_not_by_a_restart() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         let tasks = |word| format!("tasks: [{{name: t, run: [{word}], schedule: '@every 24h'}}]");

@@ -78,7 +78,7 @@ fn a_trigger_runs_its_workflow_with_fields_of_the_object_and_across_a_restart() 
 }
 
 #[test]
-fn matches_and_probes_decide() {
+fn match_conditions_and_probes_filter_events() {
     check(async |world| {
         let spec = "resource: configmap, event: modified, resourceSelector: {nameRegex: ^a},
             match: [{path: .data.mode, operator: changed_to, value: live}],
@@ -98,7 +98,7 @@ fn matches_and_probes_decide() {
 #[test]
 fn a_trigger_that_could_never_fire_is_a_problem() {
     check(async |world| {
-        for (spec, said) in [
+        for (spec, message) in [
             ("resource: content, event: git-push", "the event \"git-push\" is not supported"),
             ("resource: pod, event: deployment-image-update", "does not match any built-in"),
             (
@@ -116,7 +116,7 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
         ] {
             ran_after(world, &trigger(spec)).await;
             let log = world.log.take().join("\n");
-            assert!(log.contains(said) && world.metric("problems") == ["1"], "{spec}: {log}");
+            assert!(log.contains(message) && world.metric("problems") == ["1"], "{spec}: {log}");
         }
         world.delete(&trigger("event: created")).await;
         wait(5).await;
@@ -125,7 +125,7 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
 }
 
 #[test]
-fn the_same_schedule_may_stand_twice_and_ends_with_its_workflow() {
+fn a_schedule_may_appear_twice_and_is_removed_with_its_workflow() {
     check(async |world| {
         let events = "events: [{cronjob: {cron: '30 * * * *', config: {of: a}}}, {cronjob: {cron: '30 * * * *', config: {of: b}}}]";
         let workflow = object("TestWorkflow", "hourly", events);

@@ -100,7 +100,7 @@ impl Platform for Simulated {
             }
             tokio::select! {
                 biased;
-                why = spec.stop => return Err(why),
+                cause = spec.stop => return Err(cause),
                 () = wait(outside.run_seconds.get().max(1)) => {}
             }
             outside.ran.borrow_mut().push(spec.command.join(" "));
