@@ -47,50 +47,56 @@ const NAMED_MAX: usize = 3;
 pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
     let normalizer = Normalizer::of(running);
     let mut findings = Vec::new();
-    let mut looked_at: BTreeMap<String, usize> = BTreeMap::new();
+    let mut checked: BTreeMap<String, usize> = BTreeMap::new();
     // The objects that could not be looked up, and those that could not be normalized.
     let mut unknown = ByReason::new();
     let mut as_written = ByReason::new();
+
     for declaration in declared {
         let object = &declaration.object;
         let Some(kind) = resource_of(running, object) else {
-            let why =
+            let reason =
                 format!("the cluster does not serve kind {} in {}", object.kind(), object.api_version());
-            unknown.entry(why).or_default().push(object.full_name());
+            unknown.entry(reason).or_default().push(object.full_name());
             continue;
         };
         let object = &in_namespace(running, &kind, object);
         if object.name().is_empty() || running.namespace().is_some_and(|only| is_elsewhere(object, only)) {
             continue;
         }
+
         let resource = kind.resource.group_resource();
         let Some(found) = running.get(&resource, object.namespace(), object.name()) else {
             match running.readable_in(&resource, object.namespace()) {
                 Ok(()) => findings.extend(gone(declaration, object)),
                 Err(unread) => {
-                    let why = format!("{resource} could not be read: {}", unread.reason);
-                    unknown.entry(why).or_default().push(object.full_name());
+                    let reason = format!("{resource} could not be read: {}", unread.reason);
+                    unknown.entry(reason).or_default().push(object.full_name());
                 }
             }
             continue;
         };
-        *looked_at.entry(resource.to_string()).or_default() += 1;
+
+        *checked.entry(resource.to_string()).or_default() += 1;
         let found = &*normalizer.normalize_running(found);
-        let stored = stored(&normalizer, declaration, object, &kind, found).unwrap_or_else(|why| {
-            as_written.entry(why.to_string()).or_default().push(ObjectRef::of(object).to_string());
+        let stored = stored(&normalizer, declaration, object, &kind, found).unwrap_or_else(|reason| {
+            as_written.entry(reason.to_string()).or_default().push(ObjectRef::of(object).to_string());
             object.clone()
         });
         let differences = differences(declaration, &stored, found, running);
         findings.extend(changed(declaration, &stored, found, &differences));
     }
-    let notes = summarize(&as_written).map(|(who, why)| {
-        format!("{who}: compared without defaults, because the API server would reject the manifest: {why}")
+
+    let notes = summarize(&as_written).map(|(objects, reason)| {
+        format!(
+            "{objects}: compared without defaults, because the API server would reject the manifest: {reason}"
+        )
     });
     CheckResult::new("drift", "drift", "live objects match their manifests")
-        .with_errors(summarize(&unknown).map(|(who, why)| format!("{who}: {why}")))
+        .with_errors(summarize(&unknown).map(|(objects, reason)| format!("{objects}: {reason}")))
         .with_notes(notes)
         .with_looked_at(
-            looked_at.into_iter().map(|(resource, count)| ResourceCount::new(resource, count).judged()),
+            checked.into_iter().map(|(resource, count)| ResourceCount::new(resource, count).judged()),
         )
         .with_findings(findings)
 }
@@ -100,10 +106,10 @@ type ByReason = BTreeMap<String, Vec<String>>;
 
 /// Returns, for each message, the first name with a count of the others, and the message.
 fn summarize(reasons: &ByReason) -> impl Iterator<Item = (String, &str)> {
-    reasons.iter().map(|(why, names)| {
+    reasons.iter().map(|(reason, names)| {
         let more = names.len() - 1;
-        let who = if more == 0 { names[0].clone() } else { format!("{} and {more} more", names[0]) };
-        (who, why.as_str())
+        let objects = if more == 0 { names[0].clone() } else { format!("{} and {more} more", names[0]) };
+        (objects, reason.as_str())
     })
 }
 

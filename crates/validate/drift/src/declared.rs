@@ -34,15 +34,18 @@ impl Declaration {
 pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
     let mut declared = Vec::new();
     let mut unreadable = Vec::new();
+
     for secret in view.list("secrets") {
         let release = &secret["release"];
         if release.is_null() {
             continue;
         }
+
         let name = format!("Helm release {}/{}", secret.namespace(), release["name"].str());
-        if let Some(why) = release["error"].as_str() {
-            unreadable.push(format!("{name} cannot be read: {why}"));
+        if let Some(message) = release["error"].as_str() {
+            unreadable.push(format!("{name} cannot be read: {message}"));
         }
+
         let location = format!("{name}, revision {}", release["revision"].int());
         for object in release["objects"].items() {
             let mut object = object.clone();
@@ -54,11 +57,13 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
             declared.push(Declaration::new(object, &*location));
         }
     }
+
     for (_, object) in view.snapshot().iter() {
         let Some(text) = object.annotation(LAST_APPLIED) else { continue };
         if view.namespace().is_some() && object.namespace().is_empty() {
             continue;
         }
+
         match json::parse(text.as_bytes()) {
             // Controllers copy annotations to the objects that they create.
             Ok(applied) if applied.kind() != object.kind() || applied.name() != object.name() => {}
@@ -72,6 +77,7 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
             )),
         }
     }
+
     (declared, unreadable)
 }
 

@@ -73,7 +73,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn only_what_was_not_allowed_before_is_more() {
+    fn only_new_permissions_are_reported() {
         let role = |rules: Value| value!({"kind": "Role", "rules": rules});
         let rule = |verbs: &[&str], resources: &[&str], names: &[&str]| {
             let list = |texts: &[&str]| texts.iter().map(|text| Value::from(*text)).collect::<Value>();

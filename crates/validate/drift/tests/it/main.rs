@@ -79,18 +79,18 @@ status: {{replicas: {replicas}}}
 }
 
 #[test]
-fn defaults_amounts_and_restarts_are_no_drift() {
+fn defaults_equal_quantities_and_restarts_are_not_drift() {
     check(DEPLOYMENT, &stored(3, "", "{}"), "");
 }
 
 #[test]
-fn who_changed_a_field_is_told() {
+fn drift_names_the_field_manager() {
     let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0 (declared as 3); changed by kubectl-edit at 2026-02-01T11:00:00Z\n";
     check(DEPLOYMENT, &stored(0, "", "{'f:spec': {'f:replicas': {}}}"), scaled);
 }
 
 #[test]
-fn replicas_of_an_autoscaler_are_its_own() {
+fn replicas_set_by_an_hpa_are_not_drift() {
     let autoscaler = "\
 ---
 apiVersion: autoscaling/v2
@@ -102,7 +102,7 @@ spec: {maxReplicas: 9, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, n
 }
 
 #[test]
-fn what_people_add_is_drift_and_what_controllers_add_is_not() {
+fn fields_added_by_users_are_drift_but_not_those_added_by_controllers() {
     let variable = ", env: [{name: DEBUG, value: 'true'}]";
     let owned = "{'f:spec': {'f:template': {'f:spec': {'f:containers': {'k:{\"name\":\"web\"}': {'f:env': {'.': {}}}}}}}}";
     let added = "OBJECT_CHANGED Deployment shop/web: spec.template.spec.containers[name=web].env was added: \
@@ -112,7 +112,7 @@ fn what_people_add_is_drift_and_what_controllers_add_is_not() {
 }
 
 #[test]
-fn what_delivers_objects_may_mark_them() {
+fn metadata_added_by_deployment_tools_is_not_drift() {
     let config = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: b}\ndata: {c: d}\n";
     let marked = "\
 apiVersion: v1
@@ -138,7 +138,7 @@ data: {c: d}
 }
 
 #[test]
-fn who_scales_to_nothing_leaves_no_name() {
+fn scaling_to_zero_is_drift_without_a_field_manager() {
     let undeclared = DEPLOYMENT.replace("  replicas: 3\n", "");
     check(&undeclared, &stored(1, "", "{}"), "");
     let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0 (declared as 1)\n";
@@ -160,7 +160,7 @@ fn long_values_are_shown_where_they_differ() {
 }
 
 #[test]
-fn rights_and_policies_come_first() {
+fn rbac_and_policy_drift_is_listed_first() {
     let declared = "\
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -186,6 +186,7 @@ kind: StorageClass
 metadata: {name: fast, annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}
 provisioner: disks.example
 ";
+
     let running = "\
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -209,6 +210,7 @@ provisioner: disks.example
 reclaimPolicy: Delete
 volumeBindingMode: Immediate
 ";
+
     check(
         declared,
         running,
@@ -223,7 +225,7 @@ POLICY_WEAKENED ResourceQuota shop/quota: spec.hard.pods is \"50\" (declared as 
 }
 
 #[test]
-fn a_cluster_knows_what_was_applied_and_what_helm_installed() {
+fn declarations_come_from_last_applied_annotations_and_helm_releases() {
     let applied = value!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop"}, "data": {"level": "info"},
     });
@@ -251,7 +253,7 @@ OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\" (declared as \"info\")
 }
 
 #[test]
-fn an_earlier_cluster_is_declared_whole() {
+fn an_earlier_snapshot_declares_all_its_objects() {
     let config = |level: &str, name: &str| {
         format!(
             "apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: {name}, namespace: shop}}\ndata: {{level: {level}}}\n---\n"
@@ -279,7 +281,7 @@ OBJECT_NEW ConfigMap shop/c: the object is not in the earlier snapshot
 }
 
 #[test]
-fn what_cannot_be_looked_for_is_never_well() {
+fn an_object_that_cannot_be_looked_up_never_passes() {
     let unread = view("").with_unread(view::Unread::new("configmaps", None, "forbidden"));
     let object = |kind: &str, group: &str| {
         Declaration::new(value!({"apiVersion": group, "kind": kind, "metadata": {"name": "a"}}), "a file")
