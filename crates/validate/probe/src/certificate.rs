@@ -63,16 +63,16 @@ mod tests {
             let seconds = u64::try_from(now.unix_seconds() + days * 86400).unwrap();
             (std::time::UNIX_EPOCH + Duration::from_secs(seconds)).into()
         };
-        let mut asked = rcgen::CertificateParams::new(["db.shop".to_owned()]).unwrap();
-        (asked.not_before, asked.not_after) = (date(left_days - lives_days), date(left_days));
-        let signed = asked.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+        let mut params = rcgen::CertificateParams::new(["db.shop".to_owned()]).unwrap();
+        (params.not_before, params.not_after) = (date(left_days - lives_days), date(left_days));
+        let signed = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
         let mut result = ProbeResult::default();
         examine(&[signed.der().clone()], now, true, &mut result);
         result.findings.pop().map(|found| (found.outcome, found.title))
     }
 
     #[test]
-    fn a_certificate_is_told_of_before_it_ends_by_its_days_and_by_its_share() {
+    fn expiry_is_reported_by_remaining_days_and_share_of_lifetime() {
         let title = |text: &str| format!("certificate CN=rcgen self signed cert {text}");
         assert_eq!(found(90, 60), None);
         let warns = title("expires in 20 days, at 2027-02-04T08:00:00Z");

@@ -21,6 +21,7 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
     let mut not_checked =
         Table::new("Not checked, because the user lacks a privilege", ["server", "what", "needs"]);
     let mut checks = Vec::new();
+
     for (target, result) in targets.iter().zip(results) {
         let name = target.to_string();
         let times = Phase::ALL.map(|phase| {
@@ -30,18 +31,23 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
             if result.failed == Some(phase) { format!("✗ {time}") } else { time }
         });
         phases.rows.push([name.clone()].into_iter().chain(times).collect());
-        let asked = result.response.iter().filter(|_| !target.query.is_empty() || target.expected.is_some());
-        let says =
-            asked.map(|answer| format!("response {:?}", short(answer))).chain(result.facts.iter().cloned());
-        let says: Vec<String> = says.collect();
-        if !says.is_empty() {
-            facts.rows.push(vec![name.clone(), says.join(", ")]);
+
+        let responses =
+            result.response.iter().filter(|_| !target.query.is_empty() || target.expected.is_some());
+        let details = responses
+            .map(|response| format!("response {:?}", short(response)))
+            .chain(result.facts.iter().cloned());
+        let details: Vec<String> = details.collect();
+        if !details.is_empty() {
+            facts.rows.push(vec![name.clone(), details.join(", ")]);
         }
+
         for (what, grant) in &result.not_checked {
             not_checked.row([&name, what, grant]);
         }
         checks.push(check(&name, target, result));
     }
+
     let mut chapter = Chapter::of_checks("probe", "Probes", checks);
     let healthy =
         results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();

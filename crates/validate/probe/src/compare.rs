@@ -51,23 +51,25 @@ pub struct MetricComparison {
 
 /// Compares two measurements that were taken one after the other, or with interleaved blocks.
 pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<MetricComparison> {
-    let judged = QUANTILES.into_iter().enumerate().filter_map(|(nth, (name, share))| {
-        let of = |blocks: &[Block]| {
+    let quantiles = QUANTILES.into_iter().enumerate().filter_map(|(nth, (name, share))| {
+        let latencies = |blocks: &[Block]| {
             let enough = |block: &&Block| block.answered as f64 * (1.0 - share) >= ABOVE_MIN;
             let found = blocks.iter().filter(enough).filter_map(|block| block.times[nth]);
             // A block without responses has no latency.
             Some(found.collect::<Vec<f64>>()).filter(|found| found.len() * 2 > BLOCKS)
         };
-        Some((name.to_owned(), of(before)?, of(now)?))
+        Some((name.to_owned(), latencies(before)?, latencies(now)?))
     });
-    let judged: Vec<(String, Vec<f64>, Vec<f64>)> = judged.collect();
+    let quantiles: Vec<(String, Vec<f64>, Vec<f64>)> = quantiles.collect();
+
     // Each interval is widened so that all hold together (Bonferroni correction).
-    let confidence = 1.0 - (1.0 - CONFIDENCE) / (judged.len() + 1) as f64;
-    let mut compared: Vec<MetricComparison> = judged
+    let confidence = 1.0 - (1.0 - CONFIDENCE) / (quantiles.len() + 1) as f64;
+    let mut compared: Vec<MetricComparison> = quantiles
         .into_iter()
         .map(|(name, before, now)| {
             let interval =
                 bootstrap_interval(&before, &now, confidence, interleaved, |before, now| now / before);
+
             // Significant drift within one measurement (an A/A test) can also occur between two, so it widens
             // the interval.
             let drift = |blocks: &[f64]| {
@@ -76,11 +78,13 @@ pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<Metric
                     bootstrap_interval(first, second, confidence, false, |before, now| now / before);
                 least.max(1.0 / most).max(1.0)
             };
+
             let drift = if interleaved { 1.0 } else { drift(&before).max(drift(&now)) };
             let change = judge([interval[0] / drift, interval[1] * drift], 1.0 + TOLERATED);
             MetricComparison { name, means: [mean(&before), mean(&now)], interval, change }
         })
         .collect();
+
     let failed = |blocks: &[Block]| -> Vec<f64> {
         let share = |block: &Block| block.failed as f64 / (block.failed + block.answered).max(1) as f64;
         blocks.iter().map(share).collect()
@@ -95,6 +99,7 @@ pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<Metric
         interval,
         change,
     });
+
     compared
 }
 
@@ -172,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn slower_is_told_from_the_same_and_noise_from_both() {
+    fn regression_no_change_and_noise_are_distinguished() {
         let count = |slower: f64, noise: f64, change: Verdict| {
             let is_so =
                 |seed: &u64| worst(&blocks(*seed, 1.0, noise), &blocks(seed + 1000, slower, noise)) == change;
@@ -186,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_slows_both_down_cancels_out_when_they_are_measured_in_turns() {
+    fn interleaving_cancels_a_shared_slowdown() {
         let noisy = |slower: f64| -> Vec<Block> {
             let mut all = blocks(3, slower, 0.02);
             for (nth, block) in all.iter_mut().enumerate() {
@@ -206,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_count_whatever_the_rest_takes() {
+    fn failures_count_regardless_of_latency() {
         let mut failing = blocks(7, 1.0, 0.02);
         for block in &mut failing {
             block.failed = 40;

@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_has_a_limit_however_many_parts_it_has() {
+    fn the_response_limit_covers_all_reads() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         runtime.block_on(async {
             let half = RESPONSE_BYTES_MAX / 2;
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_is_dead_beside_one_that_answers_is_named() {
+    fn an_unreachable_address_is_reported_even_if_another_responds() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
         let alive = listener.local_addr().expect("it is bound");

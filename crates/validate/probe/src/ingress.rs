@@ -75,7 +75,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn routes_are_asked_at_the_address_of_their_ingress() {
+    fn routes_are_probed_at_the_address_of_their_ingress() {
         let path = |path: &str| value!({"path": path});
         let ingress = value!({
             "spec": {
@@ -88,8 +88,8 @@ mod tests {
             },
             "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.7"}]}},
         });
-        let asked = ProbeSpec::from_ingress(&ingress);
-        let urls: Vec<&str> = asked.iter().map(|request| request.url.as_str()).collect();
+        let probes = ProbeSpec::from_ingress(&ingress);
+        let urls: Vec<&str> = probes.iter().map(|request| request.url.as_str()).collect();
         assert_eq!(
             urls,
             [
@@ -99,6 +99,6 @@ mod tests {
                 "http://192.0.2.7/"
             ]
         );
-        assert_eq!(asked[0].connect_to.as_deref(), Some("192.0.2.7"));
+        assert_eq!(probes[0].connect_to.as_deref(), Some("192.0.2.7"));
     }
 }

@@ -97,36 +97,41 @@ impl Measurement {
             ));
             return;
         }
+
         let compared = compare(&before.blocks, &self.blocks, interleaved);
         let columns = ["metric", "baseline", "now", "change", "lower bound", "upper bound", "result"];
         let mut table = Table::new("Comparison with the baseline", columns);
-        for one in &compared {
-            let MetricComparison { means: [before, now], interval: [least, most], change, .. } = one;
-            let is_share = one.name == FAILED;
-            let written = |value: &f64| {
+        for metric in &compared {
+            let MetricComparison { means: [before, now], interval: [lower, upper], change, .. } = metric;
+            let is_share = metric.name == FAILED;
+            let format_value = |value: &f64| {
                 if is_share { format!("{:.2}%", value * 100.0) } else { format!("{value:.2} ms") }
             };
-            let changed = |value: f64| {
+            let format_change = |value: f64| {
                 let percent = if is_share { value * 100.0 } else { (value - 1.0) * 100.0 };
                 format!("{percent:+.1}%")
             };
             let mean = if is_share { now - before } else { now / before };
+
             table.row([
-                one.name.clone(),
-                written(before),
-                written(now),
-                changed(mean),
-                changed(*least),
-                changed(*most),
+                metric.name.clone(),
+                format_value(before),
+                format_value(now),
+                format_change(mean),
+                format_change(*lower),
+                format_change(*upper),
                 change.as_str().to_owned(),
             ]);
         }
+
         let named = |wanted: Verdict| {
-            let names = compared.iter().filter(|one| one.change == wanted).map(|one| one.name.as_str());
+            let names =
+                compared.iter().filter(|metric| metric.change == wanted).map(|metric| metric.name.as_str());
             names.collect::<Vec<_>>().join(", ")
         };
-        let worst = compared.iter().map(|one| one.change).max().unwrap_or(Verdict::Inconclusive);
+        let worst = compared.iter().map(|metric| metric.change).max().unwrap_or(Verdict::Inconclusive);
         chapter.headline = format!("{}: {}", worst.as_str(), chapter.headline);
+
         match worst {
             Verdict::Fine => {}
             Verdict::Regressed => {
@@ -138,6 +143,7 @@ impl Measurement {
                 named(worst)
             )),
         }
+
         chapter.tables.push(table);
     }
 }

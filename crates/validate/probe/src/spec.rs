@@ -250,6 +250,7 @@ impl ProbeSpec {
             _ => format!("{name}.{namespace}.svc"),
         };
         let mut spec = Self { default_host, is_untrusted: true, ..Self::default() };
+
         let local_secret = |text: &str| {
             let parts = text.strip_prefix("secret:").and_then(|reference| reference.split_once('/'));
             let secret = parts
@@ -257,6 +258,7 @@ impl ProbeSpec {
                 .map(|(name, key)| SecretRef::secret(namespace, name, key));
             secret.ok_or_else(|| SpecError::NonLocalSecret { service: service.full_name() })
         };
+
         for (key, text) in annotations {
             match *key {
                 "url" => spec.url = (*text).to_owned(),
@@ -288,6 +290,7 @@ impl ProbeSpec {
                 }
             }
         }
+
         Ok(spec)
     }
 
@@ -352,11 +355,14 @@ impl ProbeSpec {
             item.set(&["untrusted"], true);
         }
         self.http.export(&mut item);
+
+        // Building the target reveals which references it needs, including those in options and headers.
         let used = RefCell::new(Vec::new());
         let target = self.build(&|reference| {
             self.resolve(reference, resolve)
                 .inspect(|content| used.borrow_mut().push((reference.clone(), content.clone())))
         })?;
+
         let of_password = target.protocol.variables.iter().find(|(_, option)| *option == "password");
         let of_password = of_password.map(|(variable, _)| SecretRef::Variable((*variable).to_owned()));
         let fields = [
@@ -367,6 +373,7 @@ impl ProbeSpec {
             ("key", self.key.clone()),
             ("contract", self.contract.clone()),
         ];
+
         for (number, (reference, content)) in used.into_inner().into_iter().enumerate() {
             let names: Vec<&str> = fields
                 .iter()
@@ -378,6 +385,7 @@ impl ProbeSpec {
             if files.iter().any(|(known, _)| *known == path) {
                 continue;
             }
+
             let exported = format!("file:{directory}/{path}");
             if names.is_empty() {
                 item.set(&["references", &reference.to_string()], exported.as_str());
@@ -387,6 +395,7 @@ impl ProbeSpec {
             }
             files.push((path, content));
         }
+
         Ok(item)
     }
 
@@ -450,9 +459,11 @@ impl ProbeSpec {
                 String::from_utf8_lossy(&resolve(reference)?).trim_end_matches(['\r', '\n']),
             ));
         }
+
         self.http.apply(&mut target, resolve)?;
         target.keep_name_visible();
         target.query = self.query.clone().unwrap_or_default();
+
         let server = target.to_string();
         if self.expect.as_deref() == Some("~") || self.expect_regex.as_deref() == Some("") {
             return Err(SpecError::EmptyPattern { server });
@@ -465,6 +476,8 @@ impl ProbeSpec {
             }
             (text, None) => text.as_deref().map(Expected::parse),
         };
+
+        // An annotation must not make the probe read the files or sockets of the machine that it runs on.
         let paths = target.file_options();
         if self.is_untrusted && (!paths.is_empty() || target.hosts.iter().any(HostPort::is_socket)) {
             return Err(SpecError::LocalPathInAnnotation { server });
@@ -473,11 +486,13 @@ impl ProbeSpec {
             let unreadable = |source| SpecError::UnreadableOption { server: server.clone(), option, source };
             target.files.insert(option, resolve(&SecretRef::File(path)).map_err(unreadable)?);
         }
+
         if self.cert.is_some() != self.key.is_some()
             || target.file("sslcert").is_some() != target.file("sslkey").is_some()
         {
             return Err(SpecError::IncompleteKeyPair { server });
         }
+
         if let Some(host) = &self.connect_to {
             target.connect_to(host).map_err(|source| SpecError::InvalidConnectTo { server, source })?;
         }
@@ -486,12 +501,14 @@ impl ProbeSpec {
         if let (Some(cert), Some(key)) = (&self.cert, &self.key) {
             target.tls.identity = Some(ClientCertificate { certificate: resolve(cert)?, key: resolve(key)? });
         }
+
         if let Some(contract) = &self.contract {
             target.set_contract(&resolve(contract)?).map_err(|error| SpecError::InvalidContract {
                 reference: contract.clone(),
                 source: Box::new(error),
             })?;
         }
+
         Ok(target)
     }
 }

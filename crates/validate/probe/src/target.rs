@@ -113,6 +113,7 @@ impl Target {
         variables: Variables<'_>,
     ) -> Result<Self, TargetError> {
         let Address { protocol, scheme, user, password, hosts, path, query } = Address::parse(text)?;
+
         let mut options = BTreeMap::new();
         let mut unknown_options = Vec::new();
         for (name, value) in
@@ -120,6 +121,8 @@ impl Target {
         {
             options.insert(name, value);
         }
+
+        // The query of an HTTP URL belongs to the request. In other protocols it holds the connection's options.
         let (url_query, query) =
             if protocol.is_http() { (query, String::new()) } else { (String::new(), query) };
         let mut pairs: Vec<(&str, &str)> =
@@ -132,11 +135,14 @@ impl Target {
                 None => unknown_options.push(name.to_owned()),
             }
         }
+
         let is_secret =
             |name: &str| protocol.find_option(name).is_some_and(|option| option.value == OptionValue::Secret);
         let has_written_secret = options.iter().any(|(name, value)| is_secret(name) && !value.is_empty());
         let written_hosts = options.remove("host");
         let written_ports = options.remove("port");
+
+        // Environment variables fill only what the connection string omits.
         for (variable, name) in protocol.variables {
             let option = protocol.find_option(name).expect("a variable sets a known option");
             let is_written = options.contains_key(option.name) || *name == "dbname" && !path.is_empty();
@@ -144,20 +150,24 @@ impl Target {
                 options.insert(option.name, option.read(variable, &value)?);
             }
         }
+
         for (_, value) in options.iter().filter(|(name, _)| is_secret(name)) {
             redact::register(value);
         }
+
         let hosts = if hosts.is_empty() && protocol.needs_host { default_host } else { &hosts };
         let (hosts, has_port) =
             read_hosts(hosts, [written_hosts, written_ports], &options, protocol, scheme)?;
         let user = options.remove("user").unwrap_or_default();
         let path = options.remove("dbname").map_or(path, |name| escape(&name));
+
         if user.contains('\0')
             || unescape(&path).contains('\0')
             || options.values().any(|value| value.contains('\0'))
         {
             return Err(TargetError::NulByte);
         }
+
         let mut target = Self {
             protocol,
             scheme,
@@ -185,6 +195,7 @@ impl Target {
             tls: TlsSettings::default(),
             http: HttpSettings::default(),
         };
+
         if let Some(list) = target.option("hostaddr").filter(|list| !list.is_empty()) {
             target.via = read_host_addresses(list, &target.hosts)?;
         }

@@ -99,7 +99,8 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
     if let Some(session) = &mut session {
         session.execute(&format!("create table {table} (n bigint primary key)")).await?;
     }
-    let mut last = Instant::now();
+
+    let mut last_write = Instant::now();
     let mut ledger = WriteLedger::default();
     let mut number = 0;
     let mut opened = Instant::now();
@@ -108,6 +109,7 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
         if opened.elapsed() > SESSION_AGE_MAX {
             (session, opened) = (None, Instant::now());
         }
+
         let written = async {
             if session.is_none() {
                 session = Some(open(target).await?);
@@ -118,8 +120,8 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
         match timeout(WRITE_TIMEOUT, written).await {
             Ok(Ok(())) => {
                 ledger.taken += 1;
-                ledger.longest_pause = ledger.longest_pause.max(last.elapsed());
-                last = Instant::now();
+                ledger.longest_pause = ledger.longest_pause.max(last_write.elapsed());
+                last_write = Instant::now();
             }
             // A server that disconnects or rejects a write may no longer be the primary.
             _ => {
@@ -130,28 +132,33 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
                 }
             }
         }
+
         sleep(PAUSE).await;
     }
-    ledger.longest_pause = ledger.longest_pause.max(last.elapsed());
+
+    ledger.longest_pause = ledger.longest_pause.max(last_write.elapsed());
+
+    // A failed write may or may not have been committed, so its row is not counted.
     let unknown = ledger.unknown.iter().map(|number| format!(" and n <> {number}")).collect::<String>();
-    let end = Instant::now() + RECOVERY_TIMEOUT;
-    let there = loop {
+    let deadline = Instant::now() + RECOVERY_TIMEOUT;
+    let row_count = loop {
         let counted = async {
             let mut session = open(target).await?;
-            let there =
+            let row_count =
                 session.execute(&format!("select count(*) from {table} where n > 0{unknown}")).await?;
             // If this fails, the table can be recognized by its name.
             drop(session.execute(&format!("drop table {table}")).await);
-            Ok::<_, ProbeError>(there)
+            Ok::<_, ProbeError>(row_count)
         };
         match counted.await {
-            Ok(there) => break there,
-            Err(error) if Instant::now() >= end => return Err(error),
+            Ok(row_count) => break row_count,
+            Err(error) if Instant::now() >= deadline => return Err(error),
             Err(_) => sleep(Duration::from_millis(500)).await,
         }
     };
-    let there: u64 = there.trim().parse().map_err(|_| ProbeError::InvalidRowCount)?;
-    ledger.missing = ledger.taken.saturating_sub(there);
+
+    let row_count: u64 = row_count.trim().parse().map_err(|_| ProbeError::InvalidRowCount)?;
+    ledger.missing = ledger.taken.saturating_sub(row_count);
     Ok(ledger)
 }
 

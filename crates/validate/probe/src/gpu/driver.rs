@@ -89,14 +89,15 @@ impl Driver {
         // SAFETY: the initializers and finalizers of the driver's library have no preconditions.
         let library = unsafe { Library::new(LIBRARY) };
         let library = library.map_err(|error| {
-            let why = error.source().map_or_else(|| error.to_string(), ToString::to_string);
-            if why.starts_with(&format!("{LIBRARY}: cannot open")) {
+            let message = error.source().map_or_else(|| error.to_string(), ToString::to_string);
+            if message.starts_with(&format!("{LIBRARY}: cannot open")) {
                 DriverError::NotInstalled
             } else {
-                DriverError::Load { message: why }
+                DriverError::Load { message }
             }
         })?;
-        let begin: extern "C" fn(c_uint) -> Status = symbol(&library, "cuInit")?;
+
+        let init: extern "C" fn(c_uint) -> Status = symbol(&library, "cuInit")?;
         let version: extern "C" fn(*mut c_int) -> Status = symbol(&library, "cuDriverGetVersion")?;
         let count: extern "C" fn(*mut c_int) -> Status = symbol(&library, "cuDeviceGetCount")?;
         let mut driver = Self {
@@ -118,7 +119,9 @@ impl Driver {
             error: symbol(&library, "cuGetErrorName")?,
             _library: library,
         };
-        driver.check("cannot initialize the NVIDIA driver", begin(0))?;
+
+        driver.check("cannot initialize the NVIDIA driver", init(0))?;
+
         let mut number = 0;
         let mut devices = 0;
         driver.check("cannot read the version of the NVIDIA driver", version(&raw mut number))?;
@@ -140,10 +143,10 @@ impl Driver {
         let mut device = 0;
         let mut name = [0_u8; 256];
         // The last byte stays zero.
-        let told = (self.get)(&raw mut device, number) == 0
+        let has_name = (self.get)(&raw mut device, number) == 0
             && (self.name)(name.as_mut_ptr().cast(), name.len() as c_int - 1, device) == 0;
         let text = CStr::from_bytes_until_nul(&name).map(|name| name.to_string_lossy().into_owned());
-        text.ok().filter(|_| told).unwrap_or_else(|| "unknown".to_owned())
+        text.ok().filter(|_| has_name).unwrap_or_else(|| "unknown".to_owned())
     }
 
     /// Loads a PTX program that defines the kernel `answer` onto a device.

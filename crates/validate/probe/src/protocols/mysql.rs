@@ -284,8 +284,8 @@ fn inspect_source(source: &Row, result: &mut ProbeResult) {
     let behind = seconds(&["Seconds_Behind_Source", "Seconds_Behind_Master"]);
     if threads.iter().any(|names| field(names).as_deref() != Some("Yes")) {
         let error = field(&["Last_IO_Error", "Last_SQL_Error"]);
-        let why = error.as_deref().unwrap_or("the I/O or SQL thread is not running");
-        result.add_finding(Code::SERVER_REPLICATION, format!("{replication} is stopped: {why}"));
+        let reason = error.as_deref().unwrap_or("the I/O or SQL thread is not running");
+        result.add_finding(Code::SERVER_REPLICATION, format!("{replication} is stopped: {reason}"));
     } else if behind.saturating_sub(seconds(&["SQL_Delay"])) > LAG_MAX {
         let title = format!("{replication} is {} behind", largest_unit(behind));
         result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);

@@ -87,13 +87,14 @@ impl OpenApiSession {
     ) -> Result<(), ProbeError> {
         // The host in the document is ignored, because it may be a different environment.
         let reply = self.http.get(&format!("{}{url}", base(&self.document))).await?;
+
         let status = reply.status.to_string();
         let class = format!("{}XX", &status[..1]);
         let responses = &operation["responses"];
         let response = [status.as_str(), &class, "default"]
             .into_iter()
             .map(|key| &responses[key])
-            .find(|r| !r.is_null());
+            .find(|response| !response.is_null());
         let Some(response) = response else {
             // Unauthenticated requests may be rejected everywhere, documented or not.
             if !matches!(reply.status, 401 | 403) {
@@ -104,26 +105,30 @@ impl OpenApiSession {
             }
             return Ok(());
         };
+
         let content = &contract::resolve(&self.document, response)["content"];
         let media = reply.header("content-type").split(';').next().unwrap_or_default().trim().to_owned();
-        let kinds: Vec<&str> = contract::entries(content).map(|(kind, _)| kind).collect();
-        if kinds.is_empty() {
+        let media_types: Vec<&str> = contract::entries(content).map(|(kind, _)| kind).collect();
+        if media_types.is_empty() {
             return Ok(());
         }
-        if !kinds.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
-            let title = format!("GET {url} returned content type {media:?}, expected {}", kinds.join(" or "));
+
+        if !media_types.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
+            let title =
+                format!("GET {url} returned content type {media:?}, expected {}", media_types.join(" or "));
             result.add_finding(Code::SERVER_CONTRACT, title);
         } else if media.ends_with("json") {
             let body = json::parse(&reply.body);
             let schema = &content[&*media]["schema"];
-            let wrong = body.map_or_else(
+            let violation = body.map_or_else(
                 |error| Some(format!("is not valid JSON: {error}")),
                 |body| schema::first_violation(&self.document, schema, &body),
             );
-            if let Some(wrong) = wrong {
-                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the response {wrong}"));
+            if let Some(violation) = violation {
+                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the response {violation}"));
             }
         }
+
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ fn service(annotations: &Value) -> Result<Target, SpecError> {
 }
 
 #[test]
-fn a_service_names_its_probe_and_gets_only_secrets_beside_it() {
+fn a_service_annotation_can_use_only_secrets_of_its_namespace() {
     let url = "probe.seaworthy.dev/url";
     let target =
         service(&value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": "secret:db/pw"}));
@@ -39,7 +39,7 @@ fn an_annotation_cannot_name_a_local_file_or_socket() {
 }
 
 #[test]
-fn an_exported_probe_takes_its_variables_and_files_along() {
+fn an_exported_probe_includes_its_variables_and_files() {
     let here = |reference: &SecretRef| match reference.to_string().as_str() {
         "env:URL" => Ok(b"host=db sslrootcert=ca.pem".to_vec()),
         "env:PGUSER" => Ok(b"cashier".to_vec()),

@@ -74,6 +74,7 @@ impl Address {
             // `jdbc:mysql:loadbalance://…`
             rest = &rest[mode.len() + 1..];
         }
+
         let name = written.split('+').next().unwrap_or_default().to_lowercase();
         let (protocol, scheme) = protocols::by_scheme(&name).ok_or_else(|| {
             // In `Server=db;Pwd=a:b` and `user:password@db`, the text before the colon is not a scheme and must not be shown.
@@ -83,6 +84,7 @@ impl Address {
                 TargetError::MissingProtocol
             }
         })?;
+
         // Each host in a list may repeat the scheme.
         let rest =
             &if protocol.is_http() { rest.to_owned() } else { rest.replace(&format!(",{written}://"), ",") };
@@ -97,12 +99,14 @@ impl Address {
             None if protocol.needs_host => return Err(TargetError::MissingSlashes { scheme: name }),
             None => ("", rest),
         };
+
         let (login, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
         // In `app:123/rest@db`, a password with a slash looks like a port and a path.
         if login.is_empty() && hosts.contains(':') && path.contains('@') && !protocol.is_http() {
             return Err(TargetError::SlashInPassword);
         }
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
+
         // JDBC drivers decode their options as forms do.
         let query = if is_jdbc { query.replace('+', "%20") } else { query.to_owned() };
         let hosts = hosts.to_owned();

@@ -73,7 +73,7 @@ fn a_password_is_read_and_shown_nowhere() {
 }
 
 #[test]
-fn an_option_that_is_misspelt_is_not_taken_for_one_of_others() {
+fn a_misspelled_option_gets_a_suggestion() {
     let target = Target::parse("postgres://db?replica=1&pool=5&sslaccept=strict&sslmdoe=require").unwrap();
     assert_eq!(
         target.unknown_options(),
@@ -83,7 +83,7 @@ fn an_option_that_is_misspelt_is_not_taken_for_one_of_others() {
 }
 
 #[test]
-fn encryption_is_asked_for_in_the_words_of_each_protocol() {
+fn each_protocol_has_its_own_tls_options() {
     for (text, expected) in [
         ("postgres://db", TlsMode::Preferred),
         ("postgres://db?sslmode=verify-full", TlsMode::Verified),

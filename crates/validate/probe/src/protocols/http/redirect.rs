@@ -43,11 +43,15 @@ impl Route {
         headers: &HeaderMap,
         is_final: impl Fn(u16) -> bool,
     ) -> Result<HttpResponse, ProbeError> {
-        (self.has_left, self.location, self.notes) = (false, None, ProbeResult::default());
+        self.has_left = false;
+        self.location = None;
+        self.notes = ProbeResult::default();
+
         let target = self.own.target.clone();
         let mut method = target.http.method.clone();
         let mut body = target.http.body.clone();
         let mut path = path(&target);
+
         for _ in 0..=REDIRECTS_MAX {
             let response = self.client().exchange(&method, &path, headers, &body).await?;
             let location = response
@@ -61,13 +65,17 @@ impl Route {
                 self.notes.add_fact(format!("redirect to {} not followed", without_query(&location)));
                 return Ok(response);
             }
+
             let from = Url::parse(&format!("{}{path}", self.client().origin()))
                 .map_err(|_| HttpError::InvalidHost)?;
             let to = from.join(&location).ok().filter(|to| matches!(to.scheme(), "http" | "https"));
             let to = to.ok_or(HttpError::InvalidRedirect)?;
+
+            // Only 307 and 308 preserve the method and the body.
             if response.status <= 303 && method != Method::HEAD {
                 (method, body) = (Method::GET, Bytes::new());
             }
+
             if to.origin() != from.origin() {
                 let host = to.host_str().unwrap_or_default().trim_matches(['[', ']']).to_owned();
                 let address = HostPort { host, port: to.port_or_known_default().unwrap_or_default() };
@@ -81,9 +89,11 @@ impl Route {
                 (self.has_left, self.location) = (true, Some(to.clone()));
                 self.connect(to.scheme(), address).await?;
             }
+
             path = to[Position::BeforePath..Position::AfterQuery].to_owned();
             self.location = Some(to);
         }
+
         Err(HttpError::TooManyRedirects.into())
     }
 

@@ -61,37 +61,44 @@ impl<'a> Comparison<'a> {
         if new.is_null() {
             return self.breaks.push(format!("{name} was removed"));
         }
+
         let parameters = |document: &'a Value, item: &'a Value, operation: &'a Value| {
             let all = item["parameters"].items().iter().chain(operation["parameters"].items());
             all.map(|parameter| resolve(document, parameter)).collect::<Vec<_>>()
         };
-        let known = parameters(self.old, old_item, old);
-        let wanted = parameters(self.new, new_item, new);
-        for parameter in wanted {
+        let old_parameters = parameters(self.old, old_item, old);
+        let new_parameters = parameters(self.new, new_item, new);
+        for parameter in new_parameters {
             let is_same =
                 |other: &&&Value| other["name"] == parameter["name"] && other["in"] == parameter["in"];
-            let before = known.iter().find(is_same);
-            let place = format!("{name}: parameter {}", parameter["name"].str());
+            let before = old_parameters.iter().find(is_same);
+            let location = format!("{name}: parameter {}", parameter["name"].str());
             if parameter["required"] == true && before.is_none_or(|before| before["required"] != true) {
-                self.breaks.push(format!("{place} is now required"));
+                self.breaks.push(format!("{location} is now required"));
             }
             if let Some(before) = before {
-                self.schema(&place, (&before["schema"], &parameter["schema"]), Writer::Client, 0);
+                self.schema(&location, (&before["schema"], &parameter["schema"]), Writer::Client, 0);
             }
         }
+
         let old_body = resolve(self.old, &old["requestBody"]);
         let new_body = resolve(self.new, &new["requestBody"]);
         if new_body["required"] == true && old_body["required"] != true {
             self.breaks.push(format!("{name}: the request body is now required"));
         }
         self.content(&format!("{name}: request body"), (old_body, new_body), Writer::Client);
+
         for (status, response) in entries(&old["responses"]) {
             let now = &new["responses"][status];
             if now.is_null() && status.starts_with('2') {
                 self.breaks.push(format!("{name}: response {status} was removed"));
             } else if !now.is_null() {
-                let place = format!("{name}: response {status}");
-                self.content(&place, (resolve(self.old, response), resolve(self.new, now)), Writer::Server);
+                let location = format!("{name}: response {status}");
+                self.content(
+                    &location,
+                    (resolve(self.old, response), resolve(self.new, now)),
+                    Writer::Server,
+                );
             }
         }
     }
@@ -107,14 +114,16 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    fn schema(&mut self, place: &str, (old, new): (&'a Value, &'a Value), writer: Writer, depth: usize) {
+    fn schema(&mut self, location: &str, (old, new): (&'a Value, &'a Value), writer: Writer, depth: usize) {
         if depth > DEPTH_MAX {
             return;
         }
+
         let old = resolve(self.old, old);
         let new = resolve(self.new, new);
         let before = types(old);
         let now = types(new);
+
         // The reader must accept every type that the writer may send.
         let (written, read) = if writer == Writer::Client { (&before, &now) } else { (&now, &before) };
         let is_read = |kind: &&&str| read.contains(**kind) || **kind == "integer" && read.contains("number");
@@ -124,23 +133,29 @@ impl<'a> Comparison<'a> {
                 let words: Vec<&str> = types.iter().copied().collect();
                 if words.is_empty() { "any type".to_owned() } else { words.join(" or ") }
             };
-            return self.breaks.push(format!("{place} changed from {} to {}", words(&before), words(&now)));
+            return self.breaks.push(format!(
+                "{location} changed from {} to {}",
+                words(&before),
+                words(&now)
+            ));
         }
+
         let (written, read) = if writer == Writer::Client { (old, new) } else { (new, old) };
         let unread = written["enum"].items().iter().find(|value| !read["enum"].items().contains(value));
         if let Some(value) = unread.filter(|_| !read["enum"].is_null()) {
             let verb = if writer == Writer::Client { "is no longer accepted" } else { "was added" };
-            self.breaks.push(format!("{place}: enum value {value} {verb}"));
+            self.breaks.push(format!("{location}: enum value {value} {verb}"));
         }
+
         let is_required =
             |schema: &Value, name: &str| schema["required"].items().iter().any(|known| known == name);
         for (name, before) in entries(&old["properties"]) {
             let now = &new["properties"][name];
-            let inner = format!("{place}.{name}");
-            let was_sure = is_required(old, name);
+            let inner = format!("{location}.{name}");
+            let was_required = is_required(old, name);
             match writer {
                 Writer::Server if now.is_null() => self.breaks.push(format!("{inner} was removed")),
-                Writer::Server if was_sure && !is_required(new, name) => {
+                Writer::Server if was_required && !is_required(new, name) => {
                     self.breaks.push(format!("{inner} is now optional"));
                 }
                 _ => {}
@@ -149,14 +164,16 @@ impl<'a> Comparison<'a> {
                 self.schema(&inner, (before, now), writer, depth + 1);
             }
         }
+
         if writer == Writer::Client {
             for name in new["required"].items().iter().map(Value::str).filter(|name| !is_required(old, name))
             {
-                self.breaks.push(format!("{place}.{name} is now required"));
+                self.breaks.push(format!("{location}.{name} is now required"));
             }
         }
+
         if !old["items"].is_null() && !new["items"].is_null() {
-            self.schema(&format!("{place}[]"), (&old["items"], &new["items"]), writer, depth + 1);
+            self.schema(&format!("{location}[]"), (&old["items"], &new["items"]), writer, depth + 1);
         }
     }
 }

@@ -7,16 +7,23 @@ const DEPTH_MAX: usize = 64;
 
 /// Returns the first violation, worded to follow "the response".
 pub(super) fn first_violation(document: &Value, schema: &Value, value: &Value) -> Option<String> {
-    look(document, schema, value, "", 0)
+    violation_at(document, schema, value, "", 0)
 }
 
-fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usize) -> Option<String> {
+fn violation_at(
+    document: &Value,
+    schema: &Value,
+    value: &Value,
+    pointer: &str,
+    depth: usize,
+) -> Option<String> {
     let schema = resolve(document, schema);
     if depth > DEPTH_MAX {
         return None;
     }
-    let at = if place.is_empty() { String::new() } else { format!("field {place} ") };
-    let inner = |schema: &Value| look(document, schema, value, place, depth + 1);
+
+    let at = if pointer.is_empty() { String::new() } else { format!("field {pointer} ") };
+    let inner = |schema: &Value| violation_at(document, schema, value, pointer, depth + 1);
     if let Some(first_violation) = schema["allOf"].items().iter().find_map(inner) {
         return Some(first_violation);
     }
@@ -26,19 +33,22 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
             return Some(format!("{at}matches none of the {choice} schemas"));
         }
     }
-    let wanted = types(schema);
+
+    let expected = types(schema);
     let kind = kind(value);
-    let fits = wanted.contains(kind) || kind == "integer" && wanted.contains("number");
-    if !wanted.is_empty() && !fits {
+    let fits = expected.contains(kind) || kind == "integer" && expected.contains("number");
+    if !expected.is_empty() && !fits {
         return Some(format!(
             "{at}has type {kind}, expected {}",
-            wanted.into_iter().collect::<Vec<_>>().join(" or ")
+            expected.into_iter().collect::<Vec<_>>().join(" or ")
         ));
     }
+
     let choices = schema["enum"].items();
     if !choices.is_empty() && !choices.contains(value) && !value.is_null() {
         return Some(format!("{at}is not one of the enum values"));
     }
+
     if kind == "object" {
         let missing = schema["required"]
             .items()
@@ -50,11 +60,14 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
         }
         return entries(&schema["properties"]).find_map(|(name, schema)| {
             let found = value.as_map()?.get(name)?;
-            look(document, schema, found, &format!("{place}/{name}"), depth + 1)
+            violation_at(document, schema, found, &format!("{pointer}/{name}"), depth + 1)
         });
     }
+
     let mut items = value.items().iter().enumerate();
-    items.find_map(|(nth, item)| look(document, &schema["items"], item, &format!("{place}/{nth}"), depth + 1))
+    items.find_map(|(nth, item)| {
+        violation_at(document, &schema["items"], item, &format!("{pointer}/{nth}"), depth + 1)
+    })
 }
 
 fn kind(value: &Value) -> &'static str {
@@ -85,7 +98,7 @@ mod tests {
     const ORDER: &str = "{type: object, required: [id], properties: {id: {type: integer}, state: {type: string, enum: [open, paid]}}}";
 
     #[test]
-    fn an_answer_of_another_shape_is_told_with_its_place() {
+    fn schema_violations_include_their_path() {
         let document = document(ORDER);
         let schema = value!({"$ref": "#/components/schemas/Order"});
         for (answer, flaw_expected) in [
@@ -100,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_breaks_clients_is_told_of_a_new_document() {
+    fn only_breaking_changes_of_a_new_document_are_reported() {
         let old = document(ORDER);
         let more = ORDER.replace("[id]", "[id, state]").replace("{id:", "{note: {type: string}, id:");
         assert_eq!(breaks(&old, &document(&more)), [""; 0], "more in an answer harms nobody");

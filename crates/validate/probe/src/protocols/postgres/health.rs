@@ -112,7 +112,8 @@ fn check_receiver(row: &Row, result: &mut ProbeResult) {
 /// A replica with a hidden state counts as healthy, so that only a certain shortage fails.
 fn check_replicas(replicas: &[Row], wanted: u64, synchronous: u64, result: &mut ProbeResult) {
     let count = |at, value| replicas.iter().filter(|row| text(row, at) == value).count() as u64;
-    let (hidden, usable) = (count(1, "hidden"), count(1, "hidden") + count(1, "streaming"));
+    let hidden = count(1, "hidden");
+    let usable = hidden + count(1, "streaming");
     let found = counted(usable, if hidden > 0 { "connected replica" } else { "streaming replica" });
     if usable < wanted {
         result.add_finding(Code::SERVER_REPLICATION, format!("the primary has {found}, expected {wanted}"));

@@ -50,6 +50,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
     let what = "memory, connections, persistence and replication";
     let Some(info) = read(node, context, &["INFO"], what).await? else { return Ok(()) };
     let info = Fields(&info);
+
     let result = &mut context.result;
     let role = if info.text("sentinel_masters").is_empty() { info.text("role") } else { "Sentinel" };
     result.add_fact(match info.text("valkey_version") {
@@ -59,11 +60,14 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
     if info.number("maxclients") > 0 {
         result.check_connections(info.number("connected_clients"), info.number("maxclients"), "");
     }
+
     if role == "Sentinel" {
         return examine_sentinel(node, context, info).await;
     }
+
     examine_data(info, result);
     check_replicas(context, "the master", info.number("connected_slaves"));
+
     // This field exists only if min-replicas-to-write is at least 1.
     if let (Ok(good), "master") = (info.text("min_slaves_good_slaves").parse::<u64>(), role) {
         let name = "min-replicas-to-write";
@@ -74,6 +78,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
             context.result.add_finding(Code::SERVER_REPLICATION, title);
         }
     }
+
     if info.text("cluster_enabled") == "1"
         && let Some(cluster) = read(node, context, &["CLUSTER", "INFO"], "the cluster's hash slots").await?
     {
@@ -87,6 +92,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
             context.result.add_finding(Code::SERVER_MEMBERS, title);
         }
     }
+
     Ok(())
 }
 
