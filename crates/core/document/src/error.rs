@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mistyped_name_finds_its_neighbour() {
+    fn a_mistyped_name_suggests_the_nearest_one() {
         let known = ["replicas", "resource", "relist"];
         assert_eq!(nearest("replica", &known), Some("replicas"));
         assert_eq!(nearest("Relist", &known), Some("relist"));
