@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_secrets_leave_nothing_over() {
+    fn overlapping_secrets_are_masked_completely() {
         register("alpha-beta");
         register("beta-gamma");
         assert_eq!(mask("alpha-beta-gamma, alpha-beta"), "*****, *****");

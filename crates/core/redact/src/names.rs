@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_told_from_what_describes_them() {
+    fn names_of_secrets_are_distinguished_from_descriptive_names() {
         for name in [
             "PGPASSWORD",
             "db.pass",

@@ -65,6 +65,7 @@ pub fn learn(object: &Value) {
         }
         _ => {}
     }
+
     for variable in object["env"].items() {
         learn_variable(variable["name"].str(), variable["value"].str());
     }
@@ -73,8 +74,9 @@ pub fn learn(object: &Value) {
             learn_value(word.str(), follows_secret_flag(words, at));
         }
     }
-    for below in TO_CONTAINERS.iter().filter_map(|field| object.get(field)) {
-        below.as_list().map_or(std::slice::from_ref(below), |list| list.as_slice()).iter().for_each(learn);
+
+    for child in TO_CONTAINERS.iter().filter_map(|field| object.get(field)) {
+        child.as_list().map_or(std::slice::from_ref(child), |list| list.as_slice()).iter().for_each(learn);
     }
 }
 

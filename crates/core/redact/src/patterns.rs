@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn ordinary_messages_stay() {
+    fn ordinary_messages_are_unchanged() {
         for text in [
             "postgres://app@db:5432/shop",
             "secrets: forbidden",
