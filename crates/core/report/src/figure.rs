@@ -258,7 +258,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_read_well() {
+    fn numbers_are_formatted_for_reading() {
         let written = [0.0, 300.0, 1234.0, 12345.0, -1_234_567.0, 0.1234, 2.71, 12.25, 1234.5].map(number);
         assert_eq!(written, ["0", "300", "1234", "12,345", "-1,234,567", "0.123", "2.71", "12.2", "1234"]);
     }

@@ -216,6 +216,7 @@ fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, Str
         "basis",
         "loss_codes",
     ];
+
     match tree {
         Value::String(text) => {
             let shown = if is_fixed {
@@ -226,6 +227,7 @@ fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, Str
             std::mem::replace(text, shown) != *text
         }
         Value::Array(items) => {
+            // Unlike `any` and `||`, `fold` and `|` go on after the first change.
             items.iter_mut().fold(false, |changed, item| redact_tree(item, is_fixed, done) | changed)
         }
         Value::Object(fields) => fields.iter_mut().fold(false, |changed, (name, field)| {

@@ -25,7 +25,8 @@ impl Rule {
 
     /// Sets why it matters and the remedy.
     pub const fn matters(mut self, why: &'static str, remedy: &'static [&'static str]) -> Self {
-        (self.why, self.remedy) = (why, remedy);
+        self.why = why;
+        self.remedy = remedy;
         self
     }
 

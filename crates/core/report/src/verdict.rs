@@ -166,43 +166,49 @@ const REASONS_MAX: usize = 3;
 pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -> Judgement {
     let strict = terms.strict;
     let counts = Counts::over(chapters);
-    let mut held: Vec<(Verdict, String)> = Vec::new();
+
+    let mut verdicts: Vec<(Verdict, String)> = Vec::new();
     for problem in problems {
         let verdict = match problem.kind {
             ProblemKind::Usage => Verdict::Usage,
             ProblemKind::CouldNotLook => Verdict::CouldNotLook,
             ProblemKind::Internal => Verdict::Internal,
         };
-        held.push((verdict, problem.message.clone()));
+        verdicts.push((verdict, problem.message.clone()));
     }
     if counts.failures > 0 {
-        held.push((Verdict::Findings, plural(counts.failures, "failure")));
+        verdicts.push((Verdict::Findings, plural(counts.failures, "failure")));
     }
     if counts.warnings > 0 && strict {
-        held.push((Verdict::Findings, plural(counts.warnings, "warning")));
+        verdicts.push((Verdict::Findings, plural(counts.warnings, "warning")));
     }
     for (place, errors) in errors(chapters) {
-        let (told, more) = errors.split_at(errors.len().min(REASONS_MAX));
-        held.extend(told.iter().map(|error| (Verdict::CouldNotLook, format!("{place}: {error}"))));
+        let (shown, more) = errors.split_at(errors.len().min(REASONS_MAX));
+        verdicts.extend(shown.iter().map(|error| (Verdict::CouldNotLook, format!("{place}: {error}"))));
         if !more.is_empty() {
-            held.push((Verdict::CouldNotLook, format!("{place}: and {}", plural(more.len(), "more error"))));
+            verdicts
+                .push((Verdict::CouldNotLook, format!("{place}: and {}", plural(more.len(), "more error"))));
         }
     }
-    let looked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
+
+    let has_checked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
     let is_partial = checks(chapters).any(|check| check.partial);
-    if !looked && held.is_empty() {
-        held.push((Verdict::CouldNotLook, nothing_checked(chapters).to_owned()));
+    if !has_checked && verdicts.is_empty() {
+        verdicts.push((Verdict::CouldNotLook, nothing_checked(chapters).to_owned()));
     }
+
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
-    held.sort_by_key(|(verdict, _)| rank(*verdict));
+    verdicts.sort_by_key(|(verdict, _)| rank(*verdict));
     let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
     let otherwise = if is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
-    let result = held.first().map_or(otherwise, |(verdict, _)| *verdict);
-    let mut reasons: Vec<String> = held.into_iter().map(|(_, reason)| reason).collect();
+    let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);
+
+    let mut reasons: Vec<String> = verdicts.into_iter().map(|(_, reason)| reason).collect();
     if counts.warnings > 0 && !strict {
         reasons.push(plural(counts.warnings, "warning"));
     }
     reasons.extend(partial_input(chapters, result, terms));
+
     let words = LastLine { terms, chapters, counts: &counts, problems: problems.len() }.words(result);
     Judgement { result, exit_code: result.exit_code(), words, reasons, counts }
 }

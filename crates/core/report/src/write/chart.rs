@@ -73,11 +73,14 @@ pub(super) struct Legend {
 pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
     let points = || chart.series.iter().flat_map(|series| &series.points);
     points().next()?;
+
     let is_bars = chart.kind == ChartKind::Bar;
     let mut xs: Vec<f64> =
         points().map(|point| point[0]).chain(chart.marks.iter().map(|mark| mark.x)).collect();
     xs.sort_by(f64::total_cmp);
     xs.dedup();
+
+    // The y axis always includes zero, and ends on whole steps.
     let y_max = points().map(|point| point[1]).fold(0.0, f64::max);
     let y_min = points().map(|point| point[1]).fold(0.0, f64::min);
     let y_step = step(y_max - y_min);
@@ -88,6 +91,7 @@ pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
         end: TOP,
     };
     let x = Scale { from: xs[0], to: xs[xs.len() - 1], start: LEFT, end: WIDTH - RIGHT };
+
     let bars = if is_bars { bars(chart, &xs, &y) } else { Vec::new() };
     let x_ticks = if is_bars { slots(&xs) } else { x.ticks() };
     let legend = chart
@@ -95,6 +99,7 @@ pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
         .iter()
         .enumerate()
         .map(|(at, series)| Legend { class: at % COLOURS, name: series.name.clone() });
+
     Some(Drawing {
         title: chart.title.clone(),
         x_label: chart.x_label.clone(),

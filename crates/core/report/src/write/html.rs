@@ -56,10 +56,12 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
     let (causes, _) = outline.causes();
     let top = causes.iter().take(TOP_MAX).map(|cause| (card(&cause.entry), cause.others()));
     let (cards, alike) = part(outline.ranked.iter().map(card));
+
     let findings = || outline.ranked.iter().map(|entry| entry.finding);
     let has = |outcome| findings().any(|finding| finding.outcome == outcome);
     let codes: BTreeSet<&str> = findings().map(|finding| finding.code.as_str()).collect();
     let chapters = report.chapters.iter();
+
     let page = Page {
         report,
         facts: source_facts(report).join(" · "),

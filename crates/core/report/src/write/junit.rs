@@ -61,14 +61,14 @@ fn first_place<'a>(findings: impl Iterator<Item = &'a Finding>, places: &Places<
 fn suite(chapter: &Chapter, places: &Places<'_>) -> TestSuite {
     let mut cases = Vec::new();
     for check in &chapter.checks {
-        let said = CaseResult {
+        let case_result = CaseResult {
             outcome: check.outcome,
             findings: &check.findings,
             errors: &check.errors,
             skipped: check.skipped.as_deref(),
             places,
         };
-        let mut case = said.case(&check.name);
+        let mut case = case_result.case(&check.name);
         case.set_classname(format!("{}.{}", chapter.id, check.layer));
         cases.push((first_place(check.findings.iter(), places), case));
     }
@@ -85,14 +85,14 @@ fn own_case(chapter: &Chapter, places: &Places<'_>) -> TestCase {
     let counted = chapter.findings.iter().filter(|finding| finding.counts()).map(|finding| finding.outcome);
     let error = (!chapter.errors.is_empty()).then_some(Outcome::Error);
     let skip = chapter.skipped.as_ref().map(|_| Outcome::Skip);
-    let said = CaseResult {
+    let case_result = CaseResult {
         outcome: counted.chain(error).chain(skip).max().unwrap_or(Outcome::Pass),
         findings: &chapter.findings,
         errors: &chapter.errors,
         skipped: chapter.skipped.as_deref(),
         places,
     };
-    let mut case = said.case(&chapter.title);
+    let mut case = case_result.case(&chapter.title);
     case.set_classname(chapter.id.clone());
     case
 }

@@ -19,11 +19,13 @@ pub fn markdown(report: &Report) -> String {
     let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));
     text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
     text.extend(coverage_lines(report).map(|line| format!("{}\n\n", plain(&line))));
+
     for chapter in &report.chapters {
         let marker = chapter.outcome.marker();
         let title = plain(&chapter.title);
         text += &format!("- {marker} **{title}**: {}\n", plain(chapter.one_line()));
     }
+
     let errors = errors(report);
     for error in errors.iter().take(ERRORS_MAX) {
         text += &format!("- ERROR {}\n", plain(error));
@@ -34,6 +36,7 @@ pub fn markdown(report: &Report) -> String {
     for remark in remarks(report) {
         text += &format!("- Note: {}\n", plain(&remark));
     }
+
     let outline = Outline::of(report);
     let (counted, others): (Vec<_>, Vec<_>) = outline.ranked.iter().partition(|entry| entry.finding.counts());
     table(&mut text, &outline, &counted);
@@ -45,6 +48,7 @@ pub fn markdown(report: &Report) -> String {
         table(&mut text, &outline, &others);
         text.push_str("\n</details>\n");
     }
+
     match super::runbook::markdown_section(report) {
         Some(section) if text.len() + section.len() <= LENGTH_MAX => text += &section,
         Some(_) => {

@@ -24,7 +24,8 @@ fn render(report: &Report, has_findings: bool) -> String {
     let command = ("command", report.command.as_str());
     metrics.family(
         "seaworthy_exit_code",
-        "Exit code of the command: 0 passed, 1 failures found, 2 usage error, 3 incomplete, 4 internal error.",
+        "Exit code of the command: 0 passed, 1 failures found, 2 usage error, 3 incomplete, 4 internal \
+         error.",
     );
     metrics.series(&[command], f64::from(report.verdict.exit_code));
 

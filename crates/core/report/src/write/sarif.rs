@@ -66,12 +66,12 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
 fn rule(finding: &Finding) -> Value {
     let Some(code) = Code::parse(&finding.code) else {
         let text = json!({"text": finding.code});
-        let why = if finding.why.is_empty() { finding.code.clone() } else { sentence(&finding.why) };
+        let description = if finding.why.is_empty() { finding.code.clone() } else { sentence(&finding.why) };
         return json!({
             "id": finding.code,
             "shortDescription": text,
-            "fullDescription": {"text": cut(&why, DESCRIPTION_MAX)},
-            "help": {"text": format!("{why}\n\nFor more, run `seaworthy explain {} --rules PATH`.", finding.code)},
+            "fullDescription": {"text": cut(&description, DESCRIPTION_MAX)},
+            "help": {"text": format!("{description}\n\nFor more, run `seaworthy explain {} --rules PATH`.", finding.code)},
             "defaultConfiguration": {"level": level(finding.outcome)},
         });
     };
@@ -97,17 +97,20 @@ fn rule(finding: &Finding) -> Value {
 fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
     let finding = entry.finding;
     let object = finding.owner.as_ref().unwrap_or(&finding.object);
+
     let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
     let mut lines = vec![format!("{}{chapter}: {}", finding.shown_object(), finding.title)];
     lines.extend(finding.basis.map(|basis| format!("basis: {}", basis.words())));
     lines.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
     lines.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
     lines.extend(finding.remedy.iter().map(|step| format!("help: {step}")));
+
     // Code scanning needs a file for each result. An object without one gets a path made of its name.
     let (uri, line) = finding.location.as_ref().map_or_else(
         || (uri(&["", &object.kind, &object.full_name()].join("/"), true), 1),
         |location| (uri(&location.file, false), location.line),
     );
+
     let mut result = json!({
         "ruleId": finding.code,
         // GitHub does not read `suppressions`, and a note does not fail a pull request.
@@ -126,6 +129,7 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
             "seaworthy/v1": finding.identity,
         },
     });
+
     if let Some(basis) = finding.basis {
         result["properties"] = json!({"basis": basis.as_str()});
     }

@@ -112,7 +112,7 @@ fn text_links_causes_and_symptoms_and_gives_the_reason_of_a_waiver() {
 }
 
 #[test]
-fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
+fn the_ending_and_the_summary_fit_the_screen_with_any_text() {
     let wordy = |at: usize| {
         let name = format!("a-deployment-with-a-very-long-name-that-fills-most-of-a-line-{at}");
         let mut finding = failure(&name, Some(Impact::Outage)).remedy("do this and that ".repeat(20));

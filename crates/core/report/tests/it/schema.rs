@@ -46,10 +46,12 @@ impl<'a> Walk<'a> {
         for keyword in rule.as_object().unwrap().keys() {
             assert!(KNOWN.contains(&keyword.as_str()), "this walk does not know the keyword {keyword}");
         }
+
         if let Some(name) = rule["$ref"].as_str().map(|r| r.strip_prefix("#/$defs/").unwrap()) {
             let target = &self.schema["$defs"][name];
             return self.visit(target, value, place);
         }
+
         let fits = match rule["type"].as_str().unwrap() {
             "object" => value.is_object(),
             "array" => value.is_array(),
@@ -67,6 +69,7 @@ impl<'a> Walk<'a> {
         if !(fits && listed && in_range && shaped) {
             self.faults.push(format!("{place}: {value} does not fit {rule}"));
         }
+
         for (at, item) in value.as_array().into_iter().flatten().enumerate() {
             self.visit(&rule["items"], item, &format!("{place}/{at}"));
         }
@@ -161,7 +164,7 @@ fn everything_described_is_written() {
 }
 
 #[test]
-fn enumerated_words_are_the_models() {
+fn schema_enums_match_the_model() {
     let schema = schema();
     let listed = |rule: &Value| serde_json::from_value::<BTreeSet<String>>(rule["enum"].clone()).unwrap();
     let words = |all: &[&str]| all.iter().map(|word| (*word).to_owned()).collect::<BTreeSet<String>>();
@@ -184,7 +187,7 @@ fn enumerated_words_are_the_models() {
 }
 
 #[test]
-fn the_walk_sees_what_does_not_fit() {
+fn the_validator_detects_schema_violations() {
     let schema = schema();
     let mut sample = samples().remove(0);
     sample["surprise"] = true.into();

@@ -32,7 +32,7 @@ fn each_verdict_has_its_exit_code() {
 }
 
 #[test]
-fn a_part_of_a_cluster_is_never_proven() {
+fn partial_input_is_never_proven() {
     let pods = |count| {
         check_result()
             .with_looked_at([ResourceCount::new("pods", count).judged(), ResourceCount::new("nodes", 9)])
@@ -61,7 +61,7 @@ fn a_warning_fails_only_when_strict() {
 }
 
 #[test]
-fn four_over_two_over_one_over_three_and_all_is_said() {
+fn exit_codes_follow_precedence_and_all_reasons_are_listed() {
     let mut all =
         draft([check_result().with_findings([finding(Outcome::Fail)]).with_errors(["pods".to_owned()])]);
     check(all.clone(), Verdict::Findings, 1);
@@ -82,7 +82,7 @@ fn a_failure_beside_an_error_keeps_both() {
 }
 
 #[test]
-fn nothing_looked_at_is_never_proven() {
+fn a_run_that_checked_nothing_is_never_proven() {
     check(Draft::new("check", Source::new("manifests", "empty")), Verdict::CouldNotLook, 3);
     check(draft([check_result().with_skipped("no pods")]), Verdict::CouldNotLook, 3);
     check(draft([check_result().with_skipped("no pods"), check_result()]), Verdict::Proven, 0);
@@ -107,7 +107,7 @@ fn expected_known_and_waived_findings_do_not_count() {
 }
 
 #[test]
-fn a_standing_set_after_the_check_was_judged_still_takes_effect() {
+fn a_standing_set_after_evaluation_still_takes_effect() {
     let mut draft = draft([check_result().with_findings([finding(Outcome::Fail)])]);
     draft.chapters[0].all_findings_mut().for_each(|f| f.set_standing(Standing::Expected, "planted"));
     let report = draft.conclude();
@@ -116,7 +116,7 @@ fn a_standing_set_after_the_check_was_judged_still_takes_effect() {
 }
 
 #[test]
-fn findings_stand_worst_first() {
+fn findings_are_sorted_worst_first() {
     let warned = finding(Outcome::Warn);
     let failed =
         Finding::unregistered("OTHER", Outcome::Fail, ObjectRef::new("v1", "Pod", "zoo", "zebra"), "wrong");
@@ -153,7 +153,7 @@ fn with(outcomes: &[Outcome]) -> CheckResult {
 }
 
 #[test]
-fn the_last_line_says_what_happened() {
+fn the_last_line_summarizes_the_result() {
     use Outcome::{Fail, Warn};
     let forbidden = || check_result().with_errors(["pods: forbidden".to_owned()]);
     let plain = Headline::default();

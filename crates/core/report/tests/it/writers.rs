@@ -15,7 +15,7 @@ fn empty() -> Report {
 }
 
 #[test]
-fn text_shows_the_worst_first_with_counts_and_what_to_do() {
+fn text_shows_the_worst_first_with_counts_and_remedies() {
     let options = TextOptions { verbose: true, width: 90, ..TextOptions::default() };
     check_golden("whole.txt", &text(&common::whole(), &options));
 }
@@ -76,7 +76,7 @@ fn junit_has_a_case_per_check_and_is_the_same_every_time() {
 }
 
 #[test]
-fn what_other_programs_read_stays_as_it_is() {
+fn markdown_sarif_and_prometheus_match_the_golden_files() {
     let report = common::whole();
     check_golden("whole.md", &markdown(&report));
     check_golden("whole.sarif", &sarif(&report).unwrap());
@@ -95,7 +95,7 @@ fn hostile() -> Report {
 }
 
 #[test]
-fn texts_of_users_stay_texts_in_every_format() {
+fn user_text_is_escaped_in_every_format() {
     let written = markdown(&hostile());
     let row = written.lines().find(|line| line.contains("POD_FAILED")).unwrap();
     assert!(row.contains("&lt;b\\>") && row.ends_with("next |"), "{row}");
@@ -112,7 +112,7 @@ fn texts_of_users_stay_texts_in_every_format() {
 }
 
 #[test]
-fn a_very_sick_cluster_is_counted_where_its_findings_have_no_room() {
+fn findings_beyond_a_size_limit_are_counted() {
     let of = |at: usize| ObjectRef::new("v1", "Pod", &format!("shop-{at}"), "x");
     let findings =
         (0..6_000).map(|at| Finding::new(report::Code::POD_FAILED, Outcome::Fail, of(at), "failed"));
@@ -130,7 +130,7 @@ fn a_very_sick_cluster_is_counted_where_its_findings_have_no_room() {
 }
 
 #[test]
-fn html_needs_nothing_else_and_escapes_what_it_is_given() {
+fn html_is_self_contained_and_escapes_its_input() {
     let page = html(&common::whole()).unwrap();
     for outside in ["href=\"http", "url(", "@import", "src="] {
         assert!(!page.contains(outside), "{outside} in the page");
@@ -151,7 +151,7 @@ fn html_needs_nothing_else_and_escapes_what_it_is_given() {
 }
 
 #[test]
-fn html_shows_failures_before_what_was_looked_at_and_folds_what_is_long() {
+fn html_shows_failures_before_coverage_and_collapses_long_sections() {
     let message = "the volume is still attached to another node ".repeat(20);
     let pod = |at: usize| ObjectRef::new("v1", "Pod", "data", &format!("ledger-{at}"));
     let mut finding =
@@ -178,7 +178,7 @@ fn html_shows_failures_before_what_was_looked_at_and_folds_what_is_long() {
 }
 
 #[test]
-fn html_opens_what_counts_and_folds_what_was_expected() {
+fn html_expands_counted_findings_and_collapses_expected_ones() {
     let page = html(&common::whole()).unwrap();
     let (_, page) = page.split_once("All findings").unwrap();
     let opening = |subject: &str| {
@@ -192,7 +192,7 @@ fn html_opens_what_counts_and_folds_what_was_expected() {
 }
 
 #[test]
-fn html_folds_the_many_findings_of_one_code_and_keeps_the_others_in_sight() {
+fn html_collapses_only_codes_with_many_findings() {
     let claim = |at: usize| ObjectRef::new("v1", "PersistentVolumeClaim", "data", &format!("claim-{at:04}"));
     let unused = (0..1_500)
         .map(|at| Finding::new(report::Code::CLAIM_UNUSED, Outcome::Fail, claim(at), "used by nobody"));

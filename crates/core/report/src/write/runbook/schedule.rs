@@ -44,6 +44,7 @@ impl<'a> Schedule<'a> {
         let total: Duration = runbook.window().1;
         let percent =
             |part: Duration| format!("{:.2}", 100.0 * part.as_secs_f64() / total.as_secs_f64().max(1.0));
+
         let mut earliest = Duration::ZERO;
         let mut latest = Duration::ZERO;
         let mut steps = Vec::new();
@@ -67,6 +68,7 @@ impl<'a> Schedule<'a> {
                 },
                 width: percent(next.duration.1.min(rest)),
             });
+
             let work = step.duration.map_or("not timed".to_owned(), |duration| range(duration, rounded_up));
             let soak =
                 (!step.soak.is_zero()).then(|| format!(", then {} of monitoring", rounded_up(step.soak)));
@@ -79,9 +81,11 @@ impl<'a> Schedule<'a> {
                 left: percent(latest),
                 width: percent(longest(step)),
             });
+
             earliest += step.duration.unwrap_or_default().0 + step.soak;
             latest += longest(step) + step.soak;
         }
+
         let soak: Duration = runbook.steps.iter().map(|step| step.soak).sum();
         let work = range((earliest.saturating_sub(soak), latest.saturating_sub(soak)), rounded_up);
         let untimed =
@@ -96,14 +100,17 @@ impl<'a> Schedule<'a> {
                 format!(", plus the work of {} without a known duration", plural(untimed, "step"))
             },
         );
+
         let downtime_summary = match (steps.iter().any(|step| !step.downtimes.is_empty()), untimed) {
             (true, 0) => "These Services have no ready endpoints at some time during the step.",
             (true, _) => {
-                "These Services have no ready endpoints at some time during the step. The downtime in steps that were not timed is unknown."
+                "These Services have no ready endpoints at some time during the step. The downtime in steps \
+                 that were not timed is unknown."
             }
             (false, 0) => "No Service lost all its ready endpoints in the simulation.",
             (false, _) => "No downtime is known. The downtime in steps that were not timed is unknown.",
         };
+
         Self { steps, window, end: clock(latest), downtime_summary }
     }
 

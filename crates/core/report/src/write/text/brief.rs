@@ -62,17 +62,21 @@ impl Page {
             page.gap();
             page
         };
+
         let mut lines = vec![1; causes.len().min(if remedies { ENTRIES_MAX } else { TOP_MAX })];
         // The summary stands alone, so it prefers whole sentences to a longer list.
         if remedies {
             lines.fill(2);
         }
+
         while lines.len() > 1 && list(&lines).rows > rows {
             lines.pop();
         }
         if list(&lines).rows > rows {
             lines.fill(1);
         }
+
+        // Spend the remaining rows on longer entries, the most urgent first.
         for lines_max in [2, 3] {
             for at in 0..lines.len() {
                 let before = std::mem::replace(&mut lines[at], lines_max);
@@ -81,6 +85,7 @@ impl Page {
                 }
             }
         }
+
         let list = list(&lines);
         self.append(&list);
     }

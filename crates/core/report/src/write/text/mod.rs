@@ -117,21 +117,25 @@ impl Page {
             other => Some(format!("({})", other.as_str())),
         };
         let tags: Vec<String> = tag.into_iter().chain(basis_tag(finding)).collect();
+
         self.gap();
         self.fields(
             &format!("  {} ", self.badge(finding.outcome)),
             &[(BOLD, &finding.shown_object()), (PLAIN, &finding.code), (DIM, &tags.join(" "))],
         );
         self.wrapped("    ", PLAIN, &finding.title);
+
         let reason =
             finding.standing_reason.as_ref().filter(|_| verbose || finding.standing == Standing::Waived);
         if let Some(reason) = reason {
             self.wrapped(&format!("    {}: ", finding.standing.as_str()), PLAIN, reason);
         }
+
         if !finding.counts() && !verbose {
             // This finding needs no action.
             return;
         }
+
         if let Some(location) = finding.location.as_ref().filter(|_| !finding.follows_from_version()) {
             let line = format!("--> {}", self.paint(DIM, &location.to_string()));
             self.line(&format!("{}{line}", if columns(&line) + 4 > self.width() { "" } else { "    " }));
@@ -146,6 +150,7 @@ impl Page {
         if !affected.is_empty() {
             self.wrapped("    affects: ", DIM, &shortened(affected, verbose).join(", "));
         }
+
         if verbose {
             for evidence in &finding.evidence {
                 self.wrapped("    evidence: ", DIM, &evidence_line(evidence));
@@ -154,6 +159,7 @@ impl Page {
                 self.wrapped("    why: ", PLAIN, &finding.why);
             }
         }
+
         for step in &finding.remedy {
             self.step("    help: ", step, usize::MAX);
         }
