@@ -121,7 +121,7 @@ const OF_CONTAINERS: &[(Code, &str, Predicate, &str)] = &[
     (
         Code::CONTAINER_NO_REQUESTS,
         "resources/requests",
-        asks_for_nothing,
+        lacks_requests,
         "a CPU or memory request is missing for",
     ),
     (
@@ -139,7 +139,7 @@ const OF_CONTAINERS: &[(Code, &str, Predicate, &str)] = &[
     (
         Code::PROBES_ALIKE,
         "livenessProbe",
-        has_probes_alike,
+        has_identical_probes,
         "livenessProbe and readinessProbe run the same test in",
     ),
 ];
@@ -152,11 +152,11 @@ fn may_be_root(container: &Value, pod: &Value) -> bool {
     !set("runAsNonRoot").bool() && set("runAsUser").int() == 0
 }
 
-fn asks_for_nothing(container: &Value, _pod: &Value) -> bool {
+fn lacks_requests(container: &Value, _pod: &Value) -> bool {
     // A missing request defaults to the limit.
-    let says =
+    let is_set =
         |name: &str| ["requests", "limits"].iter().any(|of| !container["resources"][*of][name].is_null());
-    !says("cpu") || !says("memory")
+    !is_set("cpu") || !is_set("memory")
 }
 
 /// Returns whether an image has neither a digest nor a tag other than `latest`.
@@ -165,19 +165,19 @@ fn may_change(image: &str) -> bool {
     !image.contains('@') && name.split_once(':').is_none_or(|(_, tag)| tag == "latest")
 }
 
-fn has_probes_alike(container: &Value, _pod: &Value) -> bool {
-    let asked = |probe: &str| {
+fn has_identical_probes(container: &Value, _pod: &Value) -> bool {
+    let handler = |probe: &str| {
         let probe = &container[probe];
         ["exec", "grpc", "httpGet", "tcpSocket"].map(|kind| probe[kind].clone())
     };
-    !container["livenessProbe"].is_null() && asked("livenessProbe") == asked("readinessProbe")
+    !container["livenessProbe"].is_null() && handler("livenessProbe") == handler("readinessProbe")
 }
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let count: usize = workload::WITH_TEMPLATES.iter().map(|resource| context.subjects(resource).len()).sum();
     let view = context.view();
     let protected = protected(context);
-    for template in context.indexes().all_templates().filter(|template| is_meant(view, template)) {
+    for template in context.indexes().all_templates().filter(|template| is_actionable(view, template)) {
         containers(context, &template);
         pods(context, &template);
         let has_budget = protected.contains(&ObjectRef::of(template.workload));
@@ -192,16 +192,16 @@ fn evaluate(context: &mut CheckContext<'_>) {
 }
 
 /// Returns whether users can act on the advice. The cluster's own components are configured by the vendor.
-fn is_meant(view: &View, template: &Template<'_>) -> bool {
+fn is_actionable(view: &View, template: &Template<'_>) -> bool {
     let is_own = template.workload.namespace() != "kube-system" || view.namespace() == Some("kube-system");
     is_own && template.wants != DesiredState::Ended && template.workload.controller_of().is_none()
 }
 
 fn containers(context: &mut CheckContext<'_>, template: &Template<'_>) {
     let containers = template.spec["containers"].items();
-    let runs_to_an_end = matches!(template.workload.kind(), "CronJob" | "Job");
-    for (code, place, concerns, says) in OF_CONTAINERS {
-        if runs_to_an_end && *code == Code::CONTAINER_NO_READINESS {
+    let is_batch = matches!(template.workload.kind(), "CronJob" | "Job");
+    for (code, place, concerns, title_start) in OF_CONTAINERS {
+        if is_batch && *code == Code::CONTAINER_NO_READINESS {
             continue;
         }
         let concerned =
@@ -213,7 +213,7 @@ fn containers(context: &mut CheckContext<'_>, template: &Template<'_>) {
         let pointer = format!("{}/spec/containers/{first}/{place}", template.pointer());
         let at = place.split('/').fold(&containers[*first], |value, field| &value[field]);
         let observed = if at.is_null() { "absent".to_owned() } else { object::json::to_string(at) };
-        let title = format!("{says} {}", quoted_names("container", &names));
+        let title = format!("{title_start} {}", quoted_names("container", &names));
         let finding =
             context.finding(*code, template.workload, title).evidence(Evidence::new(pointer, observed));
         context.report(finding);

@@ -2,13 +2,17 @@
 
 use std::time::Duration;
 
-use object::Time;
+use object::{Time, Value};
 use view::View;
 
 use crate::format::span;
 
 /// An age with less uncertainty than this is shown as exact.
 const BLUR: Duration = Duration::from_mins(1);
+
+pub(crate) fn created_at(object: &Value) -> Option<Time> {
+    object["metadata"]["creationTimestamp"].as_time()
+}
 
 /// The time since an event, as a range, because a dump does not record when it was taken. An event without a
 /// timestamp can have any age.
@@ -72,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_grace_excuses_only_what_it_surely_covers() {
+    fn an_uncertain_age_is_not_within_the_grace_period() {
         let time = |text| Time::parse(text).unwrap();
         let minute = Duration::from_mins(1);
         let view = View::from_objects([], time("2026-03-10T10:00:00Z"));
@@ -83,12 +87,14 @@ mod tests {
         assert_eq!((exact.lasted(), exact.ago()), ("for 4m".to_owned(), "4m ago".to_owned()));
 
         let view = view.up_to(time("2026-03-11T10:00:00Z"));
-        let told = Age::of(&view, Some(time("2026-03-10T09:56:00Z")));
+        let uncertain = Age::of(&view, Some(time("2026-03-10T09:56:00Z")));
         assert!(
-            !told.is_within(5 * minute) && told.may_be_within(5 * minute) && !told.has_reached(5 * minute)
+            !uncertain.is_within(5 * minute)
+                && uncertain.may_be_within(5 * minute)
+                && !uncertain.has_reached(5 * minute)
         );
         assert_eq!(
-            (told.lasted(), told.ago()),
+            (uncertain.lasted(), uncertain.ago()),
             ("since 2026-03-10T09:56:00Z".to_owned(), "at 2026-03-10T09:56:00Z".to_owned())
         );
 

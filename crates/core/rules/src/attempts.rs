@@ -1,5 +1,6 @@
 //! Pods and Jobs that are attempts at the same task. A later success supersedes a failed attempt.
 
+use crate::age::created_at;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
@@ -20,7 +21,7 @@ impl<'a> Successes<'a> {
         let jobs = view.list("jobs.batch").filter(|job| job.condition("Complete")["status"] == "True");
 
         let mut successes: Vec<&Value> = pods.chain(jobs).collect();
-        successes.sort_by_cached_key(|success| created(success));
+        successes.sort_by_cached_key(|success| created_at(success));
 
         let mut newest = BTreeMap::new();
         newest.extend(successes.into_iter().map(|success| (task(success), success)));
@@ -30,12 +31,8 @@ impl<'a> Successes<'a> {
     /// Returns a successful attempt that began after `failed` had ended. One that ran in parallel is not a retry.
     pub(crate) fn after(&self, failed: &Value, ended: Time) -> Option<&'a Value> {
         let success = *self.0.get(&task(failed))?;
-        (created(success) >= Some(ended) && created(success) > created(failed)).then_some(success)
+        (created_at(success) >= Some(ended) && created_at(success) > created_at(failed)).then_some(success)
     }
-}
-
-fn created(object: &Value) -> Option<Time> {
-    object["metadata"]["creationTimestamp"].as_time()
 }
 
 fn task(attempt: &Value) -> Task {

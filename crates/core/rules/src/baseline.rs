@@ -79,7 +79,7 @@ impl Baseline {
     /// Marks known findings, and adds the changes to the chapter. `names` are the checks and codes that were run.
     pub fn compare(&self, chapter: &mut Chapter, names: &[&str], view: &View) -> Vec<FindingChange> {
         let (changes, known) = self.mark(std::slice::from_mut(chapter), view, |chapters, before| {
-            judged(&chapters[0], &before.code, names).map(|check| has_looked(check, before, view))
+            judged(&chapters[0], &before.code, names).map(|check| would_have_found(check, before, view))
         });
         self.describe(chapter, &changes, known);
         changes
@@ -90,7 +90,7 @@ impl Baseline {
         let (changes, known) = self.mark(chapters, view, |chapters, before| {
             let is_complete = |chapter: &Chapter| {
                 chapter.errors.is_empty()
-                    && chapter.checks.iter().all(|check| has_looked(check, before, view))
+                    && chapter.checks.iter().all(|check| would_have_found(check, before, view))
             };
             Some(chapters.iter().all(is_complete))
         });
@@ -184,18 +184,21 @@ fn key(finding: &Finding) -> &str {
 fn judged<'a>(chapter: &'a Chapter, code: &str, names: &[&str]) -> Option<&'a CheckResult> {
     // The result of a user's rule is named after its code.
     let check = crate::find_rule(code).map_or(code, |(check, _)| check.name);
-    let is_asked = check == code || names.iter().any(|name| *name == check || *name == code);
-    chapter.checks.iter().find(|result| is_asked && result.name == check)
+    let is_requested = check == code || names.iter().any(|name| *name == check || *name == code);
+    chapter.checks.iter().find(|result| is_requested && result.name == check)
 }
 
 /// Returns whether a check would have reported an earlier finding again. With partial input, the object must
 /// be present.
-fn has_looked(check: &CheckResult, before: &Finding, view: &View) -> bool {
-    let whom = before.owner.as_ref().unwrap_or(&before.object);
-    let is_it = |object: &Value| {
-        object.kind() == whom.kind && object.namespace() == whom.namespace && object.name() == whom.name
+fn would_have_found(check: &CheckResult, before: &Finding, view: &View) -> bool {
+    let subject = before.owner.as_ref().unwrap_or(&before.object);
+    let is_subject = |object: &Value| {
+        object.kind() == subject.kind
+            && object.namespace() == subject.namespace
+            && object.name() == subject.name
     };
-    check.errors.is_empty() && (!check.partial || view.snapshot().iter().any(|(_, object)| is_it(object)))
+    check.errors.is_empty()
+        && (!check.partial || view.snapshot().iter().any(|(_, object)| is_subject(object)))
 }
 
 /// Returns whether a report may replace a baseline file. A run that could not read its input may do so only if the old
@@ -237,7 +240,7 @@ mod tests {
     use report::{Draft, ObjectRef, Source};
 
     #[test]
-    fn a_baseline_with_the_same_gaps_in_other_words_is_replaced() {
+    fn a_baseline_with_the_same_gaps_in_different_wording_is_replaced() {
         let report = |resource: &str, errors: &[&str]| {
             let check = CheckResult::new("route-health", "networking", "")
                 .with_errors(errors.iter().map(|error| (*error).to_owned()));
@@ -254,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_looked_at_for_a_while_is_not_new_afterwards() {
+    fn findings_are_not_new_after_a_period_of_read_errors() {
         let view = View::from_objects([], Time::from_unix_seconds(0));
         let context = |before: &Baseline, check: CheckResult| {
             let mut chapter = Chapter::of_checks("check", "Layer checks", [check]);
@@ -271,9 +274,9 @@ mod tests {
             pod,
             "container is in CrashLoopBackOff",
         );
-        let sick = || check().with_findings([crashes.clone()]);
+        let unhealthy = || check().with_findings([crashes.clone()]);
         let nothing = Baseline::missing(String::new());
-        let (first, _) = context(&nothing, sick());
+        let (first, _) = context(&nothing, unhealthy());
         for (between, expected) in [
             (
                 check().with_errors(["pods could not be read".to_owned()]),
@@ -283,7 +286,10 @@ mod tests {
         ] {
             let before = Baseline::of(&first, String::new());
             let (report, changes) = context(&before, between);
-            assert_eq!(context(&before.renewed(&report, changes), sick()).0.chapters[0].headline, expected);
+            assert_eq!(
+                context(&before.renewed(&report, changes), unhealthy()).0.chapters[0].headline,
+                expected
+            );
         }
     }
 }

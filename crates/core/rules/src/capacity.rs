@@ -43,7 +43,8 @@ pub(crate) const CHECK: Check = Check {
             .matters(
                 "when the node runs out of pod IP addresses, new pods on it get stuck in \
                  ContainerCreating",
-                &["lower the kubelet's maxPods, or give new nodes more pod IP addresses (kube-controller-manager flag --node-cidr-mask-size)"],
+                &["lower the kubelet's maxPods, or give new nodes more pod IP addresses \
+                   (kube-controller-manager flag --node-cidr-mask-size)"],
             ),
         Rule::new(Code::NODE_LOSS_NO_ROOM)
             .matters("if the node fails or is drained, some of its pods stay Pending", ADD),
@@ -113,18 +114,18 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let is_known = context.view().namespace().is_none()
         && context.knows("pods", "", || "could not compute the free capacity of the nodes".to_owned());
     if is_known {
-        let facts = context.indexes();
-        let rooms: Vec<NodeCapacity<'_>> = nodes
+        let indexes = context.indexes();
+        let capacities: Vec<NodeCapacity<'_>> = nodes
             .iter()
             .filter(|node| is_ordinary(node))
-            .map(|node| NodeCapacity::of(&facts, node))
+            .map(|node| NodeCapacity::of(&indexes, node))
             .collect();
         if let Some(who) = grows(context.view(), &nodes) {
             context.note(format!("spare capacity was not checked, because {who} adds nodes on demand"));
         } else {
             // If not even a rollout fits, a finding about node loss adds nothing.
-            if !rollouts(context, &rooms) {
-                losses(context, &rooms);
+            if !rollouts(context, &capacities) {
+                losses(context, &capacities);
             }
         }
         for node in &nodes {
@@ -147,17 +148,17 @@ fn is_ordinary(node: &Value) -> bool {
 }
 
 impl<'a> NodeCapacity<'a> {
-    fn of(facts: &ViewIndexes<'a>, node: &'a Value) -> Self {
-        let load = facts.load(node.name());
+    fn of(indexes: &ViewIndexes<'a>, node: &'a Value) -> Self {
+        let load = indexes.load(node.name());
         let mut free = Resources::of(&node["status"]["allocatable"]);
-        free.subtract(&load.asked);
+        free.subtract(&load.requested);
         Self { node, free, movable: load.movable, pods: load.pods }
     }
 
-    fn fits(&self, pod: &Value, asked: &Resources) -> bool {
+    fn fits(&self, pod: &Value, requested: &Resources) -> bool {
         let has_room = |(name, amount): (&Key, &i64)| *amount <= 0 || self.free.get(name.as_str()) >= *amount;
         self.pods < self.free.get("pods")
-            && asked.0.iter().all(has_room)
+            && requested.0.iter().all(has_room)
             && matches_node(pod, self.node)
             && self.node["spec"]["taints"].items().iter().all(|taint| {
                 taint["effect"] == "PreferNoSchedule" || tolerated(&pod["spec"]["tolerations"], taint)
@@ -178,20 +179,20 @@ fn grows(view: &View, nodes: &[&Value]) -> Option<&'static str> {
 }
 
 /// Compares the pods of each node, or else each zone, with the free capacity elsewhere.
-fn losses(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) {
-    let by_node: Vec<Vec<&NodeCapacity<'_>>> = rooms.iter().map(|room| vec![room]).collect();
+fn losses(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) {
+    let by_node: Vec<Vec<&NodeCapacity<'_>>> = capacities.iter().map(|room| vec![room]).collect();
     let mut zones: BTreeMap<&str, Vec<&NodeCapacity<'_>>> = BTreeMap::new();
-    for room in rooms {
+    for room in capacities {
         zones.entry(room.node.label(ZONE).unwrap_or_default()).or_default().push(room);
     }
-    if let Some((worst, what)) = worst_loss(rooms, &by_node) {
+    if let Some((worst, what)) = worst_loss(capacities, &by_node) {
         let title = format!("not enough spare capacity if this node fails: {what}");
         let evidence = Evidence::new("/status/allocatable", "not enough on the other nodes");
         let finding = context.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
         return context.report(finding.evidence(evidence));
     }
     let by_zone: Vec<Vec<&NodeCapacity<'_>>> = zones.into_values().collect();
-    if let Some((worst, what)) = worst_loss(rooms, &by_zone) {
+    if let Some((worst, what)) = worst_loss(capacities, &by_zone) {
         let zone = worst[0].node.label(ZONE).unwrap_or_default();
         let title = format!(
             "not enough spare capacity if zone {zone} ({}) fails: {what}",
@@ -248,9 +249,10 @@ fn amount(name: &str, amount: i64) -> String {
 }
 
 /// Reports Deployments whose surge pod fits on no node, and returns whether there are any.
-fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool {
-    let mut rooms: Vec<&NodeCapacity<'_>> = rooms.iter().collect();
-    rooms.sort_by_key(|room| std::cmp::Reverse(room.free.get("cpu")));
+fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> bool {
+    let mut capacities: Vec<&NodeCapacity<'_>> = capacities.iter().collect();
+    capacities.sort_by_key(|capacity| std::cmp::Reverse(capacity.free.get("cpu")));
+
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
     for deployment in context.view().list("deployments.apps") {
         let spec = &deployment["spec"];
@@ -262,25 +264,32 @@ fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool 
         if !is_healthy || !needs_room(spec, replicas) {
             continue;
         }
+
         let pod = &spec["template"];
-        let asked = requests(pod);
+        let requested = requests(pod);
         // A pod without requests always fits. If no node matches it, capacity is not the problem.
-        let is_meant = |room: &&NodeCapacity<'_>| matches_node(pod, room.node);
-        if WEIGHED.iter().all(|name| asked.get(name) == 0) || !rooms.iter().any(is_meant) {
+        let is_eligible = |capacity: &&NodeCapacity<'_>| matches_node(pod, capacity.node);
+        if WEIGHED.iter().all(|name| requested.get(name) == 0) || !capacities.iter().any(is_eligible) {
             continue;
         }
-        let cpu = asked.get("cpu");
+
+        let cpu = requested.get("cpu");
         // Nodes are sorted by free CPU.
-        let mut large = rooms.iter().take_while(|room| cpu <= 0 || room.free.get("cpu") >= cpu);
-        if !large.any(|room| room.fits(pod, &asked)) {
+        let mut candidates =
+            capacities.iter().take_while(|capacity| cpu <= 0 || capacity.free.get("cpu") >= cpu);
+        if !candidates.any(|capacity| capacity.fits(pod, &requested)) {
             stuck.push((cpu, deployment));
         }
     }
+
+    // One finding covers all of them. It is about the Deployment that requests the most CPU.
     stuck.sort_by_key(|(cpu, deployment)| (std::cmp::Reverse(*cpu), deployment.full_name()));
     let Some((_, largest)) = stuck.first() else { return false };
-    let asked = requests(&largest["spec"]["template"]);
-    let asked = WEIGHED.iter().filter(|name| asked.get(name) > 0).map(|name| amount(name, asked.get(name)));
-    let asked: Vec<String> = asked.collect();
+
+    let requested = requests(&largest["spec"]["template"]);
+    let requested =
+        WEIGHED.iter().filter(|name| requested.get(name) > 0).map(|name| amount(name, requested.get(name)));
+    let requested: Vec<String> = requested.collect();
     let more = match stuck.len() {
         1 => String::new(),
         count => format!("; also affects {}", plural(count as u64 - 1, "other Deployment")),
@@ -288,8 +297,9 @@ fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool 
     let title = format!(
         "the next rollout will stall: no node has capacity for one extra pod, which requests \
          {}{more}",
-        listed(&asked)
+        listed(&requested)
     );
+
     let finding = context
         .finding(Code::ROLLOUT_NO_ROOM, largest, title)
         .about(["roll-outs"])

@@ -102,11 +102,11 @@ impl Check {
     fn judge<'a>(
         &self,
         view: &'a View,
-        facts: Rc<ViewIndexes<'a>>,
+        indexes: Rc<ViewIndexes<'a>>,
         previous: Option<&'a View>,
         parameters: &Parameters,
     ) -> CheckResult {
-        let mut context = CheckContext::new(self, view, facts, previous, parameters);
+        let mut context = CheckContext::new(self, view, indexes, previous, parameters);
         (self.evaluate)(&mut context);
         context.finish(self)
     }
@@ -186,9 +186,9 @@ pub fn run_all(
             || wanted.iter().any(|w| names(check, w) || check.rule(w).is_some())
     };
     let checks: Vec<&Check> = ALL.iter().filter(is_wanted).collect();
-    let facts = Rc::new(ViewIndexes::of(view));
+    let indexes = Rc::new(ViewIndexes::of(view));
     let mut results: Vec<CheckResult> =
-        checks.iter().map(|check| check.judge(view, facts.clone(), previous, parameters)).collect();
+        checks.iter().map(|check| check.judge(view, indexes.clone(), previous, parameters)).collect();
     explain(&mut results);
     for (check, result) in checks.iter().zip(&mut results) {
         if !wanted.is_empty() && !wanted.iter().any(|w| names(check, w)) {
@@ -196,7 +196,7 @@ pub fn run_all(
             result.judge();
         }
     }
-    let mut of_user = parameters.rules().run_wanted(view, &facts, parameters, wanted);
+    let mut of_user = parameters.rules().run_wanted(view, &indexes, parameters, wanted);
     // A user's rule may repeat a built-in operator rule.
     let built_in = results.iter().flat_map(|result| &result.findings);
     let known: BTreeSet<&str> = built_in.map(|finding| finding.identity.as_str()).collect();
@@ -205,7 +205,7 @@ pub fn run_all(
         result.judge();
     }
     results.append(&mut of_user);
-    impact::assess(view, &facts, &mut results);
+    impact::assess(view, &indexes, &mut results);
     results
 }
 
@@ -226,19 +226,19 @@ fn explain(results: &mut [CheckResult]) {
             let known = explained.get(finding.code.as_str())?;
             let own = std::slice::from_ref(&finding.object);
             let shown = if finding.affected.is_empty() { own } else { &finding.affected };
-            let whys: BTreeSet<&str> =
+            let checks: BTreeSet<&str> =
                 shown.iter().map(|object| known.get(object).copied()).collect::<Option<_>>()?;
-            whys.first().copied()
+            checks.first().copied()
         };
         let mut notes = Vec::new();
         result.findings.retain(|finding| {
-            let why = explains(finding);
-            notes.extend(why.map(|why| {
+            let cause = explains(finding);
+            notes.extend(cause.map(|cause| {
                 let text =
-                    format!("{}: {} (the check {why} reports the cause)", finding.object, finding.title);
+                    format!("{}: {} (the check {cause} reports the cause)", finding.object, finding.title);
                 Note::about([finding.object.clone()], text)
             }));
-            why.is_none()
+            cause.is_none()
         });
         if !notes.is_empty() {
             result.notes.extend(notes);

@@ -3,6 +3,7 @@
 use object::{ObjectExt, Time, Value};
 use report::Evidence;
 
+use crate::age::created_at;
 use crate::format::cause;
 
 /// Returns a field of a condition as evidence.
@@ -18,11 +19,11 @@ pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) 
 /// Returns a condition's `lastTransitionTime`, or else the object's creation time.
 pub(crate) fn since(object: &Value, kind: &str) -> Option<Time> {
     let changed = object.condition(kind)["lastTransitionTime"].as_time();
-    changed.or_else(|| object["metadata"]["creationTimestamp"].as_time())
+    changed.or_else(|| created_at(object))
 }
 
 /// Returns a condition's message, or else its reason.
-pub(crate) fn said(condition: &Value) -> String {
+pub(crate) fn message(condition: &Value) -> String {
     let message = condition["message"].str();
     cause(if message.is_empty() { condition["reason"].str() } else { message })
 }

@@ -8,7 +8,7 @@ use object::{Time, Value};
 use report::{CheckResult, Code, Finding, Gap, NotGiven, Note, ObjectRef, ResourceCount};
 use view::{Unread, View};
 
-use crate::age::Age;
+use crate::age::{Age, created_at};
 use crate::check::Stage;
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
@@ -63,7 +63,7 @@ impl UnreadResource {
 /// The inputs and accumulated results of one run of a check.
 pub(crate) struct CheckContext<'a> {
     view: &'a View,
-    facts: Rc<ViewIndexes<'a>>,
+    indexes: Rc<ViewIndexes<'a>>,
     previous: Option<&'a View>,
     arguments: Arguments,
     user_rules: RuleSet,
@@ -83,13 +83,13 @@ impl<'a> CheckContext<'a> {
     pub(crate) fn new(
         check: &Check,
         view: &'a View,
-        facts: Rc<ViewIndexes<'a>>,
+        indexes: Rc<ViewIndexes<'a>>,
         previous: Option<&'a View>,
         parameters: &Parameters,
     ) -> Self {
         Self {
             view,
-            facts,
+            indexes,
             previous,
             arguments: parameters.of(check),
             user_rules: parameters.rules().clone(),
@@ -112,7 +112,7 @@ impl<'a> CheckContext<'a> {
 
     /// Returns the shared indexes. Reading them records no error.
     pub(crate) fn indexes(&self) -> Rc<ViewIndexes<'a>> {
-        self.facts.clone()
+        self.indexes.clone()
     }
 
     pub(crate) fn user_rules(&self) -> RuleSet {
@@ -137,7 +137,7 @@ impl<'a> CheckContext<'a> {
     }
 
     pub(crate) fn age(&self, object: &Value) -> Age {
-        self.since(object["metadata"]["creationTimestamp"].as_time())
+        self.since(created_at(object))
     }
 
     pub(crate) fn duration(&self, parameter: &Parameter) -> Duration {
@@ -211,28 +211,39 @@ impl<'a> CheckContext<'a> {
         objects
     }
 
-    /// Looks up an object whose existence matters. `so` describes what remains unknown if the resource was
-    /// not read.
+    /// Looks up an object whose existence matters. `consequence` describes what remains unknown if the
+    /// resource was not read.
     pub(crate) fn get(
         &mut self,
         resource: &str,
         namespace: &str,
         name: &str,
-        so: impl FnOnce() -> String,
+        consequence: impl FnOnce() -> String,
     ) -> Lookup<'a> {
         match self.view.get(resource, namespace, name) {
             Some(object) => Lookup::Found(object),
-            None if self.knows_of(resource, namespace, name, so) => Lookup::Absent,
+            None if self.knows_of(resource, namespace, name, consequence) => Lookup::Absent,
             None => Lookup::Unknown,
         }
     }
 
     /// Returns whether a resource was read completely in a namespace. If not, records what remains unknown.
-    pub(crate) fn knows(&mut self, resource: &str, namespace: &str, so: impl FnOnce() -> String) -> bool {
-        self.knows_of(resource, namespace, "", so)
+    pub(crate) fn knows(
+        &mut self,
+        resource: &str,
+        namespace: &str,
+        consequence: impl FnOnce() -> String,
+    ) -> bool {
+        self.knows_of(resource, namespace, "", consequence)
     }
 
-    fn knows_of(&mut self, resource: &str, namespace: &str, name: &str, so: impl FnOnce() -> String) -> bool {
+    fn knows_of(
+        &mut self,
+        resource: &str,
+        namespace: &str,
+        name: &str,
+        consequence: impl FnOnce() -> String,
+    ) -> bool {
         let readable = if namespace.is_empty() {
             self.view.readable(resource)
         } else {
@@ -242,7 +253,7 @@ impl<'a> CheckContext<'a> {
         if unread.is_not_given {
             self.lacks(resource, namespace, name);
         } else {
-            miss(&mut self.gaps, unread).questions.insert(so());
+            miss(&mut self.gaps, unread).questions.insert(consequence());
         }
         false
     }

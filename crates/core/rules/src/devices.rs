@@ -114,35 +114,36 @@ fn evaluate(context: &mut CheckContext<'_>) {
     if with_devices.is_empty() && claims.is_empty() {
         return context.skip("no node has a GPU or another device");
     }
+
     for node in &with_devices {
         lost(context, node);
         not_advertised(context, node);
         layout(context, node);
     }
     drivers(context, &with_devices);
+
     context.knows("pods", "", || "could not check whether pods use unhealthy devices".to_owned());
     for pod in view.list("pods") {
         unhealthy(context, pod);
     }
     scattered(context, &with_devices);
+
     for claim in claims {
         waiting(context, claim);
     }
     pools(context);
+
     for policy in view.list("clusterpolicies.nvidia.com") {
-        let state = policy["status"]["state"].str();
-        if state == "notReady" && !context.age(policy).is_within(context.duration(&GRACE)) {
-            let evidence = Evidence::new("/status/state", state).expected("ready");
-            context.report(
-                context
-                    .finding(
-                        Code::DEVICE_OPERATOR_NOT_READY,
-                        policy,
-                        "the NVIDIA GPU Operator reports state notReady",
-                    )
-                    .evidence(evidence),
-            );
-        }
+        gpu_operator(context, policy);
+    }
+}
+
+fn gpu_operator(context: &mut CheckContext<'_>, policy: &Value) {
+    let state = policy["status"]["state"].str();
+    if state == "notReady" && !context.age(policy).is_within(context.duration(&GRACE)) {
+        let title = "the NVIDIA GPU Operator reports state notReady";
+        let evidence = Evidence::new("/status/state", state).expected("ready");
+        context.report(context.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, title).evidence(evidence));
     }
 }
 
@@ -192,15 +193,15 @@ fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
         let is_whole = node.label("nvidia.com/mig.strategy").is_none_or(|strategy| strategy == "none")
             && node.label("nvidia.com/gpu.sharing-strategy").is_none_or(|sharing| sharing == "none");
         let sharing = node.label(shared).and_then(|count| count.parse::<i64>().ok()).unwrap_or(1).max(1);
-        let there = count(&node["status"]["capacity"][*name]);
+        let advertised = count(&node["status"]["capacity"][*name]);
         if !is_whole
-            || there >= found.saturating_mul(sharing)
+            || advertised >= found.saturating_mul(sharing)
             || context.age(node).is_within(context.duration(&GRACE))
         {
             continue;
         }
         let title = format!(
-            "node has {}, but advertises {there} {name} to pods",
+            "node has {}, but advertises {advertised} {name} to pods",
             plural(found.unsigned_abs(), "GPU")
         );
         let evidence =
@@ -230,11 +231,11 @@ fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     for (product, drivers) in by_product.into_iter().filter(|(_, drivers)| drivers.len() > 1) {
         // Report the least common driver version.
         let Some((_, fewest)) = drivers.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
-        let told: Vec<String> = drivers
+        let versions: Vec<String> = drivers
             .iter()
             .map(|(driver, nodes)| format!("{driver} on {}", plural(nodes.len() as u64, "node")))
             .collect();
-        let title = format!("nodes with {product} GPUs run different driver versions: {}", listed(&told));
+        let title = format!("nodes with {product} GPUs run different driver versions: {}", listed(&versions));
         let finding = context
             .finding(Code::DEVICE_DRIVERS_DIFFER, fewest[0], title)
             .about(["nodes with", product])
@@ -247,8 +248,9 @@ fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
 fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
     for status in pod["status"]["containerStatuses"].items() {
         for resource in status["allocatedResourcesStatus"].items() {
-            let ill = resource["resources"].items().iter().find(|device| device["health"] == "Unhealthy");
-            let Some(device) = ill else { continue };
+            let device_status =
+                resource["resources"].items().iter().find(|device| device["health"] == "Unhealthy");
+            let Some(device) = device_status else { continue };
             let container = status["name"].str();
             let name = resource["name"].str();
             let title = format!(
@@ -269,29 +271,33 @@ fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     if !context.has_all("pods") {
         return;
     }
+
     // Free devices, by resource and node.
-    let facts = context.indexes();
+    let indexes = context.indexes();
     let free = |node: &Value, name: &str| {
-        let used = facts.load(node.name()).asked.get(name);
+        let used = indexes.load(node.name()).requested.get(name);
         (count(&node["status"]["allocatable"][name]) - used).max(0)
     };
-    let mut rooms: BTreeMap<Key, Vec<(&Value, i64)>> = BTreeMap::new();
+
+    let mut free_devices: BTreeMap<Key, Vec<(&Value, i64)>> = BTreeMap::new();
     for pod in view.list("pods").filter(|pod| pod.condition("PodScheduled")["reason"] == "Unschedulable") {
-        let asked = requests(pod);
-        let devices = asked.0.iter().filter(|(name, count)| is_vendors(name.as_str()) && **count > 1);
+        let requested = requests(pod);
+        let devices = requested.0.iter().filter(|(name, count)| is_vendors(name.as_str()) && **count > 1);
         for (name, wanted) in devices {
             let all_nodes = || nodes.iter().map(|node| (*node, free(node, name.as_str()))).collect();
-            let rooms = rooms.entry(name.clone()).or_insert_with(all_nodes).iter();
+            let free_devices = free_devices.entry(name.clone()).or_insert_with(all_nodes).iter();
             let free: Vec<i64> =
-                rooms.filter(|(node, _)| matches_node(pod, node)).map(|(_, free)| *free).collect();
+                free_devices.filter(|(node, _)| matches_node(pod, node)).map(|(_, free)| *free).collect();
             let most = free.iter().copied().max().unwrap_or_default();
             let all = free.iter().sum::<i64>();
+
             // If no node is large enough, the request is the problem rather than fragmentation.
-            let could =
+            let has_large_node =
                 nodes.iter().any(|node| count(&node["status"]["allocatable"][name.as_str()]) >= *wanted);
-            if most >= *wanted || all < *wanted || !could {
+            if most >= *wanted || all < *wanted || !has_large_node {
                 continue;
             }
+
             let title = format!(
                 "pod is Pending and requests {wanted} {name}; the cluster has {all} free, but no \
                  single node has more than {most}"
@@ -335,13 +341,14 @@ fn pools(context: &mut CheckContext<'_>) {
     for ((driver, pool), slices) in pools {
         let generation = |slice: &&&Value| slice["spec"]["pool"]["generation"].int();
         let Some(newest) = slices.iter().max_by_key(generation) else { continue };
-        let there = slices.iter().filter(|slice| generation(slice) == generation(&newest)).count() as i64;
+        let published = slices.iter().filter(|slice| generation(slice) == generation(&newest)).count() as i64;
         let wanted = newest["spec"]["pool"]["resourceSliceCount"].int();
-        if there >= wanted || context.age(newest).is_within(context.duration(&GRACE)) {
+        if published >= wanted || context.age(newest).is_within(context.duration(&GRACE)) {
             continue;
         }
-        let title =
-            format!("driver {driver} has published only {there} of {wanted} ResourceSlices of pool {pool:?}");
+        let title = format!(
+            "driver {driver} has published only {published} of {wanted} ResourceSlices of pool {pool:?}"
+        );
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
         let finding =
             context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);

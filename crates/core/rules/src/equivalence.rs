@@ -141,12 +141,13 @@ impl GeneratedNames {
         let owner = object.controller_of();
         let base = object["metadata"]["generateName"].str();
         let is_numbered = owner.is_some_and(|owner| owner.kind == "StatefulSet") && resource == "pods";
-        let is_made = owner.is_some() && matches!(resource, "replicasets" | "jobs" | "controllerrevisions");
-        let stands_for = storage(resource, object).or_else(|| {
+        let is_generated =
+            owner.is_some() && matches!(resource, "replicasets" | "jobs" | "controllerrevisions");
+        let stable_name = storage(resource, object).or_else(|| {
             let stem = owner.map_or(base.trim_end_matches('-'), |owner| owner.name);
-            (is_made || !(base.is_empty() || is_numbered)).then(|| format!("{}#", self.text(stem)))
+            (is_generated || !(base.is_empty() || is_numbered)).then(|| format!("{}#", self.text(stem)))
         });
-        self.0.extend(stands_for.map(|stands_for| (object.name().to_owned(), stands_for)));
+        self.0.extend(stable_name.map(|stable_name| (object.name().to_owned(), stable_name)));
     }
 
     /// Returns the stable form of a name: `web-*` for an object generated for `web`.
@@ -156,8 +157,8 @@ impl GeneratedNames {
     }
 
     fn text(&self, text: &str) -> String {
-        if let Some(stands_for) = self.0.get(text) {
-            return stands_for.clone();
+        if let Some(stable_name) = self.0.get(text) {
+            return stable_name.clone();
         }
         let mut out = String::new();
         let mut rest = text;
@@ -240,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn volumes_are_alike_whatever_their_uid() {
+    fn volumes_are_equivalent_regardless_of_uid() {
         let differences = |other: &Snapshot| differences(&state("1a", "1Gi"), other, ["one", "other"]);
         assert_eq!(differences(&state("2b", "1Gi")), [""; 0]);
         let found = differences(&state("2b", "2Gi"));

@@ -3,10 +3,11 @@
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, ObjectRef};
 
+use crate::age::created_at;
 use crate::context::CheckContext;
 
 /// Generic messages. Another Event of the same object has the cause.
-const EMPTY_WORDS: [&str; 6] = [
+const GENERIC_MESSAGES: [&str; 6] = [
     "timed out waiting for the condition",
     "context deadline exceeded",
     "Back-off",
@@ -16,19 +17,19 @@ const EMPTY_WORDS: [&str; 6] = [
 ];
 
 /// Returns the most informative Event about an object; of equals, the newest.
-pub(crate) fn telling<'a>(
+pub(crate) fn most_informative<'a>(
     context: &CheckContext<'a>,
     object: &Value,
-    is_meant: impl Fn(&Value) -> bool,
+    filter: impl Fn(&Value) -> bool,
 ) -> Option<&'a Value> {
-    let facts = context.indexes();
+    let indexes = context.indexes();
     // Files may lack uids.
     let is_about = |event: &&Value| {
-        let uid = about_whom(event)["uid"].str();
+        let uid = involved_object(event)["uid"].str();
         uid == object.uid() || uid.is_empty() || object.uid().is_empty()
     };
-    let about = facts.events_naming(object).iter().copied().filter(is_about);
-    about.filter(|event| is_meant(event)).max_by_key(|event| (names_a_cause(said(event)), happened(event)))
+    let about = indexes.events_naming(object).iter().copied().filter(is_about);
+    about.filter(|event| filter(event)).max_by_key(|event| (names_a_cause(message(event)), happened(event)))
 }
 
 pub(crate) fn is_warning(event: &Value) -> bool {
@@ -39,28 +40,28 @@ pub(crate) fn is_warning(event: &Value) -> bool {
 const CAUSE: &str = "desc = ";
 
 pub(crate) fn names_a_cause(text: &str) -> bool {
-    let is_empty = |words: &str| text.ends_with(words) || text.starts_with(words) && !text.contains(CAUSE);
-    !text.is_empty() && !EMPTY_WORDS.iter().any(|words| is_empty(words))
+    let is_generic = |words: &str| text.ends_with(words) || text.starts_with(words) && !text.contains(CAUSE);
+    !text.is_empty() && !GENERIC_MESSAGES.iter().any(|words| is_generic(words))
 }
 
 /// Returns the object reference of an Event.
-pub(crate) fn about_whom(event: &Value) -> &Value {
+pub(crate) fn involved_object(event: &Value) -> &Value {
     if event["regarding"].is_null() { &event["involvedObject"] } else { &event["regarding"] }
 }
 
 /// Returns the message of an Event of either API.
-pub(crate) fn said(event: &Value) -> &str {
+pub(crate) fn message(event: &Value) -> &str {
     let text = if event["message"].str().is_empty() { &event["note"] } else { &event["message"] };
     text.str().trim()
 }
 
 pub(crate) fn evidence(event: &Value) -> Evidence {
     let pointer = if event["message"].str().is_empty() { "/note" } else { "/message" };
-    Evidence::new(pointer, said(event)).on(ObjectRef::of(event))
+    Evidence::new(pointer, message(event)).on(ObjectRef::of(event))
 }
 
 fn happened(event: &Value) -> Option<Time> {
     let series = &event["series"]["lastObservedTime"];
     let times = [series, &event["lastTimestamp"], &event["deprecatedLastTimestamp"], &event["eventTime"]];
-    times.into_iter().find_map(Value::as_time).or_else(|| event["metadata"]["creationTimestamp"].as_time())
+    times.into_iter().find_map(Value::as_time).or_else(|| created_at(event))
 }

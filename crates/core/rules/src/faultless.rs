@@ -118,6 +118,23 @@ pub struct Difference {
     pub counts: [Counts; 2],
 }
 
+impl Difference {
+    /// Returns the sort key. The earliest surplus comes first, then whole objects before fields, and status
+    /// last.
+    fn rank(&self) -> (Stamp, bool, u8, bool) {
+        let detail = match &self.mask.hides {
+            Hides::Field(path) => 1 + u8::from(path.0.first().is_some_and(|key| key == "status")),
+            _ => 0,
+        };
+        (
+            self.surplus.unwrap_or((u64::MAX, Duration::ZERO)),
+            !matches!(self.deviation, Deviation::NotRestarted { .. }),
+            detail,
+            self.mask.kind == "PersistentVolume",
+        )
+    }
+}
+
 /// How many objects of one name a run created, deleted and left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Counts {
@@ -207,8 +224,8 @@ impl Tally {
                 }
                 EventKind::Updated => {}
                 EventKind::Deleted => {
-                    let asked = self.marked.remove(object.uid()).unwrap_or((*revision, at));
-                    self.group(object).deleted.push(asked);
+                    let requested_at = self.marked.remove(object.uid()).unwrap_or((*revision, at));
+                    self.group(object).deleted.push(requested_at);
                 }
             }
         }
@@ -286,8 +303,9 @@ impl Tally {
         // A volume stays attached if its next pod lands on the same node soon enough.
         let attachments =
             Mask { kind: "VolumeAttachment".to_owned(), hides: Hides::Counts, ..Mask::default() };
-        let chance: Vec<Mask> =
+        let random_masks: Vec<Mask> =
             CHANCE.iter().map(|(kind, field)| Mask::field(kind, field)).chain([attachments]).collect();
+
         let mut found = Vec::new();
         let none = Group::default();
         for key in self.groups.keys().chain(faultless.groups.keys()).collect::<BTreeSet<_>>() {
@@ -296,10 +314,11 @@ impl Tally {
                 name_fits(&it.kind, kind) && name_fits(&it.namespace, namespace) && name_fits(&it.name, name)
             };
             let hidden: Vec<&Hides> =
-                masks.iter().chain(&chance).filter(fits).map(|mask| &mask.hides).collect();
+                masks.iter().chain(&random_masks).filter(fits).map(|mask| &mask.hides).collect();
             if hidden.contains(&&Hides::Object) {
                 continue;
             }
+
             let [own, other] = [self, faultless].map(|tally| tally.groups.get(key).unwrap_or(&none));
             let counts = [own, other].map(|it| Counts {
                 created: it.created.len(),
@@ -313,60 +332,55 @@ impl Tally {
                     Mask { kind: kind.clone(), namespace: namespace.clone(), name: name.clone(), hides };
                 found.push(Difference { mask, observed, how, faultless, surplus, deviation, counts });
             };
+
+            // The first create or delete beyond those of the run without faults.
             let extra = [own.created.get(other.created.len()), own.deleted.get(other.deleted.len())];
             let surplus = extra.into_iter().flatten().min().copied();
-            let mut told = counts.map(|it| it.to_string());
+            let mut descriptions = counts.map(|it| it.to_string());
             if own.left.len() != other.left.len() {
                 add(
                     if own.left.len() < other.left.len() { Deviation::Missing } else { Deviation::LeftOver },
-                    told,
+                    descriptions,
                     surplus,
                 );
                 continue;
             }
+
             if counts[0] != counts[1] && !hidden.contains(&&Hides::Counts) {
                 let outdated =
                     |tally: &Self, group: &Group| group.left.iter().find_map(|it| tally.updates.outdated(it));
                 if surplus.is_some() {
-                    add(Deviation::MoreOften, told, surplus);
+                    add(Deviation::MoreOften, descriptions, surplus);
                 } else if let (Some((kind, name)), None) = (outdated(self, own), outdated(faultless, other)) {
-                    told[0] =
+                    descriptions[0] =
                         format!("started before the last change of {kind} {name} and was not restarted");
-                    told[1] = "restarted with the new data".to_owned();
-                    add(Deviation::NotRestarted { kind, name }, told, None);
+                    descriptions[1] = "restarted with the new data".to_owned();
+                    add(Deviation::NotRestarted { kind, name }, descriptions, None);
                 } else if !hidden.contains(&&Hides::Fewer) {
-                    add(Deviation::LessOften, told, None);
+                    add(Deviation::LessOften, descriptions, None);
                 }
             }
+
             if own.left == other.left {
                 continue;
             }
             let reduced = [self.reduce(&own.left, &hidden), faultless.reduce(&other.left, &hidden)];
             if let ([one], [another]) = (&own.left[..], &other.left[..]) {
                 for path in self.not_updated(faultless, [one, another], [&reduced[0][0], &reduced[1][0]]) {
-                    let told = ["is not updated", "is updated"]
+                    let descriptions = ["is not updated", "is updated"]
                         .map(|it| format!("{path} {it} after the last change"));
-                    add(Deviation::NotUpdated(path), told, None);
+                    add(Deviation::NotUpdated(path), descriptions, None);
                 }
             }
+
             let [own, other] = reduced;
             for (path, values) in fields(own, other) {
-                let told = excerpts(&values).map(|value| format!("{path} is {value}"));
-                add(Deviation::Field(path, values), told, None);
+                let descriptions = excerpts(&values).map(|value| format!("{path} is {value}"));
+                add(Deviation::Field(path, values), descriptions, None);
             }
         }
-        found.sort_by_cached_key(|difference| {
-            let rank = match &difference.mask.hides {
-                Hides::Field(path) => 1 + u8::from(path.0.first().is_some_and(|key| key == "status")),
-                _ => 0,
-            };
-            (
-                difference.surplus.unwrap_or((u64::MAX, Duration::ZERO)),
-                !matches!(difference.deviation, Deviation::NotRestarted { .. }),
-                rank,
-                difference.mask.kind == "PersistentVolume",
-            )
-        });
+
+        found.sort_by_cached_key(Difference::rank);
         found
     }
 

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_long_cause_beginning_and_end_are_kept() {
+    fn a_long_cause_is_shortened_in_the_middle() {
         assert_eq!(cause("Error:\n  rpc error: code = Unknown desc = no such host"), "Error: no such host");
         let long = cause(&format!("who complains: {} is not a directory", "x ".repeat(400)));
         assert!(long.starts_with("who complains: ") && long.ends_with("is not a directory"), "{long}");
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_read_well() {
+    fn lists_are_joined_with_commas_and_a_conjunction() {
         assert_eq!(listed(&["a"]), "a");
         assert_eq!(listed(&["a", "b", "c"]), "a, b and c");
         assert_eq!(listed(&["a", "b", "c", "d", "e", "f", "g", "h"]), "a, b, c, d, e, f and 2 more");

@@ -31,17 +31,26 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::GATEWAY_CLASS_MISSING).matters(
             "no controller manages this Gateway, so it serves no traffic",
-            &["kubectl get gatewayclasses", "set the Gateway's spec.gatewayClassName to an existing GatewayClass"],
+            &[
+                "kubectl get gatewayclasses",
+                "set the Gateway's spec.gatewayClassName to an existing GatewayClass",
+            ],
         ),
         Rule::new(Code::GATEWAY_CLASS_REFUSED)
-            .matters("Gateways that use this GatewayClass are not programmed", &["kubectl describe gatewayclass {name}"])
+            .matters(
+                "Gateways that use this GatewayClass are not programmed",
+                &["kubectl describe gatewayclass {name}"],
+            )
             .explains(&[Code::GATEWAY_NOT_PROGRAMMED]),
         Rule::new(Code::GATEWAY_GRANT_MISSING).matters(
             "requests to this backend fail",
-            &["create a ReferenceGrant in the Service's namespace that allows routes from namespace {namespace}"],
+            &["create a ReferenceGrant in the Service's namespace that allows routes from namespace \
+               {namespace}"],
         ),
-        Rule::new(Code::GATEWAY_LISTENER_BROKEN)
-            .matters("the listener may not serve traffic on its port", &["kubectl -n {namespace} describe gateway {name}"]),
+        Rule::new(Code::GATEWAY_LISTENER_BROKEN).matters(
+            "the listener may not serve traffic on its port",
+            &["kubectl -n {namespace} describe gateway {name}"],
+        ),
         Rule::new(Code::GATEWAY_NOT_PROGRAMMED)
             .matters("the Gateway serves no traffic", &["kubectl -n {namespace} describe gateway {name}"]),
         Rule::new(Code::GATEWAY_PARENT_MISSING).matters(
@@ -58,7 +67,8 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
             "every request to this backend fails",
-            &["correct the Service name in the route's backendRefs, recreate the Service, or remove the route's rule"],
+            &["correct the Service name in the route's backendRefs, recreate the Service, or remove the \
+               route's rule"],
         ),
     ],
     evaluate,
@@ -90,7 +100,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         return context.skip("no Gateways found");
     }
     for class in classes {
-        if let Some((what, evidence)) = troubled(context, class, class, &["Accepted"], "/status") {
+        if let Some((what, evidence)) = failed_condition(context, class, class, &["Accepted"], "/status") {
             let mut finding = context.finding(Code::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence);
             if is_unused {
                 finding.outcome = Outcome::Warn;
@@ -113,7 +123,7 @@ fn knows_all(context: &CheckContext<'_>, resource: &str) -> bool {
 }
 
 /// Finds a condition that has been False for longer than the grace period.
-fn troubled(
+fn failed_condition(
     context: &CheckContext<'_>,
     object: &Value,
     part: &Value,
@@ -121,13 +131,13 @@ fn troubled(
     pointer: &str,
 ) -> Option<(String, Evidence)> {
     let conditions = part.conditions().iter().chain(part["conditions"].items());
-    let wrong = conditions.filter(|condition| kinds.contains(&condition["type"].str()));
-    let wrong = wrong.filter(|condition| {
+    let failing = conditions.filter(|condition| kinds.contains(&condition["type"].str()));
+    let failing = failing.filter(|condition| {
         let is_old = condition["observedGeneration"].as_i64().is_some_and(|seen| seen < object.generation());
         let bad = if condition["type"] == "Conflicted" { "True" } else { "False" };
         condition["status"] == bad && !is_old
     });
-    for condition in wrong {
+    for condition in failing {
         let lasted = context.since(condition["lastTransitionTime"].as_time());
         if !lasted.is_within(context.duration(&GRACE)) {
             let kind = condition["type"].str();
@@ -136,7 +146,7 @@ fn troubled(
                 "condition {kind} has been {} {} ({reason}): {}",
                 condition["status"].str(),
                 lasted.lasted(),
-                condition::said(condition)
+                condition::message(condition)
             );
             let evidence = Evidence::new(format!("{pointer}/conditions"), format!("{kind}: {reason}"));
             return Some((title, evidence));
@@ -154,7 +164,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
             .report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
     if let Some((what, evidence)) =
-        troubled(context, gateway, gateway, &["Accepted", "Programmed"], "/status")
+        failed_condition(context, gateway, gateway, &["Accepted", "Programmed"], "/status")
     {
         let class = ObjectRef::new("gateway.networking.k8s.io/v1", "GatewayClass", "", class);
         let finding = context.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
@@ -164,7 +174,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
     for (at, listener) in gateway["status"]["listeners"].items().iter().enumerate() {
         let kinds = ["Accepted", "Conflicted", "Programmed", "ResolvedRefs"];
         if let Some((what, evidence)) =
-            troubled(context, gateway, listener, &kinds, &format!("/status/listeners/{at}"))
+            failed_condition(context, gateway, listener, &kinds, &format!("/status/listeners/{at}"))
         {
             let name = listener["name"].str();
             let finding = context
@@ -176,7 +186,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
         }
     }
     // This condition sums up the listeners, and also covers the Gateway's own references.
-    let unresolved = troubled(context, gateway, gateway, &["ResolvedRefs"], "/status");
+    let unresolved = failed_condition(context, gateway, gateway, &["ResolvedRefs"], "/status");
     if let Some((what, evidence)) = unresolved.filter(|_| !is_explained) {
         context.report(context.finding(Code::GATEWAY_LISTENER_BROKEN, gateway, what).evidence(evidence));
     }
@@ -192,13 +202,13 @@ fn route(context: &mut CheckContext<'_>, route: &Value) {
     for (rule, backends) in route["spec"]["rules"].items().iter().enumerate() {
         for (at, backend) in backends["backendRefs"].items().iter().enumerate() {
             is_explained |=
-                !backend_answers(context, route, backend, &format!("/spec/rules/{rule}/backendRefs/{at}"));
+                !check_backend(context, route, backend, &format!("/spec/rules/{rule}/backendRefs/{at}"));
         }
     }
     for (at, parent) in route["status"]["parents"].items().iter().enumerate() {
         let pointer = format!("/status/parents/{at}");
-        let told = troubled(context, route, parent, &["Accepted", "ResolvedRefs"], &pointer);
-        if let Some((what, evidence)) = told.filter(|_| !is_explained) {
+        let failure = failed_condition(context, route, parent, &["Accepted", "ResolvedRefs"], &pointer);
+        if let Some((what, evidence)) = failure.filter(|_| !is_explained) {
             let gateway = parent["parentRef"]["name"].str();
             let mut finding = context
                 .finding(
@@ -227,17 +237,20 @@ fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) 
 }
 
 /// Checks one backend and returns whether it is healthy.
-fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
+fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
     let kind = backend["kind"].as_str().unwrap_or("Service");
+    // A backend with weight 0 receives no traffic.
     if kind != "Service" || backend["weight"].as_i64() == Some(0) {
         return true;
     }
+
     let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
     let name = backend["name"].str();
     let port = backend["port"].int();
     let service = ObjectRef::new("v1", "Service", namespace, name);
-    let so = || format!("cannot check that {service}, a backend of route {}, exists", route.full_name());
-    let (code, title, expected) = match context.get("services", namespace, name, so) {
+    let consequence =
+        || format!("cannot check that {service}, a backend of route {}, exists", route.full_name());
+    let (code, title, expected) = match context.get("services", namespace, name, consequence) {
         Lookup::Unknown => return true,
         Lookup::Absent => (
             Code::GATEWAY_SERVICE_MISSING,
@@ -266,6 +279,7 @@ fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Valu
             }
         }
     };
+
     let observed = if port == 0 { name.to_owned() } else { format!("{name}:{port}") };
     let finding = context
         .finding(code, route, title)

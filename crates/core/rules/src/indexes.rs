@@ -19,7 +19,7 @@ type Named<'a> = (&'a str, &'a str, &'a str);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Load {
     pub(crate) pods: i64,
-    pub(crate) asked: Resources,
+    pub(crate) requested: Resources,
     /// The part that would be rescheduled if the node were lost.
     pub(crate) movable: Resources,
 }
@@ -62,7 +62,7 @@ impl<'a> ViewIndexes<'a> {
 
     /// Returns all pod templates by namespace, except those of workloads that another workload controls.
     pub(crate) fn all_templates(&self) -> impl Iterator<Item = Template<'a>> {
-        self.by_template().things.iter().map(|(_, _, template)| *template)
+        self.by_template().entries.iter().map(|(_, _, template)| *template)
     }
 
     fn by_template(&self) -> &ByLabel<'a, Template<'a>> {
@@ -103,12 +103,12 @@ impl<'a> ViewIndexes<'a> {
             for pod in self.view.list("pods").filter(|pod| is_live(pod, true)) {
                 let Some(node) = pod["spec"]["nodeName"].as_str() else { continue };
                 let load = loads.entry(node).or_default();
-                let asked = requests(pod);
+                let pod_requests = requests(pod);
                 let stays = |owner: OwnerReference<'_>| matches!(owner.kind, "DaemonSet" | "Node");
                 if !pod.controller_of().is_none_or(stays) {
-                    load.movable.add(&asked);
+                    load.movable.add(&pod_requests);
                 }
-                load.asked.add(&asked);
+                load.requested.add(&pod_requests);
                 load.pods += 1;
             }
             loads
@@ -122,8 +122,8 @@ impl<'a> ViewIndexes<'a> {
             // If an Event exists in both APIs, the core one comes last and wins.
             let events = self.view.list("events.events.k8s.io").chain(self.view.list("events"));
             group(events.map(|event| {
-                let whom = events::about_whom(event);
-                ((whom["namespace"].str(), whom["kind"].str(), whom["name"].str()), event)
+                let involved = events::involved_object(event);
+                ((involved["namespace"].str(), involved["kind"].str(), involved["name"].str()), event)
             }))
         };
         let name = (object.namespace(), object.kind(), object.name());
@@ -142,22 +142,22 @@ fn group<'a>(named: impl Iterator<Item = (Named<'a>, &'a Value)>) -> BTreeMap<Na
 /// Items indexed by label.
 struct ByLabel<'a, T> {
     /// Namespace, labels and item, sorted by namespace.
-    things: Vec<(&'a str, &'a Value, T)>,
+    entries: Vec<(&'a str, &'a Value, T)>,
     /// Namespace, label key, label value and item index, sorted.
     index: Vec<(&'a str, &'a str, &'a str, usize)>,
 }
 
 impl<'a, T: Copy> ByLabel<'a, T> {
-    fn of(things: impl Iterator<Item = (&'a str, &'a Value, T)>) -> Self {
-        let mut things: Vec<_> = things.collect();
-        things.sort_by_key(|(namespace, _, _)| *namespace);
+    fn of(entries: impl Iterator<Item = (&'a str, &'a Value, T)>) -> Self {
+        let mut entries: Vec<_> = entries.collect();
+        entries.sort_by_key(|(namespace, _, _)| *namespace);
         let labels = |(at, (namespace, labels, _)): (usize, &(&'a str, &'a Value, T))| {
             let namespace = *namespace;
             labels.entries().map(move |(key, value)| (namespace, key.as_str(), value.str(), at))
         };
-        let mut index: Vec<_> = things.iter().enumerate().flat_map(labels).collect();
+        let mut index: Vec<_> = entries.iter().enumerate().flat_map(labels).collect();
         index.sort_unstable();
-        Self { things, index }
+        Self { entries, index }
     }
 
     /// Returns the items that match a selector, starting from its rarest equality requirement.
@@ -171,10 +171,10 @@ impl<'a, T: Copy> ByLabel<'a, T> {
         let rarest = selector.requirements().iter().filter_map(|of| with(of.key())).min_by_key(|of| of.len());
         let matches = |(_, labels, thing): &(&str, &Value, T)| selector.matches(labels).then_some(*thing);
         if let Some(few) = rarest {
-            return few.iter().filter_map(|(_, _, _, at)| matches(&self.things[*at])).collect();
+            return few.iter().filter_map(|(_, _, _, at)| matches(&self.entries[*at])).collect();
         }
-        let from = self.things.partition_point(|(ns, _, _)| *ns < namespace);
-        self.things[from..].iter().take_while(|(ns, _, _)| *ns == namespace).filter_map(matches).collect()
+        let from = self.entries.partition_point(|(ns, _, _)| *ns < namespace);
+        self.entries[from..].iter().take_while(|(ns, _, _)| *ns == namespace).filter_map(matches).collect()
     }
 }
 
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_selector_finds_what_a_scan_would() {
+    fn indexed_selection_matches_a_full_scan() {
         let pod = |number: usize| {
             let labels = value!({"app": ["web", "db"][number % 2], "tier": ["a", "b", "c"][number % 3]});
             let namespace = ["a", "a-b", "b"][number % 3 % 2 + number / 20];
@@ -195,7 +195,7 @@ mod tests {
             })
         };
         let view = View::from_objects((0..40).map(pod), Time::parse("2026-01-31T09:30:00Z").unwrap());
-        let facts = ViewIndexes::of(&view);
+        let indexes = ViewIndexes::of(&view);
         let mut found = 0;
         for text in
             ["", "app=web", "app=web,tier=b", "tier in (a,b)", "app!=web", "tier", "!tier", "app in (db)"]
@@ -203,11 +203,11 @@ mod tests {
             let selector = Selector::parse(text).unwrap();
             for namespace in ["a", "a-b", "b", "c"] {
                 let scanned: Vec<&Value> = view.pods_matching(namespace, &selector).collect();
-                assert_eq!(facts.pods(namespace, &selector), scanned, "{namespace}: {text}");
+                assert_eq!(indexes.pods(namespace, &selector), scanned, "{namespace}: {text}");
                 found += scanned.len();
             }
         }
         assert!(found > 40, "{found}");
-        assert!(facts.pods("a", &Selector::nothing()).is_empty());
+        assert!(indexes.pods("a", &Selector::nothing()).is_empty());
     }
 }

@@ -126,7 +126,8 @@ pub enum ParameterError {
     #[error("invalid parameter {name:?} of {rule}: {why}")]
     Expression { rule: String, name: String, why: FormulaError },
     #[error(
-        "unknown parameter {0:?}; expected a check name, a dot and a parameter name, such as `pod-health.not-ready-grace`"
+        "unknown parameter {0:?}; expected a check name, a dot and a parameter name, such as \
+         `pod-health.not-ready-grace`"
     )]
     NoCheck(String),
     #[error("parameter {name:?} of {rule} must be {}, not {value}", expected)]
@@ -283,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_what_exists_and_refuses_the_rest() {
+    fn known_parameters_are_set_and_others_are_rejected() {
         let mut parameters = Parameters::default();
         parameters.set("pod-health.not-ready-grace", "1h30m").unwrap();
         parameters.set("volume-attachment.unused-fail", "14d").unwrap();

@@ -15,7 +15,8 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/configuration/configmap",
     layer: Layer::Dependencies,
     stages: &[Stage::Dependency],
-    description: "the objects that workloads and RoleBindings refer to exist, and ConfigMaps match their last applied configuration",
+    description: "the objects that workloads and RoleBindings refer to exist, and ConfigMaps match their \
+        last applied configuration",
     parameters: &[],
     reads: &with_templates![
         "configmaps",
@@ -34,41 +35,66 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::new(Code::ACCOUNT_MISSING)
-            .see("concepts/security/service-accounts")
-            .matters(NO_NEW_PODS, &["create the ServiceAccount, or correct serviceAccountName in the pod template"]),
+        Rule::new(Code::ACCOUNT_MISSING).see("concepts/security/service-accounts").matters(
+            NO_NEW_PODS,
+            &["create the ServiceAccount, or correct serviceAccountName in the pod template"],
+        ),
         Rule::new(Code::BINDING_ROLE_MISSING).see("reference/access-authn-authz/rbac").drift().matters(
-            "the subjects of the binding lack the intended RBAC permissions, and will get those of any role that is later created with this name",
+            "the subjects of the binding lack the intended RBAC permissions, and will get those of any role \
+             that is later created with this name",
             &["create the missing Role or ClusterRole (see the binding's roleRef), or delete the binding"],
         ),
-        Rule::new(Code::CONFIG_EDITED).see("tasks/manage-kubernetes-objects/declarative-config").drift().matters(
-            "the change is not in the applied manifest, so the next kubectl apply or deployment may silently revert it",
-            &["kubectl -n {namespace} get configmap {name} -o yaml", "copy the ConfigMap's manual change into its manifest, or apply the manifest again to undo the change"],
-        ),
-        Rule::new(Code::CONFIG_MAP_MISSING)
-            .matters(NEXT, &["kubectl -n {namespace} get configmaps", "create the ConfigMap, or correct its name in the pod template"]),
-        Rule::new(Code::LABEL_GONE)
-            .see("reference/labels-annotations-taints")
+        Rule::new(Code::CONFIG_EDITED)
+            .see("tasks/manage-kubernetes-objects/declarative-config")
             .drift()
-            .matters("no node has this label, so the selector matches no nodes", &["replace the deprecated label with its successor"]),
+            .matters(
+                "the change is not in the applied manifest, so the next kubectl apply or deployment may \
+                 silently revert it",
+                &[
+                    "kubectl -n {namespace} get configmap {name} -o yaml",
+                    "copy the ConfigMap's manual change into its manifest, or apply the manifest again to \
+                     undo the change",
+                ],
+            ),
+        Rule::new(Code::CONFIG_MAP_MISSING).matters(
+            NEXT,
+            &[
+                "kubectl -n {namespace} get configmaps",
+                "create the ConfigMap, or correct its name in the pod template",
+            ],
+        ),
+        Rule::new(Code::LABEL_GONE).see("reference/labels-annotations-taints").drift().matters(
+            "no node has this label, so the selector matches no nodes",
+            &["replace the deprecated label with its successor"],
+        ),
         Rule::new(Code::PRIORITY_CLASS_MISSING)
             .see("concepts/scheduling-eviction/pod-priority-preemption")
-            .matters(NO_NEW_PODS, &["create the PriorityClass, or correct priorityClassName in the pod template"]),
+            .matters(
+                NO_NEW_PODS,
+                &["create the PriorityClass, or correct priorityClassName in the pod template"],
+            ),
         Rule::new(Code::PULL_SECRET_MISSING).see("concepts/containers/images").matters(
-            "private images that need this Secret cannot be pulled, so new pods may end up in ImagePullBackOff",
+            "private images that need this Secret cannot be pulled, so new pods may end up in \
+             ImagePullBackOff",
             &["create the Secret, or remove it from imagePullSecrets in the pod template"],
         ),
-        Rule::new(Code::RUNTIME_CLASS_MISSING)
-            .see("concepts/containers/runtime-class")
-            .matters(NO_NEW_PODS, &["create the RuntimeClass, or correct runtimeClassName in the pod template"]),
-        Rule::new(Code::SECRET_MISSING)
-            .see("concepts/configuration/secret")
-            .matters(NEXT, &["kubectl -n {namespace} get secrets", "create the Secret, or correct its name in the pod template"]),
+        Rule::new(Code::RUNTIME_CLASS_MISSING).see("concepts/containers/runtime-class").matters(
+            NO_NEW_PODS,
+            &["create the RuntimeClass, or correct runtimeClassName in the pod template"],
+        ),
+        Rule::new(Code::SECRET_MISSING).see("concepts/configuration/secret").matters(
+            NEXT,
+            &[
+                "kubectl -n {namespace} get secrets",
+                "create the Secret, or correct its name in the pod template",
+            ],
+        ),
         Rule::new(Code::STATEFULSET_SERVICE_MISSING)
             .see("concepts/workloads/controllers/statefulset")
             .matters(
                 "the pods of the StatefulSet have no stable DNS names, so they cannot find each other",
-                &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's spec.serviceName"],
+                &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's \
+                   spec.serviceName"],
             ),
     ],
     evaluate,
@@ -166,33 +192,37 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
     if workload.is_deleting() || template.wants == workload::DesiredState::Ended {
         return;
     }
+
     let mut missing: BTreeMap<(Code, &str), String> = BTreeMap::new();
     for (path, resource, is_namespaced, code) in NAMES {
         let mut found = Vec::new();
         follow(template.spec, path, &format!("{}/spec", template.pointer()), &mut found);
         let namespace = if *is_namespaced { workload.namespace() } else { "" };
         for Reference { name, beside, pointer } in found {
-            let is_fine =
+            let is_skipped =
                 name.is_empty() || beside["optional"].bool() || missing.contains_key(&(*code, name));
-            let so = || {
+            let consequence = || {
                 format!(
                     "cannot check the objects that {} {} refers to",
                     workload.kind(),
                     workload.full_name()
                 )
             };
-            if !is_fine && matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
+            if !is_skipped && matches!(context.get(resource, namespace, name, consequence), Lookup::Absent) {
                 missing.insert((*code, name), pointer);
             }
         }
     }
-    let of_set = workload["spec"]["serviceName"].as_str().filter(|name| !name.is_empty());
-    if let Some(service) = of_set.filter(|_| workload.kind() == "StatefulSet") {
-        let so = || format!("cannot check that the Service of StatefulSet {} exists", workload.full_name());
-        if matches!(context.get("services", workload.namespace(), service, so), Lookup::Absent) {
+
+    let service_name = workload["spec"]["serviceName"].as_str().filter(|name| !name.is_empty());
+    if let Some(service) = service_name.filter(|_| workload.kind() == "StatefulSet") {
+        let consequence =
+            || format!("cannot check that the Service of StatefulSet {} exists", workload.full_name());
+        if matches!(context.get("services", workload.namespace(), service, consequence), Lookup::Absent) {
             missing.insert((Code::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
         }
     }
+
     for ((code, name), path) in missing {
         let finding = context
             .finding(code, workload, format!("{} {name:?} not found", referenced_kind(code)))
@@ -251,8 +281,8 @@ fn role(context: &mut CheckContext<'_>, binding: &Value) {
         "ClusterRole" => ("clusterroles.rbac.authorization.k8s.io", ""),
         _ => return,
     };
-    let so = || format!("cannot check that {kind} {name} (used by a binding) exists");
-    if matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
+    let consequence = || format!("cannot check that {kind} {name} (used by a binding) exists");
+    if matches!(context.get(resource, namespace, name, consequence), Lookup::Absent) {
         let finding = context
             .finding(Code::BINDING_ROLE_MISSING, binding, format!("{kind} {name:?} in roleRef not found"))
             .evidence(Evidence::new("/roleRef/name", name).expected(format!("an existing {kind}")));
@@ -294,11 +324,12 @@ fn labels(context: &mut CheckContext<'_>) {
 
 /// Returns whether a text contains exactly this label, not a longer one.
 fn names(text: &str, label: &str) -> bool {
-    let goes_on =
+    let is_label_character =
         |next: Option<char>| next.is_some_and(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
     text.len() >= label.len()
         && text.match_indices(label).any(|(at, _)| {
-            !goes_on(text[..at].chars().next_back()) && !goes_on(text[at + label.len()..].chars().next())
+            !is_label_character(text[..at].chars().next_back())
+                && !is_label_character(text[at + label.len()..].chars().next())
         })
 }
 

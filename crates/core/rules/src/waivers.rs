@@ -67,13 +67,13 @@ impl Waivers {
     pub fn apply(&self, chapter: &mut Chapter, now: Time) {
         let mut expired = Vec::new();
         for waiver in &self.waivers {
-            let is_meant = |finding: &&mut Finding| finding.counts() && waiver.is_for(finding);
-            let mut meant = chapter.all_findings_mut().filter(is_meant).peekable();
-            if now >= waiver.end && meant.peek().is_some() {
+            let is_match = |finding: &&mut Finding| finding.counts() && waiver.is_for(finding);
+            let mut matching = chapter.all_findings_mut().filter(is_match).peekable();
+            if now >= waiver.end && matching.peek().is_some() {
                 expired.push(waiver.expired());
                 continue;
             }
-            for finding in meant {
+            for finding in matching {
                 let Waiver { reason, owner, until, .. } = waiver;
                 finding.set_standing(Standing::Waived, format!("{reason} (owner: {owner}, until {until})"));
             }
@@ -144,8 +144,9 @@ impl Waiver {
     }
 
     fn is_for(&self, finding: &Finding) -> bool {
-        let whom = [Some(&finding.object), finding.owner.as_ref()].into_iter().flatten();
-        finding.code == self.code && whom.map(ToString::to_string).any(|whom| matches(&self.object, &whom))
+        let subjects = [Some(&finding.object), finding.owner.as_ref()].into_iter().flatten();
+        finding.code == self.code
+            && subjects.map(ToString::to_string).any(|subjects| matches(&self.object, &subjects))
     }
 
     fn expired(&self) -> Finding {
@@ -179,6 +180,7 @@ pub fn apply_annotations(chapter: &mut Chapter, view: &View) -> Vec<String> {
             }
             Some(format!("{} (annotation on {on})", cause(reason)))
         };
+
         let objects = if finding.affected.is_empty() {
             std::slice::from_ref(&finding.object)
         } else {
@@ -190,6 +192,7 @@ pub fn apply_annotations(chapter: &mut Chapter, view: &View) -> Vec<String> {
             let namespace = ObjectRef::new("v1", "Namespace", "", &object.namespace);
             [object].into_iter().chain(owner).chain([&namespace]).find_map(&mut reason_on)
         };
+
         let reason = reason_for(&finding.object).filter(|_| {
             // The affected objects of a finding on a node or a volume are its victims.
             objects
@@ -201,6 +204,7 @@ pub fn apply_annotations(chapter: &mut Chapter, view: &View) -> Vec<String> {
             finding.set_standing(Standing::Waived, reason);
         }
     }
+
     notes.into_iter().collect()
 }
 
@@ -230,7 +234,7 @@ mod tests {
     use super::matches;
 
     #[test]
-    fn a_star_stands_for_any_text() {
+    fn an_asterisk_matches_any_text() {
         for (pattern, text, expected) in [
             ("Pod shop/a", "Pod shop/a", true),
             ("Pod shop/a", "Pod shop/ab", false),

@@ -4,6 +4,7 @@ use object::{ObjectExt, Value};
 use report::ObjectRef;
 use view::View;
 
+use crate::age::created_at;
 use crate::context::CheckContext;
 
 /// Returns a pod's top-level owner, or the pod itself.
@@ -166,11 +167,11 @@ pub(crate) fn job_wants(job: &Value) -> DesiredState {
 
 /// Returns the resource of a workload kind.
 pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
-    let is_its = |resource: &&str| {
+    let is_match = |resource: &&str| {
         let plural = resource.split('.').next().unwrap_or_default();
         plural.strip_suffix('s').is_some_and(|singular| singular.eq_ignore_ascii_case(kind))
     };
-    WITH_TEMPLATES.into_iter().find(is_its)
+    WITH_TEMPLATES.into_iter().find(is_match)
 }
 
 /// Describes the successful run that supersedes a failed Job.
@@ -194,15 +195,14 @@ pub(crate) fn later_success(context: &CheckContext<'_>, job: &Value) -> Option<S
 
 /// Returns the name of a later, completed Job of the same CronJob.
 fn later_sibling<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
-    let created = |job: &Value| job["metadata"]["creationTimestamp"].as_time();
     let cron_job = job.controller_of()?;
-    let since = created(job)?;
+    let since = created_at(job)?;
     let is_later = |other: &&&Value| {
         other.controller_of().is_some_and(|owner| owner.uid == cron_job.uid)
-            && created(other).is_some_and(|at| at > since)
+            && created_at(other).is_some_and(|at| at > since)
             && other.condition("Complete")["status"] == "True"
     };
-    let facts = context.indexes();
-    let jobs = facts.controlled_by(job.namespace(), cron_job.kind, cron_job.name);
+    let indexes = context.indexes();
+    let jobs = indexes.controlled_by(job.namespace(), cron_job.kind, cron_job.name);
     jobs.iter().find(is_later).map(|job| job.name())
 }

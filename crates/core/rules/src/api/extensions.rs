@@ -3,7 +3,7 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
-use super::webhooks::unanswered;
+use super::webhooks::missing_backend;
 use super::{GRACE, certificate};
 use crate::condition;
 use crate::context::CheckContext;
@@ -24,9 +24,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         let pointer = "/spec/conversion/webhook/clientConfig/caBundle";
         certificate::judge(context, definition, "the conversion webhook", (&webhook["caBundle"], pointer));
         self::definition(context, definition);
-        if let Some(why) = unanswered(context, definition, &webhook["service"]) {
-            let title = format!("the conversion webhook is unreachable: {why}");
-            let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", why);
+        if let Some(reason) = missing_backend(context, definition, &webhook["service"]) {
+            let title = format!("the conversion webhook is unreachable: {reason}");
+            let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", reason);
             context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
@@ -51,7 +51,7 @@ fn aggregated(context: &mut CheckContext<'_>, service: &Value) {
     let title = format!(
         "the aggregated API has been unavailable {}: {}",
         lasted.lasted(),
-        condition::said(condition)
+        condition::message(condition)
     );
     let finding = context
         .finding(Code::API_UNAVAILABLE, service, title)
@@ -68,7 +68,7 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
             let title = format!(
                 "condition {kind} has been False {}: {}",
                 lasted.lasted(),
-                condition::said(condition)
+                condition::message(condition)
             );
             let evidence = condition::evidence(definition, kind, "status", "True");
             return context

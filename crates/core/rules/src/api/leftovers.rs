@@ -27,22 +27,22 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
 }
 
 fn namespace(context: &mut CheckContext<'_>, namespace: &Value) {
-    let asked = namespace["metadata"]["deletionTimestamp"].as_time();
-    let waited = context.since(asked);
+    let deleted_at = namespace["metadata"]["deletionTimestamp"].as_time();
+    let waited = context.since(deleted_at);
     if waited.is_within(context.duration(&DELETION_WARN)) {
         return;
     }
     let conditions = namespace.conditions().iter();
     // Prefer conditions that name the remaining content.
-    let mut told = conditions.filter(|condition| {
+    let mut blocking = conditions.filter(|condition| {
         condition["status"] == "True" && condition["type"] != "NamespaceContentRemaining"
     });
-    let told = told.next_back().unwrap_or(namespace.condition("NamespaceContentRemaining"));
-    let said = condition::said(told);
+    let blocking = blocking.next_back().unwrap_or(namespace.condition("NamespaceContentRemaining"));
+    let message = condition::message(blocking);
     let title = format!(
-        "has been stuck in Terminating {}{}{said}",
+        "has been stuck in Terminating {}{}{message}",
         waited.lasted(),
-        if said.is_empty() { "" } else { ": " }
+        if message.is_empty() { "" } else { ": " }
     );
     let mut finding = context
         .finding(Code::NAMESPACE_STUCK, namespace, title)
@@ -56,9 +56,9 @@ fn namespace(context: &mut CheckContext<'_>, namespace: &Value) {
 fn request(context: &mut CheckContext<'_>, request: &Value) {
     let signer = request["spec"]["signerName"].str();
     let waited = context.age(request);
-    let is_answered =
+    let is_decided =
         !request["status"]["conditions"].is_empty() || !request["status"]["certificate"].is_empty();
-    if is_answered || !AUTOMATIC.contains(&signer) || waited.is_within(context.duration(&DELETION_WARN)) {
+    if is_decided || !AUTOMATIC.contains(&signer) || waited.is_within(context.duration(&DELETION_WARN)) {
         return;
     }
     let title =

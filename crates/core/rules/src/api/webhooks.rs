@@ -25,23 +25,29 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
                 &format!("webhook {:?}", webhook["name"].str()),
                 bundle,
             );
-            if let Some(why) = unanswered(context, configuration, &webhook["clientConfig"]["service"]) {
-                down(context, configuration, at, webhook, &why);
+            if let Some(reason) = missing_backend(context, configuration, &webhook["clientConfig"]["service"])
+            {
+                down(context, configuration, at, webhook, &reason);
             }
         }
     }
 }
 
 /// Returns why a webhook's Service has no backend, if it has none.
-pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service: &Value) -> Option<String> {
+pub(super) fn missing_backend(
+    context: &mut CheckContext<'_>,
+    object: &Value,
+    service: &Value,
+) -> Option<String> {
     let namespace = service["namespace"].str();
     let name = service["name"].str();
     // A webhook with a URL is outside the cluster.
     if name.is_empty() || context.age(object).is_within(context.duration(&GRACE)) {
         return None;
     }
-    let so = || format!("cannot check that Service {namespace}/{name} (used by {}) exists", object.name());
-    let found = match context.get("services", namespace, name, so) {
+    let consequence =
+        || format!("cannot check that Service {namespace}/{name} (used by {}) exists", object.name());
+    let found = match context.get("services", namespace, name, consequence) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(format!("Service {namespace}/{name} not found")),
         Lookup::Found(found) => found,
@@ -59,7 +65,7 @@ pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service
         .then(|| format!("Service {namespace}/{name} has no ready endpoints"))
 }
 
-fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
+fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhook: &Value, reason: &str) {
     let name = webhook["name"].str();
     let client = &webhook["clientConfig"]["service"];
     // `Fail` is the default in `admissionregistration.k8s.io/v1`.
@@ -74,7 +80,7 @@ fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhoo
         count => format!("; this blocks new pods of {count} workloads, including {}", refused[0]),
     };
     let finding = context
-        .finding(code, configuration, format!("webhook {name:?} is unreachable: {why}{stopped}"))
+        .finding(code, configuration, format!("webhook {name:?} is unreachable: {reason}{stopped}"))
         .about([configuration.kind(), configuration.name(), name])
         .affecting(refused)
         .evidence(Evidence::new(format!("/webhooks/{at}/clientConfig/service"), service.full_name()))

@@ -29,8 +29,8 @@ pub(super) fn by_key(object: &Value, definitions: &[&Value]) -> Value {
     let schema = Schema::for_version(KubernetesVersion::LATEST);
     let (group, version) = split_api_version(object.api_version());
     let kind = object.kind();
-    let is_its = |it: &&&Value| it["spec"]["group"] == group && it["spec"]["names"]["kind"] == kind;
-    let versions = definitions.iter().find(is_its).map_or(&[][..], |it| it["spec"]["versions"].items());
+    let defines_kind = |it: &&&Value| it["spec"]["group"] == group && it["spec"]["names"]["kind"] == kind;
+    let versions = definitions.iter().find(defines_kind).map_or(&[][..], |it| it["spec"]["versions"].items());
     let custom = versions.iter().find(|it| it["name"] == version).map(|it| {
         CustomType::read(kind, &it["schema"]["openAPIV3Schema"], schema.type_named("meta.v1.ObjectMeta"))
     });

@@ -95,8 +95,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>, node: &Value) {
             );
             continue;
         }
-        let said = condition::said(condition);
-        let title = format!("{what} {}{}{said}", lasted.lasted(), if said.is_empty() { "" } else { ": " });
+        let message = condition::message(condition);
+        let title =
+            format!("{what} {}{}{message}", lasted.lasted(), if message.is_empty() { "" } else { ": " });
         let expected = if status == "True" { "False" } else { "True" };
         let mut finding = context
             .finding(code, node, title)

@@ -66,9 +66,9 @@ pub(super) fn stuck<'a>(
     let is_of_drain = |event: &Value| {
         matches!(event["reason"].str(), "FailedDraining" | "ScaleDownFailed" | "DisruptionBlocked")
     };
-    let event = events::telling(context, node, is_of_drain);
+    let event = events::most_informative(context, node, is_of_drain);
     if let Some(event) = event {
-        title.push_str(&format!(": {}", cause(events::said(event))));
+        title.push_str(&format!(": {}", cause(events::message(event))));
     }
     let mut finding = context.finding(Code::NODE_DELETION_STUCK, node, title).evidence(deletion.evidence);
     finding.evidence.extend(event.map(events::evidence));

@@ -29,14 +29,18 @@ pub(crate) const CHECK: Check = Check {
              node fails",
             &["kubectl uncordon {name}"],
         ),
-        Rule::new(Code::NODE_DELETION_STUCK).see("concepts/cluster-administration/node-autoscaling").drift().matters(
-            "the machine may still cost money, and it can delay the replacement of other nodes",
-            &[
-                "kubectl describe node {name}",
-                "look for a PDB or a karpenter.sh/do-not-disrupt annotation that prevents the eviction of a pod",
-                "if no pod blocks the drain, read the log of the autoscaler",
-            ],
-        ),
+        Rule::new(Code::NODE_DELETION_STUCK)
+            .see("concepts/cluster-administration/node-autoscaling")
+            .drift()
+            .matters(
+                "the machine may still cost money, and it can delay the replacement of other nodes",
+                &[
+                    "kubectl describe node {name}",
+                    "look for a PDB or a karpenter.sh/do-not-disrupt annotation that prevents the eviction \
+                     of a pod",
+                    "if no pod blocks the drain, read the log of the autoscaler",
+                ],
+            ),
         Rule::new(Code::NODE_DISK_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
@@ -123,7 +127,8 @@ pub(crate) const CHECK: Check = Check {
             "during each restart, the node's pods are not started, probed or restarted",
             &[
                 "kubectl describe node {name}",
-                "read the log of the kubelet or container runtime on the node, for example with journalctl -u kubelet",
+                "read the log of the kubelet or container runtime on the node, for example with journalctl \
+                 -u kubelet",
             ],
         ),
         Rule::new(Code::NODE_SILENT).matters(
@@ -184,17 +189,20 @@ fn evaluate(context: &mut CheckContext<'_>) {
     if nodes.is_empty() {
         return context.skip_without("nodes", "nodes");
     }
+
     context.list_related(LEASES);
     context.knows("pods", "", || "could not count the pods on each node".to_owned());
+
     // A kubelet is never newer than the API server, so the newest kubelet is a lower bound.
     let server = view.kubernetes_version().and_then(minor);
     let newest = nodes.iter().filter_map(|node| minor(kubelet(node))).chain(server).max();
-    let heard = view.list_in(LEASES, "kube-node-lease").filter_map(renewed).max();
+    let newest_renewal = view.list_in(LEASES, "kube-node-lease").filter_map(renewed).max();
+
     pools(context, &nodes);
     for node in nodes {
         match deletion::of(node) {
             None => {
-                readiness(context, node, heard, &READY_GRACE);
+                readiness(context, node, newest_renewal, &READY_GRACE);
                 cordoned(context, node);
             }
             // The start of the removal is unknown, so it excuses only a recent shutdown.
@@ -203,14 +211,14 @@ fn evaluate(context: &mut CheckContext<'_>) {
                     node,
                     format!("Node {} is marked for removal ({})", node.name(), deletion.marker),
                 );
-                readiness(context, node, heard, &DELETION_GRACE);
+                readiness(context, node, newest_renewal, &DELETION_GRACE);
                 cordoned(context, node);
             }
             Some(deletion) => {
                 let lasted = context.since(deletion.since);
                 if lasted.has_reached(context.duration(&DELETION_GRACE)) {
                     context.report(deletion::stuck(context, node, deletion, lasted));
-                    readiness(context, node, heard, &READY_GRACE);
+                    readiness(context, node, newest_renewal, &READY_GRACE);
                 } else {
                     let name = node.name();
                     let lasted = lasted.lasted();
@@ -219,10 +227,11 @@ fn evaluate(context: &mut CheckContext<'_>) {
                     if deletion::remaining_pods(context, node).is_empty() {
                         continue;
                     }
-                    readiness(context, node, heard, &READY_GRACE);
+                    readiness(context, node, newest_renewal, &READY_GRACE);
                 }
             }
         }
+
         conditions::judge(context, node);
         uninitialized(context, node);
         full(context, node);
@@ -259,7 +268,9 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             pools.entry((label, pool)).or_default().push(node);
         }
     }
+
     for ((label, pool), nodes) in pools {
+        // A cordoned or new node suggests that the pool is being replaced, and is mixed only for now.
         let is_moving = |node: &&Value| {
             node["spec"]["unschedulable"].bool()
                 || context.age(node).is_within(context.duration(&CORDON_WARN))
@@ -267,6 +278,7 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
         if nodes.iter().any(is_moving) {
             continue;
         }
+
         let differing = SYSTEM.iter().find_map(|(field, what)| {
             let mut values: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
             for node in &nodes {
@@ -276,7 +288,8 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
         });
         let Some((field, what, values)) = differing else { continue };
         let Some((value, fewest)) = values.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
-        let told: Vec<String> = values
+
+        let counts: Vec<String> = values
             .iter()
             .map(|(value, nodes)| format!("{value} on {}", plural(nodes.len() as u64, "node")))
             .collect();
@@ -284,7 +297,7 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             .finding(
                 Code::NODE_POOL_MIXED,
                 fewest[0],
-                format!("node pool {pool:?} has mixed {what}: {}", listed(&told)),
+                format!("node pool {pool:?} has mixed {what}: {}", listed(&counts)),
             )
             .about(["pool", label, pool])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)))
@@ -297,11 +310,11 @@ fn taint_of<'a>(node: &'a Value, key: &str) -> Option<&'a Value> {
     node["spec"]["taints"].items().iter().find(|taint| taint["key"] == key)
 }
 
-fn readiness(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>, grace: &Parameter) {
+fn readiness(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Option<Time>, grace: &Parameter) {
     let ready = node.condition("Ready");
     let lasted = context.since(condition::since(node, "Ready"));
     if ready["status"] == "True" {
-        return lease(context, node, heard);
+        return lease(context, node, newest_renewal);
     }
     if lasted.is_within(context.duration(grace)) {
         return context.note_on(
@@ -318,12 +331,17 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>, 
         "" => (Code::NODE_SILENT, "node has had no Ready condition"),
         _ => (Code::NODE_SILENT, "node has been NotReady (no heartbeat)"),
     };
-    let why = condition::said(ready);
-    let why = if why.is_empty() { why } else { format!(": {why}") };
+    let detail = condition::message(ready);
+    let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
     let finding = context
-        .finding(code, node, format!("{what} {}{why}", lasted.lasted()))
+        .finding(code, node, format!("{what} {}{detail}", lasted.lasted()))
         .evidence(condition::evidence(node, "Ready", "status", "True"));
     context.report(finding);
+}
+
+/// Returns whether the node controller has stopped receiving heartbeats from a node.
+pub(crate) fn is_unreachable(node: &Value) -> bool {
+    node.condition("Ready")["status"] == "Unknown"
 }
 
 fn renewed(lease: &Value) -> Option<Time> {
@@ -332,9 +350,9 @@ fn renewed(lease: &Value) -> Option<Time> {
 
 /// Reports a Ready node whose Lease is much older than the others, which means that the node controller is
 /// not running.
-fn lease(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>) {
+fn lease(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Option<Time>) {
     let Some(lease) = context.view().get(LEASES, "kube-node-lease", node.name()) else { return };
-    let (Some(renewed), Some(last)) = (renewed(lease), heard) else { return };
+    let (Some(renewed), Some(last)) = (renewed(lease), newest_renewal) else { return };
     if renewed + context.duration(&SILENT_GRACE) > last {
         return;
     }

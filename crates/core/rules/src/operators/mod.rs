@@ -228,6 +228,7 @@ fn apply_conventions(
     let user_rules = context.user_rules();
     let mut total = 0;
     let mut without_status = Vec::new();
+
     for resource in resources {
         let name = resource.to_string();
         let group = &*resource.group;
@@ -243,15 +244,18 @@ fn apply_conventions(
             has_rules: rules.checked.contains_key(*resource),
             reported: &reported,
         };
+
         let (findings, checked) = conventions::check(context, resource, plan);
         for finding in findings {
             report(context, finding);
         }
+
         if REQUIRED.contains(&&*name) {
             continue;
         }
         total += checked;
         context.count_checked(&name, checked);
+
         let has_user_rule =
             user_rules.rules().flat_map(|rule| &rule.kinds).any(|name| name.matches_in(view, group, kind));
         // Kinds that a rule file exempts, such as CertificateRequests, are left out on purpose.
@@ -259,6 +263,7 @@ fn apply_conventions(
             without_status.push((name, view.count(*resource) - checked));
         }
     }
+
     unchecked::without_status(context, without_status);
     total
 }

@@ -10,6 +10,7 @@ use view::View;
 
 use super::status::Problem;
 use super::words::{ends_with, has_word, is_in, words};
+use crate::age::created_at;
 
 /// How long a failed run is reported.
 pub(super) const WINDOW: Duration = Duration::from_hours(24);
@@ -38,19 +39,15 @@ const SUFFIXES: &[&str] = &["at", "message", "time", "timestamp"];
 /// Returns whether an object with a problem is a run.
 pub(super) fn is_run(object: &Value, problem: &Problem) -> bool {
     let has_end = END_TIMES.iter().any(|field| object["status"][*field].as_time().is_some());
-    let is_named_so = ends_with(object.kind(), KINDS) && !problem.is_readiness;
-    (has_end || is_named_so) && !has_word(object.kind(), SCHEDULERS) && object["spec"]["schedule"].is_null()
+    let has_run_kind = ends_with(object.kind(), KINDS) && !problem.is_readiness;
+    (has_end || has_run_kind) && !has_word(object.kind(), SCHEDULERS) && object["spec"]["schedule"].is_null()
 }
 
 /// Returns the last time that a run's status mentions.
 pub(super) fn last_change(run: &Value) -> Option<Time> {
     let fields = run["status"].entries().map(|(_, value)| value);
     let conditions = run.conditions().iter().map(|condition| &condition["lastTransitionTime"]);
-    fields.chain(conditions).filter_map(Value::as_time).chain(created(run)).max()
-}
-
-fn created(run: &Value) -> Option<Time> {
-    run["metadata"]["creationTimestamp"].as_time()
+    fields.chain(conditions).filter_map(Value::as_time).chain(created_at(run)).max()
 }
 
 /// Returns the name that repeated runs share: the prefix of their generated names, or else the name of their schedule.
@@ -69,7 +66,7 @@ pub(super) fn last_runs<'a>(
     let mut last: BTreeMap<(&str, &str), &Value> = BTreeMap::new();
     for run in view.list(resource) {
         let known = last.entry((run.namespace(), series(run))).or_insert(run);
-        if created(run) >= created(known) {
+        if created_at(run) >= created_at(known) {
             *known = run;
         }
     }
@@ -84,8 +81,8 @@ pub(super) fn is_past_error(status: &Value, field: &str) -> bool {
     }
 
     let time_of = |outcome: &[&str]| {
-        let is_meant = |key: &str| has_word(key, outcome) && operation(key).eq(operation(field));
-        status.entries().filter(|(key, _)| is_meant(key.as_str())).find_map(|(_, value)| value.as_time())
+        let is_match = |key: &str| has_word(key, outcome) && operation(key).eq(operation(field));
+        status.entries().filter(|(key, _)| is_match(key.as_str())).find_map(|(_, value)| value.as_time())
     };
 
     time_of(FAILURE).is_some_and(|failed| time_of(SUCCESS) > Some(failed))
@@ -102,7 +99,7 @@ pub(super) fn is_superseded_migration(view: &View, resource: &GroupResource, fai
     let supersedes = |other: &Value| {
         let is_same = |field: &str| other["spec"]["resource"][field] == failed["spec"]["resource"][field];
         let success = other.condition("Succeeded");
-        let is_later = success["lastUpdateTime"].as_time() > created(failed);
+        let is_later = success["lastUpdateTime"].as_time() > created_at(failed);
 
         is_same("group") && is_same("resource") && success["status"] == "True" && is_later
     };

@@ -10,7 +10,7 @@ use super::words::{
     CHANGING, FINISHED, STOPPED, Tone, WORKING, condition_tone, ends_with, has_word, is_in, tone, words,
 };
 use super::{is_paused, runs};
-use crate::age::Age;
+use crate::age::{Age, created_at};
 use crate::condition;
 use crate::format::cause;
 
@@ -253,9 +253,11 @@ fn with_message(fact: &str, message: &str) -> String {
 impl Reader<'_> {
     fn fields(&mut self, parent: &Value, path: Path<'_>, depth: usize) {
         for (key, value) in parent.entries() {
-            let (key, last): (&str, _) = (key.as_str(), words(key.as_str()).last().unwrap_or_default());
+            let key = key.as_str();
+            let last = words(key).last().unwrap_or_default();
             let path = Path::Field(&path, key);
             let is_error = || is_in(last, ERRORS) || has_word(key, ERRORS) && is_in(last, MESSAGES);
+
             if is_in(last, &["conditions"]) {
                 self.conditions(value, path, depth == 0 && key == last);
             } else if has_word(key, NOT_CURRENT) && !is_error() {
@@ -401,6 +403,7 @@ impl Reader<'_> {
         if self.is_outdated(condition) || status == Some(true) && is_in(name, READINESS) {
             return None;
         }
+
         let of_type = condition_tone(name);
         if of_type != Tone::Neutral {
             // An error from before the object became Ready was never cleared. Degraded outlives a recovery by design.
@@ -410,6 +413,7 @@ impl Reader<'_> {
                 if of_type == Tone::Failed && !self.is_finished { Outcome::Fail } else { Outcome::Warn };
             return (status == Some(true) && !is_past).then_some((Code::CUSTOM_RESOURCE_FAILED, outcome));
         }
+
         // Some operators write a word such as `Failed` in place of `False`.
         let of_reason = tone(reason).max(tone(condition["status"].str()));
         let is_harmless = || {
@@ -420,6 +424,7 @@ impl Reader<'_> {
         let is_mild = is_in(condition["severity"].str(), &["info", "warning"]);
         let is_changing = of_reason != Tone::Failed && has_word(reason, CHANGING);
         let is_step = [READINESS, REQUIRED, STEPS].iter().any(|table| ends_with(name, table));
+
         match status {
             Some(true) => (of_reason == Tone::Failed && !self.is_working && !is_step)
                 .then_some((Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn)),
@@ -442,7 +447,7 @@ impl Reader<'_> {
         let Some((code, outcome)) = self.judge(name, condition) else { return };
         let status = truth(&condition["status"]).map(truth_text).or(condition["status"].as_str());
         let status = status.filter(|status| !status.is_empty()).unwrap_or("Unknown");
-        let since = changed(condition).or_else(|| self.object["metadata"]["creationTimestamp"].as_time());
+        let since = changed(condition).or_else(|| created_at(self.object));
         let place = match path {
             Path::Item(list, _) | Path::Field(list, _) if !is_of_whole => format!(" in {}", list.dotted()),
             _ => String::new(),
@@ -452,14 +457,14 @@ impl Reader<'_> {
             cause(name),
             Age::of(self.view, since).lasted()
         );
-        let said = condition::said(condition);
+        let detail = condition::message(condition);
         let evidence = Evidence::new(Path::Field(&path, "status").pointer(), status);
         let problem = Problem {
             code,
             outcome: if is_of_whole { outcome } else { Outcome::Warn },
             title: with_message(
                 &fact,
-                if said.is_empty() { message_in(&self.object["status"]) } else { &said },
+                if detail.is_empty() { message_in(&self.object["status"]) } else { &detail },
             ),
             evidence: evidence.expected(truth_text(status != "True")),
             is_readiness: is_of_whole && is_in(name, READINESS),
@@ -474,7 +479,7 @@ impl Reader<'_> {
         if self.ready.is_some() && !problem.is_readiness {
             problem.outcome = Outcome::Warn;
         }
-        let since = since.or_else(|| self.object["metadata"]["creationTimestamp"].as_time());
+        let since = since.or_else(|| created_at(self.object));
         let is_stronger =
             self.reading.problem.as_ref().is_none_or(|known| problem.strength() > known.strength());
         if is_stronger && !Age::of(self.view, since).is_within(self.grace) {

@@ -16,11 +16,13 @@ pub fn not_checked(results: &[CheckResult]) -> impl Iterator<Item = String> {
 
 /// Reports the resources that could not be listed: one warning for missing permissions, and one for other errors.
 pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
+    // Forbidden resources get a finding of their own, because their remedy differs.
     for is_forbidden in [true, false] {
-        let meant = || unread.iter().filter(|unread| unread.is_forbidden() == is_forbidden);
+        let group = || unread.iter().filter(|unread| unread.is_forbidden() == is_forbidden);
         let reasons: BTreeMap<String, &str> =
-            meant().map(|unread| (unread.resource.to_string(), &*unread.reason)).collect();
+            group().map(|unread| (unread.resource.to_string(), &*unread.reason)).collect();
         let Some((first, reason)) = reasons.first_key_value() else { continue };
+
         let names: Vec<&String> = reasons.keys().collect();
         let reason = if is_forbidden || reasons.values().all(|other| other == reason) {
             cause(reason)
@@ -37,19 +39,25 @@ pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
             .finding_on(Code::CUSTOM_RESOURCES_NOT_CHECKED, object, title)
             .shown_as("Custom resources")
             .about(["custom resources", if is_forbidden { "forbidden" } else { "unreadable" }]);
+
         finding.evidence =
             reasons.iter().map(|(resource, reason)| Evidence::new(resource, cause(reason))).collect();
+
         let is_too_large = |unread: &&Unread| unread.cause == UnreadCause::TooLarge;
         if is_forbidden {
-            finding = finding.remedy("print a read-only role for these kinds with `seaworthy check --rbac --operators`, and apply the role");
-        } else if !meant().all(is_too_large) {
+            finding = finding.remedy(
+                "print a read-only role for these kinds with `seaworthy check --rbac --operators`, and \
+                 apply the role",
+            );
+        } else if !group().all(is_too_large) {
             finding = finding
                 .remedy("list each kind with `kubectl get KIND -A`, and fix the error that kubectl prints");
         }
-        if meant().any(is_too_large) {
+        if group().any(is_too_large) {
             finding = finding
                 .remedy("if a kind exceeds the size limit, check one namespace at a time with --namespace");
         }
+
         context.report(finding);
     }
 }

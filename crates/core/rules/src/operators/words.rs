@@ -277,7 +277,8 @@ pub(super) fn tone(text: &str) -> Tone {
         };
         // `NotFoundError` and `NoSuchBucketError` are errors.
         is_negated = is_in(word, NEGATIONS) || is_negated && pair.is_none() && !is_in(word, &["such"]);
-        (worst, previous) = (worst.max(tone), word);
+        worst = worst.max(tone);
+        previous = word;
     }
     worst
 }

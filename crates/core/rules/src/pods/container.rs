@@ -4,7 +4,7 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
-use crate::age::Age;
+use crate::age::{Age, created_at};
 use crate::context::CheckContext;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,7 +148,7 @@ pub(super) fn unready_since(pod: &Value) -> Option<Time> {
     if ready["status"] == "True" {
         return None;
     }
-    ready["lastTransitionTime"].as_time().or_else(|| created(pod))
+    ready["lastTransitionTime"].as_time().or_else(|| created_at(pod))
 }
 
 /// Returns how long the pod has not been Ready, or `None` if it is Ready.
@@ -159,8 +159,4 @@ pub(super) fn unready(context: &CheckContext<'_>, pod: &Value) -> Option<Age> {
 /// Formats the exit code and the reason of a `terminated` state: `code 1 (Error)`.
 pub(super) fn exit_status(terminated: &Value) -> String {
     format!("code {} ({})", terminated["exitCode"].int(), terminated["reason"].as_str().unwrap_or("Error"))
-}
-
-pub(super) fn created(pod: &Value) -> Option<Time> {
-    pod["metadata"]["creationTimestamp"].as_time()
 }

@@ -82,6 +82,7 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     let ContainerRef { pod, container, .. } = place;
     let reason = container.waiting_reason();
     let waited = unready(context, pod)?;
+
     let is_image = IMAGE_REASONS.contains(&reason);
     let grace = match reason {
         // CrashLoopBackOff is checked with the restarts, and creation with the pod.
@@ -91,6 +92,7 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
         _ if is_image => context.duration(&WAITING_GRACE),
         _ => context.duration(&NOT_READY_GRACE),
     };
+
     if waited.is_within(grace) {
         let name = pod.full_name();
         let what = place.named();
@@ -103,6 +105,7 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
         );
         return None;
     }
+
     let code = match reason {
         _ if is_image => Code::POD_IMAGE_PULL,
         _ if START_REASONS.contains(&reason) => Code::POD_START_ERROR,
@@ -111,22 +114,25 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     let message = container.waiting()["message"].str();
     let image = container.spec["image"].str();
     let what = if is_image { format!(" (image {image:?})") } else { String::new() };
+
     // During back-off only the kubelet's Events still have the cause.
-    let event = events::telling(context, pod, events::is_warning);
-    let event =
-        event.filter(|event| !events::names_a_cause(message) && events::names_a_cause(events::said(event)));
-    let said = event.map_or(message, events::said);
-    let why = if events::names_a_cause(said) { format!(": {}", cause(said)) } else { String::new() };
+    let event = events::most_informative(context, pod, events::is_warning);
+    let event = event
+        .filter(|event| !events::names_a_cause(message) && events::names_a_cause(events::message(event)));
+    let error = event.map_or(message, events::message);
+    let detail = if events::names_a_cause(error) { format!(": {}", cause(error)) } else { String::new() };
+
     let title = format!("{} has been in {reason} {}", place.named(), waited.lasted());
     let mut symptom = place
         .symptom(code, Outcome::Fail, title)
-        .detail(format!("{what}{why}"))
+        .detail(format!("{what}{detail}"))
         .since(unready_since(pod))
         .evidence(Evidence::new(container.pointer("state/waiting/reason"), reason).expected("running"));
     if !message.is_empty() {
         symptom = symptom.evidence(Evidence::new(container.pointer("state/waiting/message"), message));
     }
     symptom.evidence.extend(event.map(events::evidence));
+
     Some(if is_image {
         symptom
             .because(
@@ -157,24 +163,28 @@ fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) ->
     {
         return None;
     }
+
     unready(context, pod)?;
     let since = unready_since(pod).max(container.running_since());
     let waited = context.since(since);
     if waited.is_within(context.duration(&NOT_READY_GRACE)) {
         return None;
     }
-    let failing = events::telling(context, pod, |event| event["reason"] == "Unhealthy");
-    let why = failing.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
+
+    let failing = events::most_informative(context, pod, |event| event["reason"] == "Unhealthy");
+    let detail = failing.map_or(String::new(), |event| format!(": {}", cause(events::message(event))));
     let title = if unready_since(pod) <= container.running_since() {
         format!("{} has been running {} without becoming Ready", place.named(), waited.lasted())
     } else {
         format!("{} has not been Ready {}", place.named(), waited.lasted())
     };
+    // The readiness probe does not run until the startup probe has succeeded.
     let probe = if container.status["started"] == false { "startupProbe" } else { "readinessProbe" };
     let observed = &container.spec[probe];
+
     let mut symptom = place
         .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
-        .detail(why)
+        .detail(detail)
         .since(since)
         .because("the pod receives no traffic from Services, and it can block a rollout or a drain")
         .evidence(Evidence::new(container.pointer("ready"), "false").expected("true"))
@@ -184,6 +194,7 @@ fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) ->
         symptom = symptom.evidence(Evidence::new(pointer, object::json::to_string(observed)));
     }
     symptom.evidence.extend(failing.map(events::evidence));
+
     Some(
         symptom
             .command("describe pod", "")
@@ -204,7 +215,7 @@ fn not_restarted<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>
         return None;
     }
     let never = container.restart_policy(pod) == "Never" && container.role == ContainerRole::Main;
-    let (why_not, remedy) = if never {
+    let (explanation, remedy) = if never {
         ("restartPolicy is Never", "recreate the pod if it cannot work without this container")
     } else {
         ("the kubelet has not restarted it", "check the kubelet and container runtime logs on the pod's node")
@@ -213,7 +224,7 @@ fn not_restarted<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>
     Some(
         place
             .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
-            .detail(format!(", and {why_not}"))
+            .detail(format!(", and {explanation}"))
             .since(since)
             .because("the pod is in phase Running, but one of its containers has stopped")
             .evidence(
@@ -284,8 +295,8 @@ fn stuck_creating<'a>(
     }
     let is_young = waited.is_within(context.duration(&NOT_READY_GRACE));
     let outcome = if is_young { Outcome::Warn } else { Outcome::Fail };
-    let event = events::telling(context, pod, events::is_warning);
-    let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
+    let event = events::most_informative(context, pod, events::is_warning);
+    let detail = event.map_or(String::new(), |event| format!(": {}", cause(events::message(event))));
     let title = if containers(pod).is_empty() {
         let node = pod.node_name();
         format!("the kubelet on node {node} has not reported any container of this pod {}", waited.lasted())
@@ -296,7 +307,7 @@ fn stuck_creating<'a>(
         context.misses("events", "", "");
     }
     let mut symptom = Symptom::new(pod, STUCK_CREATING, outcome, owner, title)
-        .detail(why)
+        .detail(detail)
         .since(unready_since(pod))
         .because(
             "the pod is scheduled but cannot start, usually because of a volume mount, the CNI \
@@ -320,19 +331,21 @@ fn gates<'a>(
     let ready = pod.condition("Ready");
     let is_up = |c: &Container<'_>| c.role == ContainerRole::Init || c.is_ready();
     // A completed container makes the pod not Ready by design. A completed init container is normal.
-    let is_over = |c: &Container<'_>| c.role != ContainerRole::Init && c.is_done(pod);
-    if ready["status"] != "False" || is_of_job(pod) || all.iter().any(is_over) {
+    let has_completed = |c: &Container<'_>| c.role != ContainerRole::Init && c.is_done(pod);
+    if ready["status"] != "False" || is_of_job(pod) || all.iter().any(has_completed) {
         return None;
     }
+
     let waited = unready(context, pod)?;
     if waited.is_within(context.duration(&NOT_READY_GRACE)) || !all.iter().all(is_up) {
         return None;
     }
-    let is_open = |gate: &&str| pod.condition(gate)["status"] != "True";
+
+    let is_unmet = |gate: &&str| pod.condition(gate)["status"] != "True";
     let gates = pod["spec"]["readinessGates"].items().iter().map(|gate| gate["conditionType"].str());
-    let open: Vec<&str> = gates.filter(is_open).collect();
+    let unmet: Vec<&str> = gates.filter(is_unmet).collect();
     let title = format!("pod has not been Ready {}", waited.lasted());
-    let (code, detail, why, remedy) = if open.is_empty() {
+    let (code, detail, why, remedy) = if unmet.is_empty() {
         (
             Code::POD_NOT_READY,
             ", although all its containers are ready".to_owned(),
@@ -342,16 +355,17 @@ fn gates<'a>(
     } else {
         (
             Code::POD_READINESS_GATE,
-            format!(": waiting for {}", quoted_names("readiness gate", &open)),
+            format!(": waiting for {}", quoted_names("readiness gate", &unmet)),
             "the pod receives no traffic from Services until every readiness gate is True",
             "check the controller that sets the conditions in spec.readinessGates, which is often \
              a load balancer controller",
         )
     };
-    let evidence = open.iter().map(|gate| condition_evidence(pod, gate, "status", "True"));
+
+    let evidence = unmet.iter().map(|gate| condition_evidence(pod, gate, "status", "True"));
     let mut symptom = Symptom::new(pod, code, Outcome::Fail, owner, title)
         .detail(detail)
-        .subject(open.join(" "))
+        .subject(unmet.join(" "))
         .since(unready_since(pod))
         .because(why)
         .evidence(condition_evidence(pod, "Ready", "status", "True"));

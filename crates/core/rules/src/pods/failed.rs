@@ -8,6 +8,7 @@ use report::{Code, Evidence, Note, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
+use crate::age::created_at;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{cause, kubectl, plural};
 use crate::workload::{self, DesiredState};
@@ -109,11 +110,13 @@ fn of_job<'a>(
     pods: &[&'a Value],
 ) -> Vec<Symptom<'a>> {
     let count = plural(pods.len() as u64, "failed pod");
-    let so = || format!("could not check whether Job {namespace}/{name}, which has failed pods, succeeded");
-    let job = match context.get("jobs.batch", namespace, name, so) {
+    let consequence =
+        || format!("could not check whether Job {namespace}/{name}, which has failed pods, succeeded");
+    let job = match context.get("jobs.batch", namespace, name, consequence) {
         Lookup::Unknown => {
-            let is_alone = context.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
-            return pods.iter().filter(|_| is_alone).map(|pod| alone(context, pod)).collect();
+            // If the input has no Jobs at all, the pods are evaluated on their own.
+            let lacks_jobs = context.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
+            return pods.iter().filter(|_| lacks_jobs).map(|pod| alone(context, pod)).collect();
         }
         Lookup::Absent => {
             context.note(Note::about(
@@ -124,6 +127,7 @@ fn of_job<'a>(
         }
         Lookup::Found(job) => job,
     };
+
     if job.condition("Failed")["status"] != "True" {
         let state = match workload::job_wants(job) {
             DesiredState::Ended => "completed successfully",
@@ -137,6 +141,7 @@ fn of_job<'a>(
         context.note_on(job, format!("Job {namespace}/{name} has {count}, but {later} succeeded"));
         return Vec::new();
     }
+
     let failed = job.condition("Failed");
     let since = failed["lastTransitionTime"].as_time();
     let owner = pods.first().map(|pod| workload::of_pod(context.view(), pod));
@@ -144,6 +149,7 @@ fn of_job<'a>(
     let is_paused = is_of_suspended(context, job);
     let outcome = if is_paused { Outcome::Warn } else { severity(context, since) };
     let paused = if is_paused { "; its CronJob is suspended" } else { "" };
+
     let symptom = |pod: &&'a Value| {
         let title =
             format!("Job {name:?} failed with {}", failed["reason"].as_str().unwrap_or("an unknown reason"));
@@ -198,8 +204,8 @@ fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a 
             )
             .command("describe pod", "");
         for field in ["reason", "message"] {
-            if let Some(said) = pod["status"][field].as_str() {
-                symptom = symptom.evidence(Evidence::new(format!("/status/{field}"), said));
+            if let Some(text) = pod["status"][field].as_str() {
+                symptom = symptom.evidence(Evidence::new(format!("/status/{field}"), text));
             }
         }
         symptom
@@ -223,25 +229,27 @@ fn rejected<'a>(
     pods: &[&'a Value],
 ) -> Vec<Symptom<'a>> {
     let view = context.view();
-    let last = pods.iter().filter_map(|pod| container::created(pod)).max();
-    let is_newer = |pod: &&Value| pod.phase() != "Failed" && container::created(pod) >= last;
+    let last = pods.iter().filter_map(|pod| created_at(pod)).max();
+    let is_newer = |pod: &&Value| pod.phase() != "Failed" && created_at(pod) >= last;
     let Some(first) = pods.first() else { return Vec::new() };
-    let is_over = context
+    let has_recovered = context
         .indexes()
         .controlled_by(&controller.namespace, &controller.kind, &controller.name)
         .iter()
         .any(is_newer);
-    let is_chance = pods.len() == 1 && view.readable_in("pods", &controller.namespace).is_ok();
-    if is_over || is_chance {
+    let is_isolated = pods.len() == 1 && view.readable_in("pods", &controller.namespace).is_ok();
+
+    if has_recovered || is_isolated {
         let count = plural(pods.len() as u64, "pod");
-        let since =
-            if is_over { "a newer pod has not failed" } else { "the controller creates a replacement" };
+        let explanation =
+            if has_recovered { "a newer pod has not failed" } else { "the controller creates a replacement" };
         context.note(Note::about(
             [controller.clone()],
-            format!("a kubelet rejected {count} of {controller}, but {since}"),
+            format!("a kubelet rejected {count} of {controller}, but {explanation}"),
         ));
         return Vec::new();
     }
+
     let owner = workload::of_pod(view, first);
     let symptom = |pod: &&'a Value| {
         let node = pod.node_name();
@@ -318,7 +326,7 @@ fn ended_at(pod: &Value) -> Option<Time> {
     let last = container::containers(pod).iter().filter_map(finished).max();
     last.or_else(|| pod.condition("Ready")["lastTransitionTime"].as_time())
         .or_else(|| pod["status"]["startTime"].as_time())
-        .or_else(|| container::created(pod))
+        .or_else(|| created_at(pod))
 }
 
 /// Describes how a pod ended: `Evicted`, or `container "app" exited with code 3 (Error)`.

@@ -7,6 +7,7 @@ use super::symptom::Symptom;
 use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, container};
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
+use crate::nodes::is_unreachable;
 use crate::workload;
 
 /// Checks whether the pod's node still reports its status. All pods of a node become one finding.
@@ -16,16 +17,19 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
     if node_name.is_empty() || matches!(phase, "Succeeded" | "Failed") {
         return None;
     }
-    let is_lost_by_itself = phase == "Unknown" || pod["status"]["reason"] == "NodeLost";
-    if !is_lost_by_itself && context.indexes().is_ready_node(node_name) {
+
+    let is_marked_lost = phase == "Unknown" || pod["status"]["reason"] == "NodeLost";
+    if !is_marked_lost && context.indexes().is_ready_node(node_name) {
         return None;
     }
+
     let view = context.view();
     let node_ref = || ObjectRef::new("v1", "Node", "", node_name);
     let node = view.get("nodes", "", node_name);
     if node.is_none() {
         context.misses("nodes", "", node_name);
     }
+
     let (code, title, since, evidence) = match node {
         None if context.lacks_node(node_name) => {
             let since = container::unready_since(pod).max(last_seen(context, node_name));
@@ -33,9 +37,11 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
             let evidence = Evidence::new("/spec/nodeName", node_name).expected("an existing node");
             (Code::POD_NODE_GONE, title, since, evidence)
         }
-        Some(node) if is_silent(node) || is_unready(node) && pod.condition("Ready")["status"] == "False" => {
+        Some(node)
+            if is_unreachable(node) || is_unready(node) && pod.condition("Ready")["status"] == "False" =>
+        {
             let since = node.condition("Ready")["lastTransitionTime"].as_time();
-            let title = if is_silent(node) {
+            let title = if is_unreachable(node) {
                 format!("node {node_name} is NotReady (no heartbeat), so the pod's status may be stale")
             } else {
                 format!("pod is not Ready because node {node_name} is NotReady")
@@ -43,7 +49,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
             let evidence = condition_evidence(node, "Ready", "status", "True").on(node_ref());
             (Code::POD_NODE_LOST, title, since, evidence)
         }
-        _ if is_lost_by_itself => {
+        _ if is_marked_lost => {
             let title = format!("the pod's state is Unknown because node {node_name} stopped reporting");
             let evidence = if phase == "Unknown" {
                 Evidence::new("/status/phase", phase).expected("Running")
@@ -54,9 +60,11 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
         }
         _ => return None,
     };
+
     if context.since(since).is_within(context.duration(&NODE_GRACE)) {
         return None;
     }
+
     Some(
         Symptom::new(pod, code, Outcome::Fail, &node_ref(), title)
             .since(since)
@@ -78,10 +86,6 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
 fn last_seen(context: &CheckContext<'_>, node_name: &str) -> Option<Time> {
     let previous = context.previous()?;
     previous.get("nodes", "", node_name).map(|_| previous.now())
-}
-
-fn is_silent(node: &Value) -> bool {
-    node.condition("Ready")["status"] == "Unknown"
 }
 
 fn is_unready(node: &Value) -> bool {

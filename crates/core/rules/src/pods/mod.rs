@@ -205,6 +205,7 @@ fn judge<'a>(
     ended: &mut failed::FailedPods<'a>,
     symptoms: &mut Vec<Symptom<'a>>,
 ) {
+    // The first cause that applies explains the pod, so the later checks would only repeat it.
     if let Some(symptom) = lost::judge(context, pod) {
         return symptoms.push(symptom);
     }
@@ -216,23 +217,28 @@ fn judge<'a>(
         "Failed" => return ended.add(pod),
         _ => {}
     }
+
     if is_suspended(context, pod) {
         return;
     }
+
     if let Some(symptom) = sidecars::judge(context, pod, owner) {
         return symptoms.push(symptom);
     }
+
     let missing = references::judge(context, pod, owner);
     if !missing.is_empty() {
         return symptoms.extend(missing);
     }
+
     if pod.node_name().is_empty() {
         return symptoms.extend(schedule::judge(context, pod, owner, rollouts));
     }
-    let told = symptoms.len();
+
+    let first_new = symptoms.len();
     symptoms.extend(containers::judge(context, pod, owner));
     if is_held_back(context, pod) {
-        for symptom in &mut symptoms[told..] {
+        for symptom in &mut symptoms[first_new..] {
             symptom
                 .detail
                 .push_str("; the StatefulSet has a newer template, but this pod blocks the rollout");

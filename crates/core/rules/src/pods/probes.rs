@@ -16,11 +16,11 @@ pub(super) fn killed_by<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 
         return None;
     }
     let container = format!("{{{}}}", place.container.name);
-    events::telling(context, place.pod, |event| {
+    events::most_informative(context, place.pod, |event| {
         let field = event["involvedObject"]["fieldPath"].str();
-        let is_its = field.is_empty() || field.ends_with(&container);
-        is_its
+        let is_about_container = field.is_empty() || field.ends_with(&container);
+        is_about_container
             && event["reason"] == "Unhealthy"
-            && KILLING.iter().any(|probe| events::said(event).starts_with(probe))
+            && KILLING.iter().any(|probe| events::message(event).starts_with(probe))
     })
 }

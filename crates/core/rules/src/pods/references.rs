@@ -39,8 +39,9 @@ pub(super) fn judge<'a>(
     }
     let mut symptoms: Vec<Symptom<'a>> = Vec::new();
     for reference in references(pod) {
-        let so = || format!("could not check the ConfigMaps and Secrets that Pod {} uses", pod.full_name());
-        let absent = match context.get(reference.resource(), pod.namespace(), reference.name, so) {
+        let consequence =
+            || format!("could not check the ConfigMaps and Secrets that Pod {} uses", pod.full_name());
+        let absent = match context.get(reference.resource(), pod.namespace(), reference.name, consequence) {
             Lookup::Unknown => continue,
             Lookup::Absent => Vec::new(),
             Lookup::Found(object) => match absent_keys(object, &reference.keys) {
@@ -72,14 +73,16 @@ fn symptom<'a>(
 ) -> Symptom<'a> {
     let pointer = absent_keys.first().map_or(String::new(), |key| format!("/data/{key}"));
     let object = ObjectRef::new("v1", reference.kind(), pod.namespace(), reference.name);
-    let is_up = container::containers(pod).iter().all(container::Container::is_running);
+    let is_running = container::containers(pod).iter().all(container::Container::is_running);
+
     let named = format!("{} {:?}", object.kind, reference.name);
     let title = match (absent_keys, reference.keys.as_slice()) {
         ([], []) => format!("{named} not found"),
         ([], keys) => format!("{named} not found (the pod reads its {})", quoted_names("key", keys)),
         (keys, _) => format!("{} not found in {named}", quoted_names("key", keys)),
     };
-    let (detail, why) = if is_up {
+
+    let (detail, why) = if is_running {
         (
             "; the pod is running now, but will fail to start after its next restart",
             "the next restart, drain or rollout stops the pod, possibly long after the change that \
@@ -88,6 +91,7 @@ fn symptom<'a>(
     } else {
         ("", "the kubelet cannot create the containers until the object and its keys exist")
     };
+
     let (create, inspect) = match absent_keys {
         [] => (
             format!("create {named} in the pod's namespace"),
@@ -95,6 +99,7 @@ fn symptom<'a>(
         ),
         keys => (format!("add {} to {named}", quoted_names("key", keys)), kubectl("describe", &object)),
     };
+
     let mut symptom = Symptom::new(pod, Code::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
         .detail(detail)
         .subject(format!("{} {}", reference.kind(), reference.name))
@@ -107,6 +112,7 @@ fn symptom<'a>(
             symptom = symptom.evidence(Evidence::new(container.pointer("state/waiting/reason"), reason));
         }
     }
+
     symptom.remedy(format!("{create}, or set optional: true on the reference")).remedy(inspect)
 }
 

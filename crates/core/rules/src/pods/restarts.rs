@@ -22,7 +22,7 @@ use crate::format::{cause, plural, span};
 
 /// The kubelet resets the back-off after a container has run this long (`kubelet.go`: twice
 /// `MaxContainerBackOff`, which is 5 minutes).
-const FORGIVEN_AFTER: Duration = Duration::from_secs(10 * 60);
+const BACKOFF_RESET: Duration = Duration::from_secs(10 * 60);
 
 /// A container's terminations.
 struct RestartHistory<'a> {
@@ -47,12 +47,12 @@ impl<'a> RestartHistory<'a> {
         let window = context.duration(&RESTARTS_WINDOW);
         let total = container.restarts();
         let is_within = |time: Option<Time>| time.is_some() && context.since(time).may_be_within(window);
-        let glance = u64::from(is_within(finished)) + u64::from(total >= 2 && is_within(started));
+        let at_least = u64::from(is_within(finished)) + u64::from(total >= 2 && is_within(started));
         let (in_window, is_counted) = match counted(context, pod, container, window) {
             Some((count, true)) if is_within(finished) => (count, true),
             Some((_, true)) => (0, true),
-            Some((count, false)) => (count.max(glance), false),
-            None => (glance, false),
+            Some((count, false)) => (count.max(at_least), false),
+            None => (at_least, false),
         };
         Some(Self { total, end, pointer, started, finished, in_window, is_counted })
     }
@@ -124,15 +124,17 @@ fn out_of_memory<'a>(
     if !history.is_oom() || is_over || !is_within(history.finished) {
         return None;
     }
-    let again = if history.is_counted {
+
+    let is_repeated = if history.is_counted {
         history.in_window >= 2
     } else {
         history.in_window >= 2
             || history.started.is_some() && is_within(history.started) && history.total >= 2
     };
     let is_loop = container.waiting_reason() == "CrashLoopBackOff" && is_established(context, pod, history);
-    let is_bad = is_loop || again && history.total >= context.count(&OOM_FAIL);
-    let outcome = if is_bad { Outcome::Fail } else { Outcome::Warn };
+    let is_severe = is_loop || is_repeated && history.total >= context.count(&OOM_FAIL);
+    let outcome = if is_severe { Outcome::Fail } else { Outcome::Warn };
+
     let limit = &container.spec["resources"]["limits"]["memory"];
     let now = match container.waiting_reason() {
         "CrashLoopBackOff" => "; it is in CrashLoopBackOff now",
@@ -153,6 +155,7 @@ fn out_of_memory<'a>(
         let pointer = container.spec_pointer("resources/limits/memory");
         symptom = symptom.evidence(Evidence::new(pointer, limit));
     }
+
     let logs = format!(" -c {} --previous", redact::shell_word(container.name));
     let remedy = match limit.as_str() {
         Some(limit) => {
@@ -177,8 +180,8 @@ fn crash_loop<'a>(
     } else {
         let enough = context.count(&RESTARTS_FAIL);
         let is_repeated = !history.is_counted && history.in_window >= 2 && history.total >= enough;
-        let glance = is_repeated && !has_recovered(context, container, history);
-        !is_nodes_doing(history) && (history.in_window >= enough || glance)
+        let looks_like_loop = is_repeated && !has_recovered(context, container, history);
+        !is_caused_by_reboot(history) && (history.in_window >= enough || looks_like_loop)
     };
     if !is_loop {
         if is_backing_off {
@@ -208,7 +211,7 @@ fn has_recovered(
     container: &Container<'_>,
     history: &RestartHistory<'_>,
 ) -> bool {
-    let enough = FORGIVEN_AFTER.max(history.ran().unwrap_or_default() * 2);
+    let enough = BACKOFF_RESET.max(history.ran().unwrap_or_default() * 2);
     container.is_ready() && context.since(container.running_since()).has_reached(enough)
 }
 
@@ -216,7 +219,7 @@ fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, las
     let ContainerRef { container, .. } = place;
     let probe = probes::killed_by(context, place);
     let killed = probe
-        .map_or(String::new(), |event| format!("; the kubelet killed it: {}", cause(events::said(event))));
+        .map_or(String::new(), |event| format!("; the kubelet killed it: {}", cause(events::message(event))));
     let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
     let state = if is_backing_off { "is in CrashLoopBackOff" } else { "is in a crash loop" };
     let mut symptom = place
@@ -243,7 +246,7 @@ fn is_established(context: &CheckContext<'_>, pod: &Value, history: &RestartHist
     }
     let waited =
         unready(context, pod).is_some_and(|waited| !waited.is_within(context.duration(&WAITING_GRACE)));
-    let short_lived = history.ran().is_none_or(|ran| ran < FORGIVEN_AFTER);
+    let short_lived = history.ran().is_none_or(|ran| ran < BACKOFF_RESET);
     waited || history.total >= 3 && short_lived
 }
 
@@ -269,15 +272,17 @@ pub(super) fn judge_rate<'a>(
     if history.total < warn {
         return None;
     }
-    if is_nodes_doing(&history) {
+
+    if is_caused_by_reboot(&history) {
         context.note_on(
             pod,
             format!("Pod {}: {} restarted because its node rebooted", pod.full_name(), place.named()),
         );
         return None;
     }
-    let enough = if history.is_counted { warn } else { 1 };
-    if history.in_window < enough {
+
+    let threshold = if history.is_counted { warn } else { 1 };
+    if history.in_window < threshold {
         let restarts = plural(history.total, "restart");
         let last = history.ago(context);
         context.note_on(
@@ -286,6 +291,7 @@ pub(super) fn judge_rate<'a>(
         );
         return None;
     }
+
     let window = span(context.duration(&RESTARTS_WINDOW));
     let counted = if history.is_counted { "" } else { "at least " };
     let detail = format!(
@@ -294,6 +300,7 @@ pub(super) fn judge_rate<'a>(
         history.total,
         exit_status(history.end)
     );
+
     let mut symptom = place
         .symptom(Code::POD_RESTARTS, Outcome::Warn, format!("{} restarted recently", place.named()))
         .detail(detail)
@@ -309,7 +316,7 @@ pub(super) fn judge_rate<'a>(
 }
 
 /// Returns whether a node reboot caused the termination.
-fn is_nodes_doing(history: &RestartHistory<'_>) -> bool {
+fn is_caused_by_reboot(history: &RestartHistory<'_>) -> bool {
     match history.end["reason"].str() {
         // containerd reports this when it cannot find the container's process.
         "Unknown" => history.end["exitCode"] == 255,

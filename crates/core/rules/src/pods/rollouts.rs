@@ -94,7 +94,7 @@ fn fits_instead(context: &CheckContext<'_>, new: &Value, old: &Value) -> bool {
 
     let is_eligible = if let Some(node) = context.view().get("nodes", "", name) {
         room.add(&Resources::of(&node["status"]["allocatable"]));
-        room.subtract(&context.indexes().load(name).asked);
+        room.subtract(&context.indexes().load(name).requested);
 
         let allows = |taint: &Value| {
             taint["effect"] == "PreferNoSchedule" || tolerated(&new["spec"]["tolerations"], taint)

@@ -7,7 +7,8 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::rollouts::Rollouts;
 use super::symptom::Symptom;
-use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence, container};
+use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence};
+use crate::age::{Age, created_at};
 use crate::context::CheckContext;
 use crate::events;
 
@@ -26,44 +27,20 @@ pub(super) fn judge<'a>(
         context.note_on(pod, format!("Pod {} is SchedulingGated", pod.full_name()));
         return None;
     }
-    let since = condition["lastTransitionTime"].as_time().or_else(|| container::created(pod));
+
+    let since = condition["lastTransitionTime"].as_time().or_else(|| created_at(pod));
     let waited = context.since(since);
     if waited.is_within(context.duration(&SCHEDULING_GRACE)) {
         return None;
     }
-    if pod["spec"]["priority"].int() < 0 {
-        context.note_on(
-            pod,
-            format!(
-                "Pod {} is Pending, but its negative priority suggests a placeholder for spare capacity",
-                pod.full_name()
-            ),
-        );
-        return None;
-    }
-    let scaling = events::telling(context, pod, |event| event["reason"] == "TriggeredScaleUp");
-    let nominated = pod["status"]["nominatedNodeName"].str();
-    if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(context.duration(&NOT_READY_GRACE)) {
-        context.note_on(
-            pod,
-            format!(
-                "Pod {} is Pending while a scale-up or preemption frees capacity for it",
-                pod.full_name()
-            ),
-        );
-        return None;
-    }
 
-    if let Some(old) = rollouts.get_or_init(|| Rollouts::of(context)).predecessor(context, pod, owner) {
-        context.note_on(
-            pod,
-            format!("Pod {} is Pending until its predecessor {} has terminated", pod.full_name(), old.name()),
-        );
+    if let Some(note) = expected_wait(context, pod, owner, waited, rollouts) {
+        context.note_on(pod, note);
         return None;
     }
 
     let why = "the pod stays Pending until a node has capacity for it or its scheduling constraints \
-     change";
+               change";
     if reason == "Unschedulable" {
         let title = format!("pod has been Pending (Unschedulable) {}", waited.lasted());
         let mut symptom = Symptom::new(pod, UNSCHEDULABLE, Outcome::Fail, owner, title)
@@ -71,13 +48,14 @@ pub(super) fn judge<'a>(
             .since(since)
             .because(why)
             .evidence(condition_evidence(pod, "PodScheduled", "reason", "absent"));
-        let failed = events::telling(context, pod, |event| event["reason"] == "FailedScheduling");
+        let failed = events::most_informative(context, pod, |event| event["reason"] == "FailedScheduling");
         symptom.evidence.extend(failed.map(events::evidence));
         return Some(symptom.command("describe pod", "").remedy(
             "compare the pod's resources.requests, nodeSelector, affinity and tolerations with the \
              nodes, or add a node",
         ));
     }
+
     let scheduler = pod["spec"]["schedulerName"].as_str().unwrap_or("default-scheduler");
     if !reason.is_empty() {
         // `SchedulerError`: scheduling failed for a reason other than capacity.
@@ -92,10 +70,12 @@ pub(super) fn judge<'a>(
                 .evidence(condition_evidence(pod, "PodScheduled", "reason", "absent"))
                 .command("describe pod", "")
                 .remedy(format!(
-                    "read the log of {scheduler}; if the error mentions a plugin or extender, read its log too"
+                    "read the log of {scheduler}; if the error mentions a plugin or extender, read its log \
+                     too"
                 )),
         );
     }
+
     let title = format!("pod has been Pending {}", waited.lasted());
     Some(
         Symptom::new(pod, NOT_SCHEDULED, Outcome::Fail, owner, title)
@@ -110,4 +90,32 @@ pub(super) fn judge<'a>(
             ))
             .command("describe pod", ""),
     )
+}
+
+/// Returns a note if there is a harmless reason why the pod is still Pending.
+fn expected_wait<'a>(
+    context: &CheckContext<'a>,
+    pod: &'a Value,
+    owner: &ObjectRef,
+    waited: Age,
+    rollouts: &OnceCell<Rollouts<'a>>,
+) -> Option<String> {
+    if pod["spec"]["priority"].int() < 0 {
+        return Some(format!(
+            "Pod {} is Pending, but its negative priority suggests a placeholder for spare capacity",
+            pod.full_name()
+        ));
+    }
+
+    let scaling = events::most_informative(context, pod, |event| event["reason"] == "TriggeredScaleUp");
+    let nominated = pod["status"]["nominatedNodeName"].str();
+    if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(context.duration(&NOT_READY_GRACE)) {
+        return Some(format!(
+            "Pod {} is Pending while a scale-up or preemption frees capacity for it",
+            pod.full_name()
+        ));
+    }
+
+    let old = rollouts.get_or_init(|| Rollouts::of(context)).predecessor(context, pod, owner)?;
+    Some(format!("Pod {} is Pending until its predecessor {} has terminated", pod.full_name(), old.name()))
 }

@@ -42,6 +42,7 @@ pub(super) fn judge<'a>(
     let job = pod.controller_of().filter(|controller| controller.kind == "Job")?;
     let job = context.view().get("jobs.batch", pod.namespace(), job.name);
     let declared = job.map(|job| job["spec"]["template"]["spec"]["containers"].items()).unwrap_or_default();
+
     // A container that the Job's template lacks was injected by a webhook.
     let is_sidecar = |container: &Container<'_>| {
         SIDECARS.contains(&container.name)
@@ -50,23 +51,27 @@ pub(super) fn judge<'a>(
     let regular = containers(pod).into_iter().filter(|container| container.role == ContainerRole::Main);
     let (mut sidecars, main): (Vec<_>, Vec<_>) = regular.partition(is_sidecar);
     sidecars.retain(Container::is_running);
+
     let end = |container: &Container<'a>| &container.status["state"]["terminated"];
     let has_ended = |container: &Container<'a>| {
         container.is_done(pod) || !end(container).is_null() && container.restart_policy(pod) == "Never"
     };
     let sidecar = sidecars.first().filter(|_| main.iter().all(has_ended))?;
     let last = main.iter().max_by_key(|container| end(container)["finishedAt"].as_time())?;
+
     let since = end(last)["finishedAt"].as_time();
     let ended = context.since(since);
     if ended.is_within(context.duration(&NOT_READY_GRACE)) {
         return None;
     }
+
     let names: Vec<&str> = sidecars.iter().map(|container| container.name).collect();
     let title = format!(
         "the Job cannot finish, because {} {} still running",
         quoted_names("sidecar container", &names),
         agreeing(names.len(), "is", "are")
     );
+
     // In an export of unknown age, the sidecar may be about to stop.
     let is_certain = ended.has_reached(context.duration(&NOT_READY_GRACE));
     let outcome = if is_certain { Outcome::Fail } else { Outcome::Warn };

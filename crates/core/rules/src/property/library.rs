@@ -74,7 +74,8 @@ pub static LIBRARY: &[Definition] = &[
                 name: "expression",
                 of: ParameterType::Expression,
                 default: "",
-                meaning: "The CEL expression that must be true. It can use `object`, and `owned`, the list of objects that `object` owns.",
+                meaning: "The CEL expression that must be true. It can use `object`, and `owned`, the list \
+                    of objects that `object` owns.",
             },
             NAMESPACE,
             NAME,
@@ -90,14 +91,16 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "one-daemon-pod-per-node",
-        summary: "a DaemonSet has at most one pod per node (two with maxSurge); finished and Terminating pods do not count by default",
+        summary: "a DaemonSet has at most one pod per node (two with maxSurge); finished and Terminating \
+            pods do not count by default",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME, COUNT_DELETING],
         make: |_, arguments| Box::new(rules::OneDaemonPodPerNode::new(arguments)),
     },
     Definition {
         name: "one-node-per-volume",
-        summary: "a ReadWriteOnce volume is never attached to a second node while the first node may still write to the volume",
+        summary: "a ReadWriteOnce volume is never attached to a second node while the first node may still \
+            write to the volume",
         kind: KindName::Always,
         parameters: &[NAME],
         make: |_, arguments| Box::new(rules::OneNodePerVolume::new(arguments)),
@@ -111,7 +114,8 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "pod-count",
-        summary: "the number of pods stays between `atLeast` and `atMost`; finished and Terminating pods do not count by default",
+        summary: "the number of pods stays between `atLeast` and `atMost`; finished and Terminating pods do \
+            not count by default",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -189,7 +193,8 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "replicaset-pods-bounded",
-        summary: "a ReplicaSet has at most `spec.replicas` active pods; one extra pod is allowed for each create request whose result is unknown",
+        summary: "a ReplicaSet has at most `spec.replicas` active pods; one extra pod is allowed for each \
+            create request whose result is unknown",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -206,7 +211,8 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "silent-nodes-have-old-leases",
-        summary: "a node is marked NotReady (Ready=Unknown) only if its Lease has not been renewed for the grace period",
+        summary: "a node is marked NotReady (Ready=Unknown) only if its Lease has not been renewed for the \
+            grace period",
         kind: KindName::Always,
         parameters: &[
             NAME,
@@ -221,7 +227,8 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "writes-per-change-bounded",
-        summary: "each change to a workload causes a limited number of API writes by controllers: at most `factor` per replica, plus `base`",
+        summary: "each change to a workload causes a limited number of API writes by controllers: at most \
+            `factor` per replica, plus `base`",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,

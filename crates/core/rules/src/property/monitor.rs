@@ -95,7 +95,7 @@ impl Monitor {
     }
 
     pub fn commit(&mut self, commit: &Commit<'_>) {
-        self.end_silence(commit.at, commit.now);
+        self.run_overdue(commit.at, commit.now);
         let after = View::new(commit.after.clone(), commit.now);
         let moment = EvaluationPoint { at: commit.at, view: &after };
         for tracked in &mut self.tracked {
@@ -112,7 +112,7 @@ impl Monitor {
     }
 
     /// Lets periodic rules see a state that has lasted without commits, which would have triggered them.
-    fn end_silence(&mut self, at: Duration, now: Time) {
+    fn run_overdue(&mut self, at: Duration, now: Time) {
         let pause = at.saturating_sub(std::mem::replace(&mut self.last_at, at));
         let Some(last) = self.last.as_ref().filter(|_| pause > PAUSE_MAX) else { return };
         let view = View::new(last.snapshot().clone(), now);
@@ -122,7 +122,7 @@ impl Monitor {
             self.tracked.iter_mut().filter(|tracked| tracked.deadline().is_none_or(|deadline| deadline >= at))
         {
             let mut touched = AffectedSubjects::default();
-            tracked.property.rule_mut().end_silence(&moment, &mut touched);
+            tracked.property.rule_mut().run_overdue(&moment, &mut touched);
             tracked.judge(touched.into_sorted(), &moment);
         }
     }
@@ -151,7 +151,7 @@ impl Monitor {
 
     /// Evaluates time-dependent rules, and every `eventually` whose deadline has passed.
     pub fn pass_time(&mut self, at: Duration, view: &View) {
-        self.end_silence(at, view.now());
+        self.run_overdue(at, view.now());
         for tracked in &mut self.tracked {
             tracked.pass_time(&EvaluationPoint { at, view });
         }

@@ -168,7 +168,7 @@ pub trait Judge {
 
     /// Runs a periodic rule that is overdue because nothing was committed, as in a cluster whose nodes rest. Adds the
     /// affected subjects.
-    fn end_silence(&mut self, _moment: &EvaluationPoint<'_>, _touched: &mut AffectedSubjects) {}
+    fn run_overdue(&mut self, _moment: &EvaluationPoint<'_>, _touched: &mut AffectedSubjects) {}
 
     /// Brings a rule that runs periodically up to date, because a result is due. Adds the affected subjects.
     fn catch_up(&mut self, _moment: &EvaluationPoint<'_>, _touched: &mut AffectedSubjects) {}

@@ -36,29 +36,35 @@ pub(super) fn judge<'a>(
     let with_address = ingresses.iter().filter(|ingress| has_address(ingress));
     let addressed: BTreeSet<&str> =
         with_address.map(|ingress| class::name(context.view(), ingress)).collect();
+
     // A manifest has no address yet.
     for &ingress in ingresses.iter().filter(|ingress| !has_address(ingress) && !ingress.uid().is_empty()) {
         let age = context.age(ingress);
         if age.is_within(context.duration(&ADDRESS_GRACE)) {
             continue;
         }
+
         let name = class::name(context.view(), ingress);
         let is_cloud = match context.view().get("ingressclasses.networking.k8s.io", "", name) {
             Some(class) => CLOUD_CONTROLLERS.contains(&class["spec"]["controller"].str()),
             None => ingress["spec"]["ingressClassName"].is_null() && CLOUD_CLASSES.contains(&name),
         };
+
         let is_warning = |event: &Value| events::is_warning(event) && event["reason"] != CERT_MANAGER;
         let is_failure = |event: &Value| is_warning(event) && FAILURES.contains(&event["reason"].str());
-        let failure = events::telling(context, ingress, is_failure);
+        let failure = events::most_informative(context, ingress, is_failure);
+        // Some controllers never publish an address. Report only if this one is expected to, or has failed.
         if failure.is_none() && !is_cloud && !addressed.contains(name) {
             continue;
         }
-        let event = failure.or_else(|| events::telling(context, ingress, is_warning));
+
+        let event = failure.or_else(|| events::most_informative(context, ingress, is_warning));
         let detail = match event {
-            Some(event) => format!(" ({}): {}", event["reason"].str(), cause(events::said(event))),
+            Some(event) => format!(" ({}): {}", event["reason"].str(), cause(events::message(event))),
             None if is_cloud => String::new(),
             None => ", although other Ingresses of its class have one".to_owned(),
         };
+
         // Without an event the controller may only be slow, or absent from a copy of the cluster.
         let outcome = if event.is_some() { Outcome::Fail } else { Outcome::Warn };
         let title = format!("the Ingress was created {} and has no address{detail}", age.ago());

@@ -60,9 +60,13 @@ pub(super) fn judge<'a>(
         let (name, port, field) = service_of(route.backend);
         if port["name"] == ANNOTATED {
             let ingress = route.ingress.full_name();
-            context.note_on(route.ingress, format!(
-                "Ingress {ingress}: backend {name:?} is a load balancer action defined in an annotation, so it needs no Service"
-            ));
+            context.note_on(
+                route.ingress,
+                format!(
+                    "Ingress {ingress}: backend {name:?} is a load balancer action defined in an \
+                     annotation, so it needs no Service"
+                ),
+            );
             return;
         }
         let port_text = port["name"].as_str().map_or_else(|| port["number"].int().to_string(), str::to_owned);
@@ -103,13 +107,13 @@ fn resource_backend(
     let kind = backend["kind"].str();
     let name = backend["name"].str();
     let resource = resource_of(context, group, kind);
-    let so = || format!("cannot check that backend {kind} {namespace}/{name} exists");
+    let consequence = || format!("cannot check that backend {kind} {namespace}/{name} exists");
     let text = resource.to_string();
-    if !matches!(context.get(&text, namespace, name, so), Lookup::Absent) {
+    if !matches!(context.get(&text, namespace, name, consequence), Lookup::Absent) {
         return None;
     }
     // If the input has no object of a custom kind, the kind may not have been exported.
-    if context.view().count(&*text) == 0 && !context.knows(DEFINITIONS, "", so) {
+    if context.view().count(&*text) == 0 && !context.knows(DEFINITIONS, "", consequence) {
         return None;
     }
     let object = ObjectRef::new("", kind, namespace, name);

@@ -27,11 +27,11 @@ pub(super) fn judge<'a>(
     ingress: &'a Value,
     problems: &mut RouteProblems<'a>,
 ) {
-    let so = || format!("cannot check the IngressClass of Ingress {}", ingress.full_name());
+    let consequence = || format!("cannot check the IngressClass of Ingress {}", ingress.full_name());
     let route = "all routes".to_owned();
     let Some(name) = ingress["spec"]["ingressClassName"].as_str() else {
         if ingress.annotation(ANNOTATION).is_none()
-            && context.knows("ingressclasses.networking.k8s.io", "", so)
+            && context.knows("ingressclasses.networking.k8s.io", "", consequence)
             && default(context.view()).is_none()
         {
             let evidence =
@@ -40,14 +40,17 @@ pub(super) fn judge<'a>(
         }
         return;
     };
-    if matches!(context.get("ingressclasses.networking.k8s.io", "", name, so), Lookup::Absent) {
+    if matches!(context.get("ingressclasses.networking.k8s.io", "", name, consequence), Lookup::Absent) {
         let class = ObjectRef::new("networking.k8s.io/v1", "IngressClass", "", name);
         let title = format!("IngressClass {name:?} not found");
         let problem = RouteProblem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(class.clone()))
             .because("no ingress controller handles this Ingress, so none of its routes is served")
             .remedy("kubectl get ingressclasses")
-            .remedy("set spec.ingressClassName to an existing IngressClass, or install the ingress controller for this one")
+            .remedy(
+                "set spec.ingressClassName to an existing IngressClass, or install the ingress controller \
+                 for this one",
+            )
             .behind(class);
         let evidence = Evidence::new("/spec/ingressClassName", name);
         problems.add(problem, AffectedRoute { ingress, route, evidence });

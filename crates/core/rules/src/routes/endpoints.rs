@@ -54,9 +54,9 @@ pub(crate) fn behind(context: &mut CheckContext<'_>, service: &Value, port: &str
     if let Some(endpoints) = view.get("endpoints", namespace, name) {
         return Some(of_endpoints(endpoints, port));
     }
-    let so = || format!("whether Service {namespace}/{name} has endpoints is unknown");
+    let consequence = || format!("whether Service {namespace}/{name} has endpoints is unknown");
     context
-        .knows("endpointslices.discovery.k8s.io", namespace, so)
+        .knows("endpointslices.discovery.k8s.io", namespace, consequence)
         .then_some(EndpointState::Nothing { changed: None })
 }
 

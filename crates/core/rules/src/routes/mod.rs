@@ -29,7 +29,8 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/services-networking/ingress",
     layer: Layer::Networking,
     stages: &[Stage::Dependency, Stage::PostUpgrade],
-    description: "every Ingress path has a ready backend, and the TLS certificates of Ingresses and Gateways are valid",
+    description: "every Ingress path has a ready backend, and the TLS certificates of Ingresses and \
+        Gateways are valid",
     parameters: &[ADDRESS_GRACE, ENDPOINT_GRACE, ISSUE_GRACE, EXPIRY_WARN],
     reads: &with_templates![
         "ingresses.networking.k8s.io",
@@ -80,7 +81,8 @@ const ENDPOINT_GRACE: Parameter = Parameter::duration(
 const ISSUE_GRACE: Parameter = Parameter::duration(
     "issue-grace",
     "10m",
-    "how long a new Ingress may wait for cert-manager to create its Secret before the warning becomes a failure",
+    "how long a new Ingress may wait for cert-manager to create its Secret before the warning becomes a \
+     failure",
 );
 const EXPIRY_WARN: Parameter = Parameter::duration(
     "expiry-warn",

@@ -7,8 +7,10 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
+use crate::age::created_at;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{listed, plural};
+use crate::property::is_ready;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 /// A cache of results, because many routes share a Service.
@@ -42,8 +44,8 @@ fn judge(
     name: &str,
     wanted: &Value,
 ) -> Option<RouteProblem> {
-    let so = || format!("cannot check that Service {namespace}/{name} exists");
-    let service = match context.get("services", namespace, name, so) {
+    let consequence = || format!("cannot check that Service {namespace}/{name} exists");
+    let service = match context.get("services", namespace, name, consequence) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(missing(namespace, name)),
         Lookup::Found(service) => service,
@@ -104,11 +106,11 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
             );
             return None;
         }
-        let so = || {
+        let consequence = || {
             format!("cannot check that {target}, the externalName of Service {}, exists", service.full_name())
         };
-        return match context.get("services", namespace, name, so) {
-            Lookup::Absent => Some(leads_nowhere(service, target, name, namespace)),
+        return match context.get("services", namespace, name, consequence) {
+            Lookup::Absent => Some(external_target_missing(service, target, name, namespace)),
             _ => None,
         };
     }
@@ -129,7 +131,7 @@ fn inside(target: &str) -> Option<(&str, &str)> {
     target.split_once('.').filter(|(_, namespace)| !namespace.contains('.'))
 }
 
-fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> RouteProblem {
+fn external_target_missing(service: &Value, target: &str, name: &str, namespace: &str) -> RouteProblem {
     let object = ObjectRef::of(service);
     let missing = ObjectRef::new("v1", "Service", namespace, name);
     let title =
@@ -145,7 +147,7 @@ fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> 
 
 fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProblem {
     let object = ObjectRef::of(service);
-    let asked = wanted["name"]
+    let port_name = wanted["name"]
         .as_str()
         .map_or_else(|| wanted["number"].int().to_string(), |name| format!("named {name}"));
     let has: Vec<String> = ports
@@ -156,9 +158,9 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProble
         })
         .collect();
     let has = if has.is_empty() { "none".to_owned() } else { listed(&has) };
-    let title = format!("Service {:?} has no port {asked} (available ports: {has})", object.name);
-    RouteProblem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {asked}"), title)
-        .evidence(Evidence::new("/spec/ports", has).expected(format!("port {asked}")).on(object.clone()))
+    let title = format!("Service {:?} has no port {port_name} (available ports: {has})", object.name);
+    RouteProblem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {port_name}"), title)
+        .evidence(Evidence::new("/spec/ports", has).expected(format!("port {port_name}")).on(object.clone()))
         .because("the ingress controller cannot configure this route, so requests to it fail")
         .remedy(command(&object, "describe"))
         .remedy("correct backend.service.port in the Ingress, or add the port to spec.ports of the Service")
@@ -256,6 +258,7 @@ fn without_endpoints(
             .remedy(command(&object, "describe"))
             .behind(object.clone())
     };
+
     if selector.is_empty() {
         let title = format!("Service {:?} has no selector and no endpoints", object.name);
         return Some(
@@ -263,9 +266,10 @@ fn without_endpoints(
                 .remedy("set spec.selector in the Service, or create an EndpointSlice for it"),
         );
     }
+
     let selector = Selector::from_map(selector);
-    let so = || format!("cannot determine why {object} has no ready endpoints");
-    if !context.knows("pods", namespace, so) {
+    let consequence = || format!("cannot determine why {object} has no ready endpoints");
+    if !context.knows("pods", namespace, consequence) {
         return None;
     }
     let mut pods = context.indexes().pods(namespace, &selector);
@@ -273,9 +277,9 @@ fn without_endpoints(
     if pods.is_empty() {
         return without_pods(context, service, &selector, changed, no_endpoints);
     }
-    let (going, staying): (Vec<&Value>, Vec<&Value>) = pods.into_iter().partition(|pod| pod.is_deleting());
-    let (ready, unready): (Vec<&Value>, Vec<&Value>) =
-        staying.iter().partition(|pod| pod.condition("Ready")["status"] == "True");
+
+    let (terminating, live): (Vec<&Value>, Vec<&Value>) = pods.into_iter().partition(|pod| pod.is_deleting());
+    let (ready, unready): (Vec<&Value>, Vec<&Value>) = live.iter().partition(|pod| is_ready(pod));
     let name = &object.name;
     let (since, pods, title) = if !ready.is_empty() {
         let since =
@@ -288,22 +292,25 @@ fn without_endpoints(
         let count = plural(unready.len() as u64, "pod");
         (since, unready, format!("Service {name:?} has no ready endpoints: {count} not Ready"))
     } else {
-        let since = going.iter().filter_map(|pod| pod["metadata"]["deletionTimestamp"].as_time()).max();
-        let count = plural(going.len() as u64, "pod");
-        (since, going, format!("Service {name:?} has no ready endpoints: {count} Terminating"))
+        let since = terminating.iter().filter_map(|pod| pod["metadata"]["deletionTimestamp"].as_time()).max();
+        let count = plural(terminating.len() as u64, "pod");
+        (since, terminating, format!("Service {name:?} has no ready endpoints: {count} Terminating"))
     };
+
     let since = since.max(changed);
-    let unanswered = context.since(since);
-    let is_settling = unanswered.is_within(context.duration(&ENDPOINT_GRACE));
-    let for_long = since.map_or(String::new(), |_| format!(" {}", unanswered.lasted()));
+    let outage = context.since(since);
+    let is_settling = outage.is_within(context.duration(&ENDPOINT_GRACE));
+    let duration = since.map_or(String::new(), |_| format!(" {}", outage.lasted()));
     let outcome = if is_settling { Outcome::Warn } else { Outcome::Fail };
-    let mut problem = no_endpoints(outcome, format!("{title}{for_long}"));
+
+    let mut problem = no_endpoints(outcome, format!("{title}{duration}"));
     for pod in pods.iter().take(3) {
         problem = problem.evidence(readiness(pod));
     }
-    if pods.iter().any(|pod| !pod.is_deleting() && pod.condition("Ready")["status"] == "True") {
+    if pods.iter().any(|pod| !pod.is_deleting() && is_ready(pod)) {
         problem = problem.remedy(
-            "the pods are Ready, so check the log of kube-controller-manager for errors of the EndpointSlice controller",
+            "the pods are Ready, so check the log of kube-controller-manager for errors of the \
+             EndpointSlice controller",
         );
     }
     Some(problem)
@@ -325,7 +332,7 @@ fn readiness(pod: &Value) -> Evidence {
 fn unready_since(pod: &Value) -> Option<Time> {
     let ready = pod.condition("Ready");
     let changed = ready["lastTransitionTime"].as_time().filter(|_| ready["status"] != "True");
-    changed.max(pod["metadata"]["creationTimestamp"].as_time())
+    changed.max(created_at(pod))
 }
 
 /// Checks a Service without pods. That is intended if all selected workloads are scaled to zero.
@@ -339,50 +346,60 @@ fn without_pods(
     let namespace = service.namespace();
     let name = service.name();
     let templates = context.indexes().templates(namespace, selector);
-    let so = || format!("cannot check whether the workload of Service {namespace}/{name} is scaled to zero");
-    if templates.is_empty() && WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {
+    let consequence =
+        || format!("cannot check whether the workload of Service {namespace}/{name} is scaled to zero");
+    if templates.is_empty()
+        && WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, consequence))
+    {
         return None;
     }
+
     let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]))
         .expected("matching pods")
         .on(ObjectRef::of(service));
+
     if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != DesiredState::Pods))
     {
-        let workload = ObjectRef::of(first.workload);
-        let title = format!("Service {name:?} has no endpoints because {workload} {}", first.wants.words());
-        let service = ObjectRef::of(service);
-        return Some(
-            RouteProblem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
-                .evidence(evidence)
-                .evidence(wants_nothing(first.workload, first.wants).on(workload.clone()))
-                .because("this may be intentional, but requests to this route fail")
-                .remedy(match first.wants {
-                    DesiredState::Nothing => format!(
-                        "kubectl -n {} scale {}/{} --replicas=1",
-                        redact::shell_word(namespace),
-                        redact::shell_word(&workload.kind.to_lowercase()),
-                        redact::name_argument(&workload.name)
-                    ),
-                    _ => format!(
-                        "kubectl -n {} describe {} {}",
-                        redact::shell_word(namespace),
-                        redact::shell_word(&workload.kind.to_lowercase()),
-                        redact::name_argument(&workload.name)
-                    ),
-                })
-                .remedy("or remove the route from the Ingress while the workload has no pods")
-                .behind(service)
-                .behind(workload),
-        );
+        return Some(scaled_to_zero(service, first.workload, first.wants, evidence));
     }
-    let since = changed.max(service["metadata"]["creationTimestamp"].as_time());
+
+    let since = changed.max(created_at(service));
     let is_settling = context.since(since).is_within(context.duration(&ENDPOINT_GRACE));
-    let why = match templates.iter().find(|template| template.wants == DesiredState::Pods) {
+    let reason = match templates.iter().find(|template| template.wants == DesiredState::Pods) {
         Some(template) => format!("{} has no pods", ObjectRef::of(template.workload)),
         None => "its selector matches no pods or workloads".to_owned(),
     };
-    let title = format!("Service {name:?} has no ready endpoints: {why}");
+    let title = format!("Service {name:?} has no ready endpoints: {reason}");
     Some(no_endpoints(if is_settling { Outcome::Warn } else { Outcome::Fail }, title).evidence(evidence))
+}
+
+fn scaled_to_zero(
+    service: &Value,
+    workload: &Value,
+    wants: DesiredState,
+    evidence: Evidence,
+) -> RouteProblem {
+    let workload_ref = ObjectRef::of(workload);
+    let title =
+        format!("Service {:?} has no endpoints because {workload_ref} {}", service.name(), wants.words());
+
+    let namespace = redact::shell_word(service.namespace());
+    let kind = redact::shell_word(&workload_ref.kind.to_lowercase());
+    let name = redact::name_argument(&workload_ref.name);
+    let remedy = match wants {
+        DesiredState::Nothing => format!("kubectl -n {namespace} scale {kind}/{name} --replicas=1"),
+        _ => format!("kubectl -n {namespace} describe {kind} {name}"),
+    };
+
+    let service = ObjectRef::of(service);
+    RouteProblem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
+        .evidence(evidence)
+        .evidence(wants_nothing(workload, wants).on(workload_ref.clone()))
+        .because("this may be intentional, but requests to this route fail")
+        .remedy(remedy)
+        .remedy("or remove the route from the Ingress while the workload has no pods")
+        .behind(service)
+        .behind(workload_ref)
 }
 
 /// Returns the field that says that a workload desires no pods.

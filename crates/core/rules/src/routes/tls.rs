@@ -30,6 +30,22 @@ pub(super) fn judge<'a>(
     ingresses: &[&'a Value],
     problems: &mut RouteProblems<'a>,
 ) {
+    for ((namespace, secret), uses) in secret_uses(context, ingresses) {
+        let Some(problem) = of_secret(context, namespace, secret, &uses) else { continue };
+        for usage in uses {
+            let hosts = if usage.hosts.is_empty() { "all hosts".to_owned() } else { listed(&usage.hosts) };
+            let evidence = Evidence::new(usage.pointer, secret);
+            let place = AffectedRoute { ingress: usage.at, route: format!("TLS for {hosts}"), evidence };
+            problems.add(problem.clone(), place);
+        }
+    }
+}
+
+/// Groups the TLS references of Ingresses and Gateways by the namespace and name of their Secret.
+fn secret_uses<'a>(
+    context: &CheckContext<'a>,
+    ingresses: &[&'a Value],
+) -> BTreeMap<(&'a str, &'a str), Vec<SecretUse<'a>>> {
     let mut uses: BTreeMap<(&str, &str), Vec<SecretUse<'a>>> = BTreeMap::new();
     for ingress in ingresses {
         for (index, tls) in ingress["spec"]["tls"].items().iter().enumerate() {
@@ -46,6 +62,7 @@ pub(super) fn judge<'a>(
             }
         }
     }
+
     for gateway in context.view().list(GATEWAYS).filter(|gateway| !gateway.is_deleting()) {
         for (index, listener) in gateway["spec"]["listeners"].items().iter().enumerate() {
             let references = listener["tls"]["certificateRefs"].items().iter().enumerate();
@@ -60,16 +77,8 @@ pub(super) fn judge<'a>(
             }
         }
     }
-    for ((namespace, secret), uses) in uses {
-        let Some(problem) = of_secret(context, namespace, secret, &uses) else { continue };
-        for of_route in uses {
-            let hosts =
-                if of_route.hosts.is_empty() { "all hosts".to_owned() } else { listed(&of_route.hosts) };
-            let evidence = Evidence::new(of_route.pointer, secret);
-            let place = AffectedRoute { ingress: of_route.at, route: format!("TLS for {hosts}"), evidence };
-            problems.add(problem.clone(), place);
-        }
-    }
+
+    uses
 }
 
 fn of_secret(
@@ -78,12 +87,13 @@ fn of_secret(
     name: &str,
     uses: &[SecretUse<'_>],
 ) -> Option<RouteProblem> {
-    let so = || format!("cannot check the certificate in Secret {namespace}/{name}");
-    let secret = match context.get("secrets", namespace, name, so) {
+    let consequence = || format!("cannot check the certificate in Secret {namespace}/{name}");
+    let secret = match context.get("secrets", namespace, name, consequence) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(missing(context, namespace, name, uses)),
         Lookup::Found(secret) => secret,
     };
+
     let object = ObjectRef::of(secret);
     let problem = |code, outcome, title: String| {
         RouteProblem::new(code, outcome, object.to_string(), title)
@@ -93,9 +103,18 @@ fn of_secret(
     let invalid = |title: String, evidence: Evidence| {
         problem(Code::ROUTE_TLS_INVALID, Outcome::Fail, title)
             .evidence(evidence.on(object.clone()))
-            .remedy(format!("kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 -noout -text", redact::shell_word(namespace), redact::name_argument(name)))
-            .remedy("store a PEM certificate in tls.crt and its private key in tls.key, or let an issuer such as cert-manager create the Secret")
+            .remedy(format!(
+                "kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 \
+                 -noout -text",
+                redact::shell_word(namespace),
+                redact::name_argument(name)
+            ))
+            .remedy(
+                "store a PEM certificate in tls.crt and its private key in tls.key, or let an issuer such \
+                 as cert-manager create the Secret",
+            )
     };
+
     for key in [CERTIFICATE, KEY] {
         if content(secret, key) == SecretValue::Absent {
             let evidence = Evidence::new(format!("/data/{key}"), "absent").expected("PEM");
@@ -104,14 +123,20 @@ fn of_secret(
             return Some(invalid(format!("Secret {name:?} has no {key}{kind}"), evidence));
         }
     }
+
     let crt = content(secret, CERTIFICATE);
     let key = content(secret, KEY);
+    // Some redaction tools replace every value with the same placeholder.
     if crt.is_masked()
         || matches!((&crt, &key), (SecretValue::Text(a), SecretValue::Text(b)) if a == b && !a.is_empty())
     {
-        context.error(format!("the data of Secret {namespace}/{name} is redacted in the input; {}", so()));
+        context.error(format!(
+            "the data of Secret {namespace}/{name} is redacted in the input; {}",
+            consequence()
+        ));
         return None;
     }
+
     let text = match &crt {
         SecretValue::Text(text) => text.as_str(),
         _ => {
@@ -134,10 +159,12 @@ fn of_secret(
             return Some(invalid(format!("the certificate in Secret {name:?} cannot be parsed"), evidence));
         }
     };
+
     if !key.is_masked() && !key.is_private_key() {
         let evidence = Evidence::new(format!("/data/{KEY}"), "no PRIVATE KEY block").expected("PEM");
         return Some(invalid(format!("tls.key in Secret {name:?} is not a PEM private key"), evidence));
     }
+
     of_certificate(context, &certificate, uses, &object, problem)
         .or_else(|| of_type(&object, secret, problem))
 }
@@ -155,7 +182,9 @@ fn of_certificate(
     let from = certificate.not_before;
     let until = certificate.not_after;
     let validity = Evidence::new("/data/tls.crt", format!("valid {from} to {until}")).on(secret.clone());
-    let renew = "renew the certificate; if cert-manager manages it, check the status of its Certificate and Order objects";
+    let renew = "renew the certificate; if cert-manager manages it, check the status of its Certificate and \
+        Order objects";
+
     if latest >= until {
         let title = format!("the certificate in Secret {name:?} expired {}", context.since(until).ago());
         return Some(
@@ -164,6 +193,7 @@ fn of_certificate(
                 .remedy(renew),
         );
     }
+
     // A certificate that starts after the dump's newest timestamp was renewed in place, which leaves no other
     // trace.
     if latest < from {
@@ -174,13 +204,14 @@ fn of_certificate(
                 .remedy("check that the clocks of the issuer and the cluster are correct"),
         );
     }
+
     if let Some(names) = &certificate.names {
-        let hosts = uses.iter().flat_map(|of_route| &of_route.hosts);
+        let hosts = uses.iter().flat_map(|usage| &usage.hosts);
         let uncovered: Vec<&str> = hosts.copied().filter(|host| !certificate::covers(names, host)).collect();
         if !uncovered.is_empty() {
-            let held = if names.is_empty() { "no DNS name".to_owned() } else { listed(names) };
+            let covered = if names.is_empty() { "no DNS name".to_owned() } else { listed(names) };
             let title = format!("the certificate in Secret {name:?} is not valid for {}", listed(&uncovered));
-            let evidence = Evidence::new("/data/tls.crt", format!("valid for {held}"))
+            let evidence = Evidence::new("/data/tls.crt", format!("valid for {covered}"))
                 .expected(listed(&uncovered))
                 .on(secret.clone());
             return Some(
@@ -190,6 +221,7 @@ fn of_certificate(
             );
         }
     }
+
     // The warning period is shorter for short-lived certificates.
     let left = until.since(latest);
     let third = until.since(from) / 3;
@@ -210,7 +242,10 @@ fn of_type(
         let title = format!("Secret {:?} has type {kind}, not kubernetes.io/tls", secret.name());
         problem(Code::ROUTE_TLS_TYPE, Outcome::Warn, title)
             .evidence(Evidence::new("/type", kind).expected("kubernetes.io/tls").on(object.clone()))
-            .because("some ingress controllers reject other types, and the API server does not check that tls.crt and tls.key are present")
+            .because(
+                "some ingress controllers reject other types, and the API server does not check that \
+                 tls.crt and tls.key are present",
+            )
             .remedy("recreate the Secret with type kubernetes.io/tls (the type field is immutable)")
     })
 }

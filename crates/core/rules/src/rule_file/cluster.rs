@@ -31,12 +31,12 @@ pub(crate) enum Gap<'a> {
 }
 
 impl<'a> Gap<'a> {
-    /// Returns the gaps of a resource in the namespaces that `is_meant` selects. If discovery failed for its API group,
-    /// that is a gap too.
+    /// Returns the gaps of a resource in the namespaces that `is_relevant` selects. If discovery failed for
+    /// its API group, that is a gap too.
     pub(super) fn all_of(
         view: &'a View,
         resource: &GroupResource,
-        is_meant: impl Fn(&Unread) -> bool,
+        is_relevant: impl Fn(&Unread) -> bool,
     ) -> impl Iterator<Item = Self> {
         let is_of_resource = move |unread: &&Unread| {
             let is_whole_group = &*unread.resource.resource == "*"
@@ -44,7 +44,7 @@ impl<'a> Gap<'a> {
                     || &*unread.resource.group == "*" && !resource.group.is_empty());
             unread.resource == *resource || is_whole_group && view.count(resource) == 0
         };
-        let unread = view.unread().iter().filter(is_of_resource).filter(move |unread| is_meant(unread));
+        let unread = view.unread().iter().filter(is_of_resource).filter(move |unread| is_relevant(unread));
         unread.map(|unread| {
             if unread.is_not_given { Self::NotGiven(unread.resource.clone()) } else { Self::Failed(unread) }
         })
@@ -118,8 +118,8 @@ impl<'a, 'i> Cluster<'a, 'i> {
             gaps.insert(Gap::OtherNamespaces(kind.resource.clone()));
         }
         if !kind.is_complete {
-            let is_meant = |unread: &Unread| namespace.is_empty() || unread.concerns(namespace);
-            gaps.extend(Gap::all_of(self.view, &kind.resource, is_meant));
+            let is_relevant = |unread: &Unread| namespace.is_empty() || unread.concerns(namespace);
+            gaps.extend(Gap::all_of(self.view, &kind.resource, is_relevant));
         }
     }
 
@@ -154,7 +154,8 @@ impl<'a, 'i> Cluster<'a, 'i> {
         self.require_complete(self.related(EVENT), object.namespace());
         let named = self.indexes.events_naming(object);
         self.cost.update(|cost| cost + named.len() as u64);
-        let is_about = |event: &&Value| is_same_uid(events::about_whom(event)["uid"].str(), object.uid());
+        let is_about =
+            |event: &&Value| is_same_uid(events::involved_object(event)["uid"].str(), object.uid());
         named.iter().copied().filter(is_about).collect()
     }
 

@@ -12,7 +12,7 @@ use super::cluster::{Cluster, Gap};
 use super::expression::{Expression, Template};
 use super::functions::{Evaluator, namespace_of, time_of, wrong_type};
 use super::{FileRule, Grace};
-use crate::age::Age;
+use crate::age::{Age, created_at};
 use crate::format::{cause, listed, plural, span};
 use crate::indexes::ViewIndexes;
 use crate::waivers::matches;
@@ -61,13 +61,15 @@ impl FileRule {
     ) {
         let resources: BTreeSet<GroupResource> =
             self.kinds.iter().flat_map(|kind| kind.resources_in(view)).collect();
-        let is_meant =
+        let is_covered =
             |unread: &Unread| unread.namespace.as_deref().is_none_or(|namespace| self.covers(namespace));
-        result.gaps.extend(resources.iter().flat_map(|resource| Gap::all_of(view, resource, is_meant)));
+        result.gaps.extend(resources.iter().flat_map(|resource| Gap::all_of(view, resource, is_covered)));
+
         let cluster = Cluster::new(view, indexes, &self.related);
         let mut budget = RULE_COST_MAX;
         let mut failures = 0;
         let mut first_failure = None;
+
         for resource in resources {
             let mut checked = 0;
             for object in view.list(&resource).filter(|object| self.selects(object)) {
@@ -83,12 +85,15 @@ impl FileRule {
                     Ok(_) => None,
                     Err(failure) => Some(failure),
                 };
+
                 // With a gap, the gap is the likely cause of the failure, and it is reported.
                 if let Some(failure) = failure.filter(|_| gaps.is_empty()) {
                     failures += 1;
                     first_failure.get_or_insert((ObjectRef::of(object), failure));
                 }
                 result.gaps.extend(gaps);
+
+                // Each object adds to the budget, so that the limit grows with the cluster.
                 let Some(left) = (budget + OBJECT_COST_MAX).checked_sub(evaluator.cost()) else {
                     return result.errors.push(format!(
                         "{} was stopped at {}, because it exceeded the cost limit; use a selector or `when` so that the \
@@ -99,10 +104,12 @@ impl FileRule {
                 };
                 budget = left;
             }
+
             result.judged += checked;
             let known = result.checked.entry(resource).or_default();
             *known = checked.max(*known);
         }
+
         result
             .errors
             .extend(first_failure.map(|(object, failure)| self.error(&object, failures - 1, &failure)));
@@ -177,16 +184,19 @@ impl FileRule {
                 value.and_then(|value| value.as_bool().ok_or_else(|| wrong_type("true or false", &value)));
             holds.map_err(|error| Failure(field, error))
         };
+
         if !self.when.as_ref().map_or(Ok(true), |when| holds("when", when))? {
             return Ok(Judgement::Exempt);
         }
         if holds("require", &self.require)? {
             return Ok(Judgement::Satisfied);
         }
+
         // Violations are rare, so a second evaluation is cheaper than recording every evaluation.
         evaluator.start_recording();
         holds("require", &self.require)?;
         let reads = evaluator.stop_recording();
+
         let grace = match self.grace {
             Grace::None => Duration::ZERO,
             Grace::Default => default_grace,
@@ -194,7 +204,7 @@ impl FileRule {
         };
         let since = match &self.since {
             Some(since) => evaluator.evaluate(since).and_then(|since| time_of(&since)),
-            None => Ok(reads.transition.or_else(|| object["metadata"]["creationTimestamp"].as_time())),
+            None => Ok(reads.transition.or_else(|| created_at(object))),
         };
         if Age::of(view, since.map_err(|error| Failure("since", error))?).is_within(grace) {
             return Ok(Judgement::Satisfied);
@@ -213,6 +223,7 @@ impl FileRule {
             }
             text + &template.rest
         };
+
         let title = fill("message", &self.message, cause);
         // A message such as `failed: {{ reason }}` may have an empty value at its end.
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(':').to_owned();
@@ -238,7 +249,8 @@ impl RuleResult<'_> {
             return self.findings.push(finding);
         }
         finding.title = format!("{} (the input may lack some {})", finding.title, listed(&not_given));
-        (finding.outcome, finding.impact) = (Outcome::Warn, None);
+        finding.outcome = Outcome::Warn;
+        finding.impact = None;
         self.uncertain.push(finding);
     }
 }

@@ -66,7 +66,8 @@ impl<'t> Compiler<'t> {
             && name.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_');
         if !is_identifier || cel::is_reserved(name) || BUILT_IN_VARIABLES.contains(&name) {
             let message = format!(
-                "{name:?} cannot be the name of a variable; use letters and digits, and no reserved word such as `object`"
+                "{name:?} cannot be the name of a variable; use letters and digits, and no reserved word \
+                 such as `object`"
             );
             return Err(node.document.key_error(&node.pointer, message));
         }
@@ -147,7 +148,7 @@ impl<'t> Compiler<'t> {
         for call in program.calls_of(&FUNCTIONS) {
             let error = |message| self.error_at(node, offset + call.at, message);
             if let ("field", Some(path)) = (call.function, call.literal) {
-                path::parse(path).map_err(|why| error(why.to_string()))?;
+                path::parse(path).map_err(|cause| error(cause.to_string()))?;
             }
 
             let names = kinds_read_by(&call).ok_or_else(|| {
@@ -155,7 +156,7 @@ impl<'t> Compiler<'t> {
             })?;
             let mut kinds = Vec::new();
             for name in names {
-                let kind = KindName::parse(name).map_err(|why| error(why.to_string()))?;
+                let kind = KindName::parse(name).map_err(|cause| error(cause.to_string()))?;
                 if kind.is_wildcard() {
                     return Err(error(format!("{}() needs one kind, not {name:?}", call.function)));
                 }
@@ -169,7 +170,7 @@ impl<'t> Compiler<'t> {
 
         let origin = self.tracer.trace(program.syntax());
         for (at, field) in std::mem::take(&mut self.tracer.uses) {
-            field.check(|_| None).map_err(|why| self.error_at(node, offset + at, why.to_string()))?;
+            field.check(|_| None).map_err(|cause| self.error_at(node, offset + at, cause.to_string()))?;
             if field.sources.iter().any(|(kind, _)| !kind.is_built_in()) {
                 self.field_uses.push((line_of(node), field));
             }

@@ -90,7 +90,8 @@ impl<'a> Shape<'a> {
             (Some(JsonType::List), _) | (_, Step::AnyValue) => Ok(self.values()),
             (Some(JsonType::Map), Step::Named(name)) => self.field(name),
             (scalar, Step::Named(name)) if scalar.is_some() || self.is_number_or_string() => Err(format!(
-                "is not a map, so it has no field {name:?}; write a key with dots in brackets, as in data[\"tls.crt\"]"
+                "is not a map, so it has no field {name:?}; write a key with dots in brackets, as in \
+                 data[\"tls.crt\"]"
             )),
             _ => Ok(Self::Any),
         }

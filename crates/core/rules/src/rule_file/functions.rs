@@ -127,7 +127,7 @@ impl<'a, 'c> Evaluator<'a, 'c> {
     }
 
     fn field(&self, of: Option<&'a Map>, path: &str, default: &Val<'a>) -> Result<Val<'a>, EvalError> {
-        let segments = path::parse(path).map_err(|why| EvalError::new(why.to_string()))?;
+        let segments = path::parse(path).map_err(|error| EvalError::new(error.to_string()))?;
         let first = part(of, &segments[0]);
         let value = segments[1..]
             .iter()
@@ -183,8 +183,11 @@ impl<'a, 'c> Evaluator<'a, 'c> {
             Ok(since) => format!("has been {status} {}", Age::of(self.cluster.view, Some(since)).lasted()),
             Err(_) => format!("is {status}"),
         };
-        let said = if message.is_empty() { reason } else { message };
-        Ok(Val::text(format!("condition {kind} {state}{}{said}", if said.is_empty() { "" } else { ": " })))
+        let detail = if message.is_empty() { reason } else { message };
+        Ok(Val::text(format!(
+            "condition {kind} {state}{}{detail}",
+            if detail.is_empty() { "" } else { ": " }
+        )))
     }
 
     /// Returns the namespace of the checked object, or the name of a checked Namespace.
@@ -329,7 +332,7 @@ fn value_of(value: &Val<'_>) -> Result<Value, EvalError> {
 
 /// Converts `app=web`, a map of labels or a `LabelSelector`. Null selects nothing, as in Kubernetes.
 fn selector_of(value: &Val<'_>) -> Result<Selector, EvalError> {
-    let invalid = |why| EvalError::new(format!("invalid label selector: {why}"));
+    let invalid = |error| EvalError::new(format!("invalid label selector: {error}"));
     if let Some(text) = value.as_str() {
         return Selector::parse(text).map_err(invalid);
     }

@@ -31,11 +31,13 @@ pub(super) enum KindError {
     #[error("unknown kind {name:?}; did you mean {meant:?}?")]
     Misspelled { name: String, meant: String },
     #[error(
-        "{0:?} is not a built-in kind; write a custom resource with its API group, as in KafkaTopic.kafka.strimzi.io"
+        "{0:?} is not a built-in kind; write a custom resource with its API group, as in \
+         KafkaTopic.kafka.strimzi.io"
     )]
     NoGroup(String),
     #[error(
-        "invalid kind {0:?}; expected a kind and its API group without a version, as in KafkaTopic.kafka.strimzi.io"
+        "invalid kind {0:?}; expected a kind and its API group without a version, as in \
+         KafkaTopic.kafka.strimzi.io"
     )]
     Invalid(String),
 }

@@ -92,7 +92,8 @@ impl FileRule {
         };
         let message = |kind| {
             format!(
-                "{kind} is cluster-scoped, so `namespaces` excludes all its objects; use `selector` or `when` instead"
+                "{kind} is cluster-scoped, so `namespaces` excludes all its objects; use `selector` or \
+                 `when` instead"
             )
         };
 

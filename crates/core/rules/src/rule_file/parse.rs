@@ -26,10 +26,12 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         upgrade_data: DataFile::default(),
     };
     let mut has_upgrade_data = false;
+
     for (document, value) in Document::parse_all(name, text).map_err(|error| with_advice(error, text))? {
         if let Some(error) = document.repeated().next() {
             return Err(error);
         }
+
         let mut fields = document.root(&value).fields()?;
         if value["kind"] == UPGRADE_DATA {
             fields.header(UPGRADE_DATA)?;
@@ -38,12 +40,14 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             has_upgrade_data = true;
             continue;
         }
+
         fields.header("RuleSet")?;
         let documentation = fields.text("documentation")?;
         file.replaces_conventions.extend(fields.or("replacesConventions", Vec::new(), kinds)?);
         let rules = fields.or("rules", Vec::new(), Node::items)?;
         let examples = fields.or("tests", Vec::new(), Node::items)?;
         fields.finish()?;
+
         if let Some(excess) = rules.get(RULES_MAX - file.rules.len()) {
             return Err(excess.error(format!("a file can have at most {RULES_MAX} rules")));
         }
@@ -54,6 +58,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             file.examples.push(Example::read(node)?);
         }
     }
+
     if file.rules.is_empty() && file.replaces_conventions.is_empty() && !has_upgrade_data {
         return Err(DocumentError::of_file(
             name,
@@ -89,7 +94,7 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
     let grace = fields.or("grace", Grace::None, grace)?;
     let namespaces = namespaces(&mut fields)?;
     let selector = fields.or("selector", Selector::everything(), |node| {
-        Selector::parse(node.text()?).map_err(|why| node.error(format!("invalid label selector: {why}")))
+        Selector::parse(node.text()?).map_err(|error| node.error(format!("invalid label selector: {error}")))
     })?;
     let checks_terminating = fields.or("terminating", false, Node::bool)?;
     // A misspelled field is more useful to report than the missing one.
@@ -165,7 +170,8 @@ fn code(node: &Node<'_>, check: &Check) -> Read<String> {
         && code.bytes().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == b'_');
     if !is_valid {
         return Err(node.error(format!(
-            "invalid code {code:?}; use {} to {} capital letters, digits and underscores, as in NAMESPACE_WITHOUT_QUOTA",
+            "invalid code {code:?}; use {} to {} capital letters, digits and underscores, as in \
+             NAMESPACE_WITHOUT_QUOTA",
             CODE_LENGTHS.start(),
             CODE_LENGTHS.end()
         )));
@@ -179,7 +185,7 @@ fn code(node: &Node<'_>, check: &Check) -> Read<String> {
 }
 
 fn kinds(node: &Node<'_>) -> Read<Vec<KindName>> {
-    let kind = |node: &Node<'_>| KindName::parse(node.text()?).map_err(|why| node.error(why.to_string()));
+    let kind = |node: &Node<'_>| KindName::parse(node.text()?).map_err(|error| node.error(error.to_string()));
     one_or_more(node)?.iter().map(kind).collect()
 }
 

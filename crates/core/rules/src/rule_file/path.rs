@@ -14,7 +14,8 @@ pub(super) enum PathError {
     #[error("invalid field path; expected a path such as spec.containers[0].image or data[\"tls.crt\"]")]
     Invalid,
     #[error(
-        "a field path selects one value, so it cannot have a wildcard, a range or a filter; use all(), exists() or condition()"
+        "a field path selects one value, so it cannot have a wildcard, a range or a filter; use all(), \
+         exists() or condition()"
     )]
     SeveralValues,
 }

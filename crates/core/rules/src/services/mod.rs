@@ -9,7 +9,7 @@ use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::{cause, listed, plural};
-use crate::property::is_live;
+use crate::property::{is_live, is_ready};
 use crate::routes::endpoints::{self, EndpointState};
 use crate::workload::{DesiredState, WITH_TEMPLATES, with_templates};
 use crate::{condition, events};
@@ -39,55 +39,60 @@ pub(crate) const CHECK: Check = Check {
     explains: &[],
     rules: &[
         Rule::new(Code::CLUSTER_DNS_UNAVAILABLE)
-        .see("tasks/administer-cluster/dns-debugging-resolution")
-        .matters(
-            "DNS lookups fail in all pods that use the cluster DNS, so they cannot reach any Service or host by name",
-            &["kubectl -n {namespace} get deployments,daemonsets", "reinstall CoreDNS, or the DNS add-on of your cluster"],
-        ),
-        Rule::new(Code::POLICY_BLOCKS_NAMES)
-        .see("concepts/services-networking/network-policies")
-        .matters(
+            .see("tasks/administer-cluster/dns-debugging-resolution")
+            .matters(
+                "DNS lookups fail in all pods that use the cluster DNS, so they cannot reach any Service or \
+                 host by name",
+                &[
+                    "kubectl -n {namespace} get deployments,daemonsets",
+                    "reinstall CoreDNS, or the DNS add-on of your cluster",
+                ],
+            ),
+        Rule::new(Code::POLICY_BLOCKS_NAMES).see("concepts/services-networking/network-policies").matters(
             "DNS lookups fail in the selected pods, so they cannot reach any Service or host by name",
             &["add a rule to spec.egress that allows UDP and TCP port 53 to the cluster DNS (CoreDNS)"],
         ),
         Rule::new(Code::POLICY_SELECTS_NOTHING)
-        .see("concepts/services-networking/network-policies")
-        .drift()
-        .matters(
-            "the NetworkPolicy has no effect, so the pods that it was written for may be unprotected",
-            &["kubectl -n {namespace} get pods --show-labels", "correct the NetworkPolicy's spec.podSelector, or delete the NetworkPolicy if it is no longer needed"],
-        ),
-        Rule::new(Code::SERVICE_ENDPOINTS_STALE)
-        .matters(
+            .see("concepts/services-networking/network-policies")
+            .drift()
+            .matters(
+                "the NetworkPolicy has no effect, so the pods that it was written for may be unprotected",
+                &[
+                    "kubectl -n {namespace} get pods --show-labels",
+                    "correct the NetworkPolicy's spec.podSelector, or delete the NetworkPolicy if it is no \
+                     longer needed",
+                ],
+            ),
+        Rule::new(Code::SERVICE_ENDPOINTS_STALE).matters(
             "traffic does not reach all Ready pods, and may go to pods that no longer exist",
             &[
                 "kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}",
-                "restart kube-controller-manager; its EndpointSlice controller can stall, for example after an etcd restore",
+                "restart kube-controller-manager; its EndpointSlice controller can stall, for example after \
+                 an etcd restore",
             ],
         ),
-        Rule::new(Code::SERVICE_NO_ADDRESS)
-        .see("concepts/services-networking/service")
-        .matters(
+        Rule::new(Code::SERVICE_NO_ADDRESS).see("concepts/services-networking/service").matters(
             "clients outside the cluster cannot reach the Service through a load balancer",
             &[
                 "kubectl -n {namespace} describe service {name}",
-                "check that a load balancer controller is running; a cluster without a cloud provider needs one such as MetalLB",
+                "check that a load balancer controller is running; a cluster without a cloud provider needs \
+                 one such as MetalLB",
             ],
         ),
         Rule::new(Code::SERVICE_NO_ENDPOINTS).matters(
-        "connections to this Service are refused",
-        &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
-    ),
-        Rule::new(Code::SERVICE_PORT_UNSERVED)
-    .matters(
-        "connections to this port of the Service are refused",
-        &["make the Service's targetPort match the name of a container port in its pods"],
-    ),
-        Rule::new(Code::SERVICE_SELECTS_NOTHING)
-        .drift()
-        .matters(
             "connections to this Service are refused",
-            &["kubectl -n {namespace} get pods --show-labels", "correct spec.selector, or delete the Service if it is no longer needed"],
+            &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
+        ),
+        Rule::new(Code::SERVICE_PORT_UNSERVED).matters(
+            "connections to this port of the Service are refused",
+            &["make the Service's targetPort match the name of a container port in its pods"],
+        ),
+        Rule::new(Code::SERVICE_SELECTS_NOTHING).drift().matters(
+            "connections to this Service are refused",
+            &[
+                "kubectl -n {namespace} get pods --show-labels",
+                "correct spec.selector, or delete the Service if it is no longer needed",
+            ],
         ),
     ],
     evaluate,
@@ -114,7 +119,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     for service in services.into_iter().filter(|service| !service.is_deleting()) {
         address(context, service);
         if service["spec"]["type"] != "ExternalName" && !service["spec"]["selector"].is_empty() {
-            leads_somewhere(context, service);
+            check_endpoints(context, service);
         }
     }
     for policy in policies.iter().filter(|policy| !policy.is_deleting()) {
@@ -137,10 +142,10 @@ fn address(context: &mut CheckContext<'_>, service: &Value) {
     let is_other =
         |reason: &str| ["Endpoint", "Topology", "ClusterIP"].iter().any(|word| reason.contains(word));
     let is_cause = |event: &Value| events::is_warning(event) && !is_other(event["reason"].str());
-    let event = events::telling(context, service, is_cause);
+    let event = events::most_informative(context, service, is_cause);
     let mut title = format!("the external IP of the LoadBalancer has been <pending> {}", waited.lasted());
     if let Some(event) = event {
-        title.push_str(&format!(" ({}): {}", event["reason"].str(), cause(events::said(event))));
+        title.push_str(&format!(" ({}): {}", event["reason"].str(), cause(events::message(event))));
     }
     let mut finding = context
         .finding(Code::SERVICE_NO_ADDRESS, service, title)
@@ -152,7 +157,7 @@ fn address(context: &mut CheckContext<'_>, service: &Value) {
     context.report(finding);
 }
 
-fn leads_somewhere(context: &mut CheckContext<'_>, service: &Value) {
+fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     if context.age(service).is_within(context.duration(&GRACE)) || dns::judge_service(context, service) {
         return;
     }
@@ -188,7 +193,7 @@ fn left_out(context: &mut CheckContext<'_>, service: &Value) {
     let grace = context.duration(&GRACE);
     missing.retain(|pod| {
         is_live(pod, true)
-            && pod.condition("Ready")["status"] == "True"
+            && is_ready(pod)
             && !context.since(condition::since(pod, "Ready")).is_within(grace)
             && !endpoints.contains(pod.name())
     });
@@ -209,8 +214,8 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     let selector = Selector::from_map(&service["spec"]["selector"]);
     let mut pods = context.indexes().pods(namespace, &selector);
     pods.retain(|pod| is_live(pod, true));
-    let is_ready = |pod: &&&Value| pod.condition("Ready")["status"] == "True" && !pod.is_deleting();
-    let ready = pods.iter().filter(is_ready).count() as u64;
+    let is_serving = |pod: &&&Value| is_ready(pod) && !pod.is_deleting();
+    let ready = pods.iter().filter(is_serving).count() as u64;
     let selected = object::json::to_string(&service["spec"]["selector"]);
     if ready > 0 {
         let title = format!("has no endpoints, although it selects {}", plural(ready, "ready pod"));
@@ -232,8 +237,8 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
             format!("Service {name} has no endpoints because {} {wants}", ObjectRef::of(template.workload)),
         ));
     }
-    let so = || format!("cannot check which pods Service {name} selects");
-    if !context.knows("pods", namespace, so)
+    let consequence = || format!("cannot check which pods Service {name} selects");
+    if !context.knows("pods", namespace, consequence)
         || WITH_TEMPLATES.iter().any(|resource| !context.has_all_in(resource, namespace))
     {
         return;

@@ -33,6 +33,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade, data: Upgr
     let mut running: Vec<Template<'_>> = templates(context.view()).filter(is_of_user).collect();
     // An add-on often has several workloads with one image. Its finding is about the one with the shortest name.
     running.sort_by_key(|template| template.workload.name().len());
+
     let to = upgrade.to;
     let mut probable = BTreeSet::new();
     let mut unknown = BTreeMap::new();
@@ -60,11 +61,13 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade, data: Upgr
                     continue;
                 }
             };
+
             let finding = context.finding(Code::UPGRADE_ADDON_UNSUPPORTED, workload, title);
             let finding = finding.remedy(remedy(row, version.as_ref(), upgrade)).evidence(row.evidence());
             context.report(finding.about([name.as_str(), namespace]));
         }
     }
+
     let is_unknown = |names: &BTreeSet<String>| {
         format!("support for Kubernetes {to} is unknown for {}", listed(&Vec::from_iter(names)))
     };
@@ -116,7 +119,7 @@ fn tag_if_add_on<'a>(image: &'a str, add_on: &AddOn) -> Option<&'a str> {
         image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
     let without_architecture = ["-amd64", "-arm64"].iter().find_map(|suffix| repository.strip_suffix(suffix));
     let repository = without_architecture.unwrap_or(repository);
-    let is_it = |name: &String| {
+    let is_match = |name: &String| {
         let Some((prefix, end)) =
             repository.len().checked_sub(name.len()).and_then(|at| repository.split_at_checked(at))
         else {
@@ -127,7 +130,7 @@ fn tag_if_add_on<'a>(image: &'a str, add_on: &AddOn) -> Option<&'a str> {
         (prefix.is_empty() || prefix.ends_with('/') || prefix.ends_with("/mirrored-"))
             && end.chars().zip(name.chars()).all(is_same)
     };
-    add_on.images.iter().any(is_it).then_some(tag)
+    add_on.images.iter().any(is_match).then_some(tag)
 }
 
 fn label<'a>(template: &Template<'a>, key: &str) -> Option<&'a str> {

@@ -15,7 +15,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         Ok(requested) => requested,
         Err(reason) => {
             return context.note(format!(
-                "the metric {METRIC} was not read, so clients that only read from a removed API are unknown: {reason}"
+                "the metric {METRIC} was not read, so clients that only read from a removed API are \
+                 unknown: {reason}"
             ));
         }
     };

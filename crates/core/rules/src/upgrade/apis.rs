@@ -27,39 +27,46 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     let mut used: BTreeMap<(String, String), BTreeMap<String, ObjectRef>> = BTreeMap::new();
     let mut manifests: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
     let mut lost: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
-    let mut note = |object: &Value, api_version: &str, who: &str| {
+
+    let mut note = |object: &Value, api_version: &str, client: &str| {
         let is_gone = is_removed(api_version, object.kind(), upgrade)
-            || who == MANIFEST && was_removed_earlier(api_version, object.kind(), upgrade);
-        if is_gone && !CONTROL_PLANE.contains(&who) {
+            || client == MANIFEST && was_removed_earlier(api_version, object.kind(), upgrade);
+        if is_gone && !CONTROL_PLANE.contains(&client) {
             let key = (api_version.to_owned(), object.kind().to_owned());
             manifests
                 .entry(key.clone())
                 .or_default()
-                .extend((who == MANIFEST).then(|| ObjectRef::of(object)));
-            used.entry(key).or_default().entry(who.to_owned()).or_insert_with(|| ObjectRef::of(object));
+                .extend((client == MANIFEST).then(|| ObjectRef::of(object)));
+            used.entry(key).or_default().entry(client.to_owned()).or_insert_with(|| ObjectRef::of(object));
         }
     };
+
     for (api_version, object) in context.view().converted_manifests() {
         note(object, api_version, MANIFEST);
     }
+
     for (_, object) in context.view().snapshot().iter() {
         for entry in object["metadata"]["managedFields"].items() {
             note(object, entry["apiVersion"].str(), entry["manager"].str());
         }
+
         // An API server serves an object that it has stored in any version, but a manifest is sent as it is.
         let is_manifest = object.uid().is_empty() && object["metadata"]["resourceVersion"].is_null();
         if is_manifest && !is_unreadable(object.api_version(), object.kind(), upgrade) {
             note(object, object.api_version(), MANIFEST);
         }
+
         let applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration");
         if let Some(applied) = applied.and_then(|text| json::parse(text.as_bytes()).ok()) {
             note(object, applied.api_version(), "the last applied manifest");
         }
+
         if is_unreadable(object.api_version(), object.kind(), upgrade) {
             let key = (object.api_version().to_owned(), object.kind().to_owned());
             lost.entry(key).or_default().push(ObjectRef::of(object));
         }
     }
+
     for ((api_version, kind), clients) in used {
         let named: Vec<&str> = clients.keys().map(String::as_str).collect();
         let title = format!(
@@ -73,6 +80,16 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         let affected: BTreeSet<ObjectRef> = clients.into_values().chain(manifests).collect();
         context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
     }
+
+    report_lost(context, upgrade, lost);
+}
+
+/// Reports the stored objects that the new version cannot read, by API version and kind.
+fn report_lost(
+    context: &mut CheckContext<'_>,
+    upgrade: Upgrade,
+    lost: BTreeMap<(String, String), Vec<ObjectRef>>,
+) {
     for ((api_version, kind), objects) in lost {
         let count = plural(objects.len() as u64, "object");
         let title = format!("Kubernetes {} cannot read {count} stored as {kind} {api_version}", upgrade.to);
@@ -118,10 +135,10 @@ fn is_unreadable(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
         of_kind.map(|resource| resource.version.clone()).collect::<BTreeSet<_>>()
     };
     let Some((from, to)) = upgrade.tables() else { return false };
-    let way = &KubernetesVersion::SUPPORTED[from.index()..=to.index()];
-    let is_cut = |pair: &[KubernetesVersion]| {
+    let versions_passed = &KubernetesVersion::SUPPORTED[from.index()..=to.index()];
+    let loses_all_versions = |pair: &[KubernetesVersion]| {
         let old = versions(pair[0]);
         !old.is_empty() && old.is_disjoint(&versions(pair[1]))
     };
-    is_removed(api_version, kind, upgrade) && way.windows(2).any(is_cut)
+    is_removed(api_version, kind, upgrade) && versions_passed.windows(2).any(loses_all_versions)
 }

@@ -36,21 +36,29 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
             }
         }
     }
+
     for (name, key, component) in CONFIGURATIONS {
         let Some(config) = view.get("configmaps", "kube-system", name) else { continue };
-        let Ok(text) = yaml::parse(config["data"][key].str()) else {
+        let Ok(settings) = yaml::parse(config["data"][key].str()) else {
             context.error(format!("ConfigMap kube-system/{name}: key {key:?} is not valid YAML"));
             continue;
         };
-        let gates = text["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
+        let gates = settings["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
         refused(context, upgrade, config, component, gates.collect());
     }
+
+    old_kubelets(context, upgrade);
+}
+
+fn old_kubelets(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     // The version skew policy allows kubelets older than 1.25 to be only two minor versions behind.
     let to = u64::from(upgrade.to.minor);
     let oldest = to.saturating_sub(if to < 28 { 2 } else { BEHIND_MAX });
-    for node in view.list("nodes") {
+
+    for node in context.view().list("nodes") {
         let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
         let Some(own) = minor(version).filter(|own| *own < oldest) else { continue };
+
         let title = format!(
             "kubelet 1.{own} is too old for Kubernetes {}, which requires kubelet 1.{oldest} or later",
             upgrade.to

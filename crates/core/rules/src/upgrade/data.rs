@@ -253,7 +253,8 @@ impl<'a> UpgradeData<'a> {
             all.chain(days(self.changes())).chain(days(self.rows(|file| &file.regressions))).collect();
         let [oldest, newest] = [all.iter().min(), all.iter().max()].map(|day| day.unwrap_or(&""));
         format!(
-            "the data on platforms, add-ons and Kubernetes versions is from sources dated {oldest} to {newest}"
+            "the data on platforms, add-ons and Kubernetes versions is from sources dated {oldest} to \
+             {newest}"
         )
     }
 }

@@ -22,8 +22,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
     for secret in context.view().list("secrets").filter(|secret| !secret["release"].is_null()) {
         let release = &secret["release"];
         let name = release["name"].str();
-        if let Some(why) = release["error"].as_str() {
-            context.error(format!("Helm release {}/{name} could not be read: {why}", secret.namespace()));
+        if let Some(error) = release["error"].as_str() {
+            context.error(format!("Helm release {}/{name} could not be read: {error}", secret.namespace()));
             has_read_all = false;
             continue;
         }

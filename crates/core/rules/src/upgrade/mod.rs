@@ -84,7 +84,8 @@ pub(crate) const CHECK: Check = Check {
             "existing objects remain, but after the upgrade the API server rejects requests that \
              use this API version",
             &[
-                "before the upgrade, switch your manifests and clients to an apiVersion that works in both the current and the target Kubernetes version",
+                "before the upgrade, switch your manifests and clients to an apiVersion that works in both \
+                 the current and the target Kubernetes version",
                 "kubectl api-versions",
             ],
         ),
@@ -114,7 +115,8 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::UPGRADE_OBJECTS_LOST).see("reference/using-api/deprecation-guide").matters(
             "after the upgrade, the API server can neither read nor delete these objects",
-            &["before the upgrade, export and delete the affected objects; afterward, recreate them with the new apiVersion"],
+            &["before the upgrade, export and delete the affected objects; afterward, recreate them with \
+               the new apiVersion"],
         ),
         Rule::new(Code::UPGRADE_RELEASE_BROKEN).see("https://helm.sh/docs/topics/kubernetes_apis/").matters(
             "the running objects are not affected, but the next helm upgrade of the release fails, \
@@ -141,9 +143,11 @@ pub(crate) const CHECK: Check = Check {
                 "the API server rejects a CRD update that drops a stored version, which can block the \
                  upgrade of an add-on",
                 &[
-                    "save every object of the CRD again, so that the API server stores it in the current version:",
+                    "save every object of the CRD again, so that the API server stores it in the current \
+                     version:",
                     "kubectl get -A -o json {name} | kubectl replace -f -",
-                    "after all objects are migrated, remove the old version from the CRD's status.storedVersions:",
+                    "after all objects are migrated, remove the old version from the CRD's \
+                     status.storedVersions:",
                     "kubectl edit crd --subresource=status {name}",
                 ],
             ),
@@ -232,7 +236,8 @@ const PLATFORM: Parameter = Parameter {
     name: "platform",
     of: ParameterType::Text,
     default: "",
-    meaning: "how the nodes are upgraded: kubeadm, eks, fargate, gke, aks, karpenter or openshift; by default, their labels decide",
+    meaning: "how the nodes are upgraded: kubeadm, eks, fargate, gke, aks, karpenter or openshift; by \
+        default, their labels decide",
 };
 
 const REMOVED_API_CODES: [Code; 4] = [
@@ -287,6 +292,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         return context
             .skip("the cluster's version is unknown, because neither the API server nor a Node reports it");
     };
+
     let latest = ClusterVersion::from(KubernetesVersion::LATEST);
     let to = match target.as_str() {
         "" if from.minor == latest.minor => {
@@ -307,10 +313,12 @@ fn evaluate(context: &mut CheckContext<'_>) {
             Err(error) => return context.error(format!("invalid upgrade-readiness.target: {error}")),
         },
     };
+
     if to.minor < from.minor {
         return context
             .error(format!("cannot upgrade to {to}: the cluster already runs the newer version {from}"));
     }
+
     if from.supported().is_none() {
         let oldest = KubernetesVersion::OLDEST_SUPPORTED;
         context.note(format!(
@@ -318,6 +326,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
              in {oldest} or earlier were not checked"
         ));
     }
+
     let upgrade = Upgrade { from, to };
     context.subjects("pods");
     apis::judge(context, upgrade);
@@ -325,17 +334,20 @@ fn evaluate(context: &mut CheckContext<'_>) {
     api_requests::judge(context, upgrade);
     components::judge(context, upgrade);
     objects::judge(context, upgrade);
+
     let user_rules = context.user_rules();
     let data = UpgradeData::of(&user_rules);
     let platforms = match NodePlatforms::new(context.view(), data, &context.text(&PLATFORM)) {
         Ok(platforms) => platforms,
         Err(error) => return context.error(format!("invalid upgrade-readiness.platform: {error}")),
     };
+
     add_ons::judge(context, upgrade, data);
     changes::apply_rules(context, upgrade, data, &platforms);
     changes::removed_flags(context, upgrade, data);
     changes::regressions(context, &target, data);
     replacement::judge(context, &platforms);
+
     if has_read_releases && !context.has_reported(&REMOVED_API_CODES) {
         context.note(Note::new(NoteKind::NoRemovedApis, no_removed_apis(context, to)));
     }

@@ -106,7 +106,7 @@ fn metrics(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     for object in view.list("prometheusrules.monitoring.coreos.com").chain(view.list("configmaps")) {
         let mut found = BTreeSet::new();
         let texts = if object.kind() == "ConfigMap" { &object["data"] } else { &object["spec"] };
-        walk(texts, &mut |text| found.extend(gone.iter().filter(|metric| asks_for(text, metric))));
+        walk(texts, &mut |text| found.extend(gone.iter().filter(|metric| mentions_metric(text, metric))));
         if found.is_empty() {
             continue;
         }
@@ -127,7 +127,7 @@ fn walk(value: &Value, see: &mut impl FnMut(&str)) {
 }
 
 /// Returns whether a text contains exactly this metric name, not a longer one.
-fn asks_for(text: &str, metric: &str) -> bool {
+fn mentions_metric(text: &str, metric: &str) -> bool {
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
     text.match_indices(metric).any(|(at, _)| {
         let rest = &text[at + metric.len()..];
@@ -237,20 +237,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_metric_is_its_whole_name() {
+    fn a_metric_matches_only_by_its_whole_name() {
         let metric = "scheduler_pod_scheduling_duration_seconds";
         for asking in [
             "rate(scheduler_pod_scheduling_duration_seconds[5m])",
             "histogram_quantile(0.9, scheduler_pod_scheduling_duration_seconds_bucket{})",
             metric,
         ] {
-            assert!(asks_for(asking, metric), "{asking}");
+            assert!(mentions_metric(asking, metric), "{asking}");
         }
         for other in [
             "my_scheduler_pod_scheduling_duration_seconds",
             "scheduler_pod_scheduling_duration_seconds_total",
         ] {
-            assert!(!asks_for(other, metric), "{other}");
+            assert!(!mentions_metric(other, metric), "{other}");
         }
     }
 }

@@ -183,6 +183,7 @@ fn is_automatic(label: &str) -> bool {
 
 fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     let view = context.view();
+
     // By workload, and by whether the data is in PVCs.
     let mut lost: BTreeMap<(ObjectRef, bool), (BTreeSet<String>, Vec<ObjectRef>)> = BTreeMap::new();
     let is_daemon =
@@ -202,6 +203,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             }
         }
     }
+
     // The PVCs of DaemonSets, of CronJobs and of workloads that are scaled to zero.
     let hosts: BTreeSet<&str> = nodes.iter().flat_map(|node| host_names(node)).collect();
     for claim in
@@ -215,6 +217,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             lost.entry((ObjectRef::of(claim), true)).or_default().0.insert(volume.name().to_owned());
         }
     }
+
     for ((workload, is_claim), (names, pods)) in lost {
         let what = if is_claim { "local PersistentVolumes" } else { "hostPath volumes" };
         let names = listed(&Vec::from_iter(names));

@@ -72,6 +72,7 @@ fn attach_failed(
     if context.age(attachment).is_within(context.duration(&ATTACH_GRACE)) {
         return Vec::new();
     }
+
     let node = attachment.node_name();
     let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
     let error = &attachment["status"]["attachError"];
@@ -83,9 +84,11 @@ fn attach_failed(
         .collect();
     let pods: Vec<ObjectRef> = waiting.iter().map(|pod| ObjectRef::of(pod)).collect();
     let object = pods.first().cloned().unwrap_or_else(|| ObjectRef::of(attachment));
+
     // An attachment is known to be unused only if all pods were read.
-    let nobody_waits = pods.is_empty() && context.has_all("pods") && context.has_all("persistentvolumes");
-    let outcome = if nobody_waits { Outcome::Warn } else { Outcome::Fail };
+    let is_unused = pods.is_empty() && context.has_all("pods") && context.has_all("persistentvolumes");
+    let outcome = if is_unused { Outcome::Warn } else { Outcome::Fail };
+
     let (kind, name) = match &served.claim {
         Some(claim) => ("PersistentVolumeClaim", claim.full_name()),
         // An inline volume has no PV.
@@ -103,6 +106,7 @@ fn attach_failed(
     } else {
         format!("is waiting for {what}, which cannot be attached to node {node}: {}", cause(message))
     };
+
     let mut finding = Finding::new(Code::VOLUME_ATTACH_FAILED, outcome, object, title)
         .about([kind, &name])
         .affecting(pods.clone())
@@ -148,8 +152,8 @@ fn lost_node(context: &mut CheckContext<'_>, attachment: &Value, served: &Attach
 }
 
 fn detach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &AttachedClaim<'_, '_>) {
-    let Some(asked) = attachment["metadata"]["deletionTimestamp"].as_time() else { return };
-    let waited = context.since(asked);
+    let Some(deleted_at) = attachment["metadata"]["deletionTimestamp"].as_time() else { return };
+    let waited = context.since(deleted_at);
     if is_of_lost_node(context, attachment) {
         return lost_node(context, attachment, served);
     }
@@ -162,8 +166,8 @@ fn detach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &At
     let mut finding =
         Finding::new(Code::VOLUME_DETACH_FAILED, Outcome::Warn, ObjectRef::of(attachment), title)
             .about(["VolumeAttachment", &claim, node])
-            .since(asked.rfc3339())
-            .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("deleted"))
+            .since(deleted_at.rfc3339())
+            .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("deleted"))
             .because("a pod that needs this volume on another node cannot start until the volume is detached")
             .remedy(format!(
                 "kubectl describe volumeattachment {}",
@@ -197,17 +201,19 @@ pub(super) fn on_two_nodes<'a>(
     if volume.is_some_and(|volume| !must_be_attached(context, volume)) {
         return;
     }
+
     // The controller uses the PV's access modes, which may exceed the PVC's (`util.IsMultiAttachAllowed`).
     let holder = volume.unwrap_or(claim);
     let modes = holder["spec"]["accessModes"].items();
-    let is_for_one = !modes.is_empty()
+    let is_single_node = !modes.is_empty()
         && modes.iter().all(|mode| matches!(mode.str(), "ReadWriteOnce" | "ReadWriteOncePod"));
     let pods = users.of_claim(claim);
     let nodes: BTreeSet<&str> =
         pods.iter().map(|pod| pod.node_name()).filter(|node| !node.is_empty()).collect();
-    if !is_for_one || nodes.len() < 2 {
+    if !is_single_node || nodes.len() < 2 {
         return;
     }
+
     let waiting: Vec<&Value> = pods
         .iter()
         .copied()
@@ -226,10 +232,12 @@ pub(super) fn on_two_nodes<'a>(
         }
         return;
     };
+
     let refs: Vec<ObjectRef> = waiting.iter().map(|pod| ObjectRef::of(pod)).collect();
     if refs.iter().all(|pod| explained.contains(pod)) {
         return;
     }
+
     let is_holder = |pod: &&&Value| !is_waiting(pod) && pod["spec"]["nodeName"] != first["spec"]["nodeName"];
     let holders: Vec<String> =
         pods.iter().filter(is_holder).map(|pod| ObjectRef::of(pod).to_string()).collect();
@@ -240,6 +248,7 @@ pub(super) fn on_two_nodes<'a>(
         if holders.is_empty() { "another pod".to_owned() } else { listed(&holders) }
     );
     let modes: Vec<&str> = modes.iter().map(Value::str).collect();
+
     let finding = Finding::new(Code::VOLUME_MULTI_ATTACH, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", &claim.full_name()])
         .owned_by(workload::of_pod(context.view(), first))
@@ -247,7 +256,13 @@ pub(super) fn on_two_nodes<'a>(
         .affecting([ObjectRef::of(claim)])
         .evidence(Evidence::new("/spec/nodeName", first.node_name()))
         .evidence(Evidence::new("/spec/accessModes", modes.join(", ")).on(ObjectRef::of(holder)))
-        .because("a ReadWriteOnce volume cannot move to another node while the old pod runs, so a rolling update never finishes")
-        .remedy("set spec.strategy.type: Recreate in the Deployment, or use a StatefulSet or a ReadWriteMany volume");
+        .because(
+            "a ReadWriteOnce volume cannot move to another node while the old pod runs, so a rolling update \
+             never finishes",
+        )
+        .remedy(
+            "set spec.strategy.type: Recreate in the Deployment, or use a StatefulSet or a ReadWriteMany \
+             volume",
+        );
     context.report(finding);
 }

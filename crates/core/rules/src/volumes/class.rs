@@ -69,13 +69,13 @@ fn driver(view: &View, class: &Value) -> Driver {
         return Driver::NotNeeded;
     }
     let migrated = MIGRATED.iter().find(|(old, _)| *old == provisioner).map_or(provisioner, |(_, new)| new);
-    let is_there = has_csi_driver(view, migrated)
-        || has_made_volumes(view, provisioner)
-        || has_made_volumes(view, migrated)
+    let is_installed = has_csi_driver(view, migrated)
+        || has_provisioned_volumes(view, provisioner)
+        || has_provisioned_volumes(view, migrated)
         || has_lease(view, provisioner)
         || is_named_by_pod(view, provisioner)
         || has_own_pod(view, provisioner);
-    if is_there {
+    if is_installed {
         Driver::Installed
     } else if ["csidrivers.storage.k8s.io", "pods"].iter().all(|resource| view.readable(*resource).is_ok()) {
         Driver::Missing
@@ -91,7 +91,7 @@ fn has_csi_driver(view: &View, name: &str) -> bool {
         || view.list("csinodes.storage.k8s.io").any(has_plugin)
 }
 
-fn has_made_volumes(view: &View, name: &str) -> bool {
+fn has_provisioned_volumes(view: &View, name: &str) -> bool {
     view.list("persistentvolumes").any(|volume| {
         volume.annotation("pv.kubernetes.io/provisioned-by") == Some(name)
             || volume["spec"]["csi"]["driver"] == name
@@ -126,12 +126,12 @@ fn has_own_pod(view: &View, provisioner: &str) -> bool {
 }
 
 fn is_named_by_pod(view: &View, name: &str) -> bool {
-    let says = |text: &Value| {
+    let has_name = |text: &Value| {
         text.str() == name || text.str().rsplit_once('=').is_some_and(|(_, value)| value == name)
     };
     view.list("pods").any(|pod| {
         pod["spec"]["containers"].items().iter().any(|container| {
-            ["args", "command"].iter().any(|field| container[*field].items().iter().any(says))
+            ["args", "command"].iter().any(|field| container[*field].items().iter().any(has_name))
                 || container["env"].items().iter().any(|variable| variable["value"] == name)
         })
     })

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
+use crate::age::created_at;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::{listed, plural};
@@ -71,7 +72,8 @@ pub(crate) const CHECK: Check = Check {
             "the volume keeps its old size, so the pod may run out of disk space",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "set the PVC's spec.resources.requests.storage to a size that the storage backend can provide",
+                "set the PVC's spec.resources.requests.storage to a size that the storage backend can \
+                 provide",
             ],
         ),
         Rule::new(Code::CLAIM_RESIZE_STUCK).matters(
@@ -87,7 +89,8 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::CLAIM_WITHOUT_POD).drift(),
         Rule::new(Code::CLASS_DRIVER_MISSING).see("concepts/storage/storage-classes"),
         Rule::new(Code::CLASS_MANY_DEFAULTS).see("concepts/storage/storage-classes").drift().matters(
-            "a PVC without storageClassName gets the newest default StorageClass, which may not be the intended one",
+            "a PVC without storageClassName gets the newest default StorageClass, which may not be the \
+             intended one",
             &["kubectl get storageclasses", "remove the annotation storageclass.kubernetes.io/is-default-class from all but one StorageClass"],
         ),
         Rule::new(Code::VOLUME_ATTACH_FAILED),
@@ -150,15 +153,18 @@ fn evaluate(context: &mut CheckContext<'_>) {
     });
     let pods = if claims.is_empty() { context.list_related("pods") } else { context.subjects("pods") };
     let users = ClaimUsers::of(context, &pods);
+
     let has_run = pods.iter().any(|pod| !pod["status"]["phase"].is_null());
     if claims.is_empty() && volumes.is_empty() && attachments.is_empty() && (users.is_empty() || !has_run) {
         return context.skip_without("persistentvolumeclaims", "PVCs or PVs");
     }
+
     let bound = claims.iter().filter(|claim| claim.phase() == "Bound");
     if let Some(first) = bound.clone().next() {
-        let so = || format!("cannot check the PVs of Bound PVCs, such as {}", first.full_name());
-        context.knows("persistentvolumes", "", so);
+        let consequence = || format!("cannot check the PVs of Bound PVCs, such as {}", first.full_name());
+        context.knows("persistentvolumes", "", consequence);
     }
+
     let without_status = claims.iter().filter(|claim| claim["status"]["phase"].is_null()).count();
     if without_status > 0 {
         let count = plural(without_status as u64, "PVC");
@@ -168,6 +174,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     if without_status == claims.len() && volumes.is_empty() && without_status > 0 {
         return context.skip("no PVC has a status; the input contains manifests, not a cluster dump");
     }
+
     missing(context, &users);
     pending::judge(context, &claims, &users);
     for claim in &claims {
@@ -175,10 +182,13 @@ fn evaluate(context: &mut CheckContext<'_>) {
         resize::judge(context, claim, &users);
     }
     resize::defaults(context);
+
+    // A pod that is already reported for a failed attachment gets no Multi-Attach finding.
     let explained = attach::judge(context, &attachments, &users);
     for claim in &claims {
         attach::on_two_nodes(context, claim, &users, &explained);
     }
+
     persistent::judge(context, &volumes, &users);
 }
 
@@ -219,43 +229,50 @@ fn lost(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
 /// Reports a PVC that is being deleted while in use. It and its data disappear when the pods end.
 fn deleting(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
     let using = users.of_claim(claim);
-    let Some(asked) = claim["metadata"]["deletionTimestamp"].as_time() else { return };
-    let waited = context.since(asked);
+    let Some(deleted_at) = claim["metadata"]["deletionTimestamp"].as_time() else { return };
+    let waited = context.since(deleted_at);
     if waited.is_within(context.duration(&PENDING_GRACE)) {
         return;
     }
     if using.is_empty() {
-        return held(context, claim, asked);
+        return held(context, claim, deleted_at);
     }
     let title = format!("was deleted {} and is Terminating, but pods still use it", waited.ago());
     let finding = Finding::new(Code::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
-        .since(asked.rfc3339())
-        .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("absent"))
+        .since(deleted_at.rfc3339())
+        .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("absent"))
         .because(
-            "the PVC is removed when its last pod is deleted; with reclaim policy Delete, the data is deleted too",
+            "the PVC is removed when its last pod is deleted; with reclaim policy Delete, the data is \
+             deleted too",
         )
-        .remedy("before the pod is deleted, back up the data or set persistentVolumeReclaimPolicy: Retain on the PV");
+        .remedy(
+            "before the pod is deleted, back up the data or set persistentVolumeReclaimPolicy: Retain on \
+             the PV",
+        );
     context.report(finding);
 }
 
 /// Reports an unused PVC that is stuck in Terminating.
-fn held(context: &mut CheckContext<'_>, claim: &Value, asked: object::Time) {
-    let so = || format!("cannot determine why PVC {} is still Terminating", claim.full_name());
-    if !context.knows("pods", claim.namespace(), so) {
+fn held(context: &mut CheckContext<'_>, claim: &Value, deleted_at: object::Time) {
+    let consequence = || format!("cannot determine why PVC {} is still Terminating", claim.full_name());
+    if !context.knows("pods", claim.namespace(), consequence) {
         return;
     }
     let finalizers: Vec<&str> = claim["metadata"]["finalizers"].items().iter().map(Value::str).collect();
-    let lasted = context.since(asked).lasted();
+    let lasted = context.since(deleted_at).lasted();
     let title = format!(
         "has been stuck in Terminating {lasted}, although no pod uses it (finalizers: {})",
         listed(&finalizers)
     );
     let finding = Finding::new(Code::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
-        .since(asked.rfc3339())
-        .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("deleted"))
+        .since(deleted_at.rfc3339())
+        .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("deleted"))
         .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
-        .because("the volume still costs money, the name of the PVC cannot be reused, and the namespace cannot be deleted")
+        .because(
+            "the volume still costs money, the name of the PVC cannot be reused, and the namespace cannot \
+             be deleted",
+        )
         .remedy("check that the controllers that own these finalizers are running");
     context.report(finding);
 }
@@ -269,13 +286,15 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
         if pods.is_empty() {
             continue;
         }
-        let so = || format!("cannot check that PVC {namespace}/{name} (used by pods) exists");
-        let found = context.get("persistentvolumeclaims", namespace, name, so);
-        let waited = pods.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
-        let is_young = context.since(waited).is_within(context.duration(&ATTACH_GRACE));
+
+        let consequence = || format!("cannot check that PVC {namespace}/{name} (used by pods) exists");
+        let found = context.get("persistentvolumeclaims", namespace, name, consequence);
+        let oldest_created = pods.iter().filter_map(|pod| created_at(pod)).min();
+        let is_young = context.since(oldest_created).is_within(context.duration(&ATTACH_GRACE));
         if !matches!(found, crate::context::Lookup::Absent) || is_young {
             continue;
         }
+
         let claim = ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
         let Some(first) = pods.iter().find(|pod| users::is_waiting(pod)).or(pods.first()) else { continue };
         let (title, why) = if users::is_waiting(first) {
@@ -289,6 +308,7 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
                 "the volume stays mounted only while this pod exists",
             )
         };
+
         let mut finding = Finding::new(Code::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
             .about(["PersistentVolumeClaim", namespace, name])
             .owned_by(crate::workload::of_pod(context.view(), first))
@@ -298,7 +318,7 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
             .because(why)
             .remedy(format!("kubectl -n {} get persistentvolumeclaims", redact::shell_word(namespace)))
             .remedy("create the PVC, or correct claimName in the pod template");
-        if let Some(since) = waited {
+        if let Some(since) = oldest_created {
             finding = finding.since(since.rfc3339());
         }
         context.report(finding);

@@ -1,5 +1,6 @@
 //! PVCs of StatefulSets: `<template>-<set>-<ordinal>` (`apps/statefulset/stateful_set_utils.go`).
 
+use crate::property::is_ready;
 use object::{ObjectExt, Time, Value};
 use view::View;
 
@@ -37,7 +38,7 @@ impl StatefulSetSlot<'_> {
     pub(super) fn is_held_back(&self, view: &View) -> bool {
         let is_ready = |ordinal: i64| {
             let pod = view.get("pods", self.set.namespace(), &format!("{}-{ordinal}", self.set.name()));
-            pod.is_some_and(|pod| pod.condition("Ready")["status"] == "True")
+            pod.is_some_and(is_ready)
         };
         self.set["spec"]["podManagementPolicy"] != "Parallel" && !(self.start()..self.ordinal).all(is_ready)
     }

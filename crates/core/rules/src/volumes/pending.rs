@@ -8,6 +8,7 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
 use super::users::ClaimUsers;
+use crate::age::created_at;
 use crate::context::{CheckContext, Lookup};
 use crate::events;
 use crate::format::cause;
@@ -38,17 +39,17 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claims: &[&'a Value], us
             waiting.entry((reason.clone(), shared(claim, &reason))).or_default().push(claim);
         }
     }
-    let told: BTreeSet<&str> = waiting
+    let reported: BTreeSet<&str> = waiting
         .iter()
         .filter(|((reason, _), _)| *reason == PendingReason::DriverMissing)
         .map(|((_, class), _)| class.as_str())
         .collect();
-    let asked: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
-    let classes =
-        context.list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
+    let used_classes: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
+    let classes = context
+        .list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| used_classes.contains(class.name()));
     // A driver may run in any namespace, so a view of one namespace cannot show that it is missing.
     if context.view().namespace().is_none() {
-        for class in classes.into_iter().filter(|class| !told.contains(class.name())) {
+        for class in classes.into_iter().filter(|class| !reported.contains(class.name())) {
             idle_class(context, class, &mut drivers);
         }
     }
@@ -79,22 +80,22 @@ fn reason(
     }
     let volume = claim["spec"]["volumeName"].str();
     if !volume.is_empty() {
-        let so = || format!("cannot determine why PVC {} is not Bound", claim.full_name());
-        return match context.get("persistentvolumes", "", volume, so) {
+        let consequence = || format!("cannot determine why PVC {} is not Bound", claim.full_name());
+        return match context.get("persistentvolumes", "", volume, consequence) {
             Lookup::Absent => Some(PendingReason::VolumeMissing),
             Lookup::Found(volume) if is_taken(volume, claim) => Some(PendingReason::VolumeTaken),
             _ => Some(PendingReason::NotProvisioned),
         };
     }
-    let so = || format!("cannot determine why PVC {} is Pending", claim.full_name());
+    let consequence = || format!("cannot determine why PVC {} is Pending", claim.full_name());
     let name = match class::of_claim(claim) {
         Some("") => return Some(PendingReason::NoVolume),
-        None if !context.knows(CLASSES, "", so) => return without_class(context, claim),
+        None if !context.knows(CLASSES, "", consequence) => return without_class(context, claim),
         None if class::has_default(context.view()) => return Some(PendingReason::NotProvisioned),
         None => return Some(PendingReason::NoClass),
         Some(name) => name,
     };
-    match context.get(CLASSES, "", name, so) {
+    match context.get(CLASSES, "", name, consequence) {
         Lookup::Unknown => without_class(context, claim),
         Lookup::Absent => Some(PendingReason::ClassMissing),
         Lookup::Found(class) => of_class(context, claim, class, users, drivers),
@@ -106,21 +107,22 @@ const CLASSES: &str = "storageclasses.storage.k8s.io";
 /// Checks a PVC by its Events when the input files lack its class. On a live cluster, unread classes are
 /// already an error.
 fn without_class(context: &CheckContext<'_>, claim: &Value) -> Option<PendingReason> {
-    let was_refused = context.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
-    let says = |reason| events::telling(context, claim, |event| event["reason"] == reason).is_some();
-    if was_refused || says("WaitForFirstConsumer") {
+    let is_unreadable = context.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
+    let has_event =
+        |reason| events::most_informative(context, claim, |event| event["reason"] == reason).is_some();
+    if is_unreadable || has_event("WaitForFirstConsumer") {
         return None;
     }
-    let has_failed = events::telling(context, claim, events::is_warning).is_some();
+    let has_failed = events::most_informative(context, claim, events::is_warning).is_some();
     Some(if has_failed { PendingReason::NotProvisioned } else { PendingReason::ClassNotGiven })
 }
 
 /// Returns whether a PV is reserved for another PVC, including an earlier one with the same name.
 fn is_taken(volume: &Value, claim: &Value) -> bool {
-    let kept_for = &volume["spec"]["claimRef"];
-    let is_other_name = kept_for["namespace"] != claim.namespace() || kept_for["name"] != claim.name();
-    let is_other_uid = !kept_for["uid"].str().is_empty() && kept_for["uid"] != claim.uid();
-    !kept_for.is_null() && (is_other_name || is_other_uid)
+    let claim_ref = &volume["spec"]["claimRef"];
+    let is_other_name = claim_ref["namespace"] != claim.namespace() || claim_ref["name"] != claim.name();
+    let is_other_uid = !claim_ref["uid"].str().is_empty() && claim_ref["uid"] != claim.uid();
+    !claim_ref.is_null() && (is_other_name || is_other_uid)
 }
 
 fn of_class(
@@ -138,15 +140,17 @@ fn of_class(
         );
         return None;
     }
+
     match drivers.of(context.view(), class) {
         Driver::Missing => return Some(PendingReason::DriverMissing),
         Driver::NotNeeded if !class::waits_for_consumer(class) => return Some(PendingReason::NoVolume),
         _ => {}
     }
+
     if class::waits_for_consumer(class) {
         let is_chosen = claim.annotation("volume.kubernetes.io/selected-node").is_some();
         let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
-        let since = consumers.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
+        let since = consumers.iter().filter_map(|pod| created_at(pod)).min();
         if !is_chosen && !is_bound || context.since(since).is_within(context.duration(&PENDING_GRACE)) {
             context.note_on(
                 claim,
@@ -157,12 +161,14 @@ fn of_class(
             );
             return None;
         }
+
         // The scheduler binds a pod only after its PVCs (`volumebinding` plugin), so it has not seen this
         // pod.
         if !is_chosen {
             return Some(PendingReason::NoNodeChosen);
         }
     }
+
     Some(PendingReason::NotProvisioned)
 }
 
@@ -172,6 +178,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
     let class_name = class::of_claim(first).unwrap_or_default();
     let class_ref = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", class_name);
     let affected: Vec<ObjectRef> = claims.iter().flat_map(|claim| users.affected(claim)).collect();
+
     let finding = |code: Code, title: String| {
         Finding::new(code, Outcome::Fail, ObjectRef::of(first), title)
             .affecting(affected)
@@ -181,52 +188,47 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
     };
     let class_evidence =
         Evidence::new("/spec/storageClassName", if class_name.is_empty() { "absent" } else { class_name });
+
     let finding = match reason {
-        PendingReason::DriverMissing => {
-            let class = context.view().get("storageclasses.storage.k8s.io", "", class_name);
-            let provisioner = class.map_or("", |class| class["provisioner"].str());
-            let missing = match context.view().namespace() {
-                None => "which is not installed",
-                Some(_) => "which was not found (other namespaces were not checked)",
-            };
-            let title = format!("Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, {missing}");
-            finding(Code::CLAIM_DRIVER_MISSING, title)
-                .about(["StorageClass", class_name])
-                .owned_by(class_ref.clone())
-                .affecting([class_ref.clone()])
-                .evidence(class_evidence)
-                .evidence(
-                    Evidence::new("/provisioner", provisioner)
-                        .expected("an installed provisioner")
-                        .on(class_ref),
-                )
-                .remedy("kubectl get csidrivers,csinodes")
-                .remedy(format!(
-                    "install {provisioner}, or recreate the PVC with a StorageClass whose provisioner is installed"
-                ))
-        }
-        PendingReason::ClassMissing => {
-            finding(Code::CLAIM_CLASS_MISSING, format!("Pending {lasted}: StorageClass {class_name:?} not found"))
-                .about(["StorageClass", class_name])
-                .evidence(class_evidence)
-                .evidence(Evidence::new("", "absent").expected("present").on(class_ref))
-                .remedy("kubectl get storageclasses")
-                .remedy("create the StorageClass, or recreate the PVC with an existing one in spec.storageClassName")
-        }
-        PendingReason::NoClass => finding(
-            Code::CLAIM_NO_CLASS,
-            format!("Pending {lasted}: spec.storageClassName is not set, and the cluster has no default StorageClass"),
+        PendingReason::DriverMissing => driver_missing(context, first, class_ref, class_evidence, finding),
+        PendingReason::ClassMissing => finding(
+            Code::CLAIM_CLASS_MISSING,
+            format!("Pending {lasted}: StorageClass {class_name:?} not found"),
         )
-        .about(["default StorageClass"])
-        .evidence(class_evidence.expected("the name of a StorageClass, or a default StorageClass"))
-        .remedy("set spec.storageClassName, or annotate a StorageClass with storageclass.kubernetes.io/is-default-class=true"),
-        PendingReason::NoVolume => finding(
-            Code::CLAIM_NO_VOLUME,
-            format!("Pending {lasted}: no existing PV matches, and the PVC does not use dynamic provisioning"),
-        )
+        .about(["StorageClass", class_name])
         .evidence(class_evidence)
-        .remedy("kubectl get persistentvolumes")
-        .remedy("create a PV with the storageClassName, capacity and accessModes that the PVC requests"),
+        .evidence(Evidence::new("", "absent").expected("present").on(class_ref))
+        .remedy("kubectl get storageclasses")
+        .remedy(
+            "create the StorageClass, or recreate the PVC with an existing one \
+             in spec.storageClassName",
+        ),
+        PendingReason::NoClass => {
+            let title = format!(
+                "Pending {lasted}: spec.storageClassName is not set, and the cluster has no default \
+                 StorageClass"
+            );
+            finding(Code::CLAIM_NO_CLASS, title)
+                .about(["default StorageClass"])
+                .evidence(class_evidence.expected("the name of a StorageClass, or a default StorageClass"))
+                .remedy(
+                    "set spec.storageClassName, or annotate a StorageClass with \
+                     storageclass.kubernetes.io/is-default-class=true",
+                )
+        }
+        PendingReason::NoVolume => {
+            let title = format!(
+                "Pending {lasted}: no existing PV matches, and the PVC does not \
+                 use dynamic provisioning"
+            );
+            finding(Code::CLAIM_NO_VOLUME, title)
+                .evidence(class_evidence)
+                .remedy("kubectl get persistentvolumes")
+                .remedy(
+                    "create a PV with the storageClassName, capacity and accessModes \
+                     that the PVC requests",
+                )
+        }
         PendingReason::VolumeMissing => {
             let volume = first["spec"]["volumeName"].str();
             finding(
@@ -238,50 +240,97 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
         }
         PendingReason::VolumeTaken => volume_taken(context, first, finding),
         PendingReason::ClassNotGiven => {
-            let title =
-                format!("Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass is not in the input");
-            let mut finding = finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(format!(
-                "kubectl -n {} describe persistentvolumeclaim {}",
-                redact::shell_word(first.namespace()),
-                redact::name_argument(first.name())
-            ));
+            let title = format!(
+                "Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass is not \
+                 in the input"
+            );
+            let mut finding =
+                finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(describe_command(first));
             finding.outcome = Outcome::Warn;
             finding
         }
-        PendingReason::NoNodeChosen => {
-            let bound = users.of_claim(first).iter().find(|pod| !pod.node_name().is_empty());
-            let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
-            finding(
-                Code::CLAIM_PENDING,
-                format!("Pending {lasted}: {pod} sets spec.nodeName, so the scheduler never selected a node for the volume"),
-            )
-            .evidence(class_evidence)
-            .evidence(
-                Evidence::new("/metadata/annotations/volume.kubernetes.io~1selected-node", "absent")
-                    .expected("the node of its pod"),
-            )
-            .remedy(
-                "remove spec.nodeName from the pod, and select the node with a nodeSelector or node affinity on \
-                 kubernetes.io/hostname",
-            )
-        }
+        PendingReason::NoNodeChosen => no_node_chosen(context, first, users, class_evidence, finding),
         PendingReason::NotProvisioned => {
-            let event = events::telling(context, first, events::is_warning);
-            let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
-            let mut finding =
-                finding(Code::CLAIM_PENDING, format!("has been Pending {lasted}{why}"))
-                    .evidence(class_evidence)
-                    .remedy(format!(
-                        "kubectl -n {} describe persistentvolumeclaim {}",
-                        redact::shell_word(first.namespace()),
-                        redact::name_argument(first.name())
-                    ))
-                    .remedy("check the log of the provisioner; common causes are an exceeded quota and a zone without free capacity");
+            let event = events::most_informative(context, first, events::is_warning);
+            let detail = event.map_or(String::new(), |event| format!(": {}", cause(events::message(event))));
+            let mut finding = finding(Code::CLAIM_PENDING, format!("has been Pending {lasted}{detail}"))
+                .evidence(class_evidence)
+                .remedy(describe_command(first))
+                .remedy(
+                    "check the log of the provisioner; common causes are an exceeded quota and a zone \
+                     without free capacity",
+                );
             finding.evidence.extend(event.map(events::evidence));
             finding
         }
     };
     context.report(finding);
+}
+
+fn describe_command(claim: &Value) -> String {
+    let namespace = redact::shell_word(claim.namespace());
+    format!("kubectl -n {namespace} describe persistentvolumeclaim {}", redact::name_argument(claim.name()))
+}
+
+fn driver_missing(
+    context: &CheckContext<'_>,
+    claim: &Value,
+    class_ref: ObjectRef,
+    class_evidence: Evidence,
+    finding: impl FnOnce(Code, String) -> Finding,
+) -> Finding {
+    let lasted = context.age(claim).lasted();
+    let class_name = class::of_claim(claim).unwrap_or_default();
+    let class = context.view().get("storageclasses.storage.k8s.io", "", class_name);
+    let provisioner = class.map_or("", |class| class["provisioner"].str());
+    let missing = match context.view().namespace() {
+        None => "which is not installed",
+        Some(_) => "which was not found (other namespaces were not checked)",
+    };
+
+    let title =
+        format!("Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, {missing}");
+    finding(Code::CLAIM_DRIVER_MISSING, title)
+        .about(["StorageClass", class_name])
+        .owned_by(class_ref.clone())
+        .affecting([class_ref.clone()])
+        .evidence(class_evidence)
+        .evidence(
+            Evidence::new("/provisioner", provisioner).expected("an installed provisioner").on(class_ref),
+        )
+        .remedy("kubectl get csidrivers,csinodes")
+        .remedy(format!(
+            "install {provisioner}, or recreate the PVC with a StorageClass whose provisioner is installed"
+        ))
+}
+
+fn no_node_chosen(
+    context: &CheckContext<'_>,
+    claim: &Value,
+    users: &ClaimUsers<'_>,
+    class_evidence: Evidence,
+    finding: impl FnOnce(Code, String) -> Finding,
+) -> Finding {
+    let lasted = context.age(claim).lasted();
+    let bound = users.of_claim(claim).iter().find(|pod| !pod.node_name().is_empty());
+    let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
+
+    finding(
+        Code::CLAIM_PENDING,
+        format!(
+            "Pending {lasted}: {pod} sets spec.nodeName, so the scheduler never selected a node for the \
+             volume"
+        ),
+    )
+    .evidence(class_evidence)
+    .evidence(
+        Evidence::new("/metadata/annotations/volume.kubernetes.io~1selected-node", "absent")
+            .expected("the node of its pod"),
+    )
+    .remedy(
+        "remove spec.nodeName from the pod, and select the node with a nodeSelector or node affinity on \
+                 kubernetes.io/hostname",
+    )
 }
 
 fn volume_taken(
@@ -291,15 +340,15 @@ fn volume_taken(
 ) -> Finding {
     let name = claim["spec"]["volumeName"].str();
     let volume = context.view().get("persistentvolumes", "", name);
-    let kept_for = volume.map(|volume| &volume["spec"]["claimRef"]);
-    let text = |field: &str| kept_for.map_or("", |claim| claim[field].str());
+    let claim_ref = volume.map(|volume| &volume["spec"]["claimRef"]);
+    let text = |field: &str| claim_ref.map_or("", |claim| claim[field].str());
     let other = format!("{}/{}", text("namespace"), text("name"));
     let uid = text("uid");
     let is_former = other == claim.full_name();
-    let whom =
+    let holder =
         if is_former { "an earlier PVC with the same name".to_owned() } else { format!("PVC {other}") };
     let lasted = context.age(claim).lasted();
-    let title = format!("Pending {lasted}: PV {name:?} in spec.volumeName is reserved for {whom}");
+    let title = format!("Pending {lasted}: PV {name:?} in spec.volumeName is reserved for {holder}");
     let volume = ObjectRef::new("v1", "PersistentVolume", "", name);
     let read = if is_former { ("/spec/claimRef/uid", uid) } else { ("/spec/claimRef/name", other.as_str()) };
     let wanted = if is_former { claim.uid().to_owned() } else { claim.full_name() };

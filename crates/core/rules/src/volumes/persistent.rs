@@ -7,6 +7,7 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::users::{ClaimUsers, is_waiting};
 use super::{PENDING_GRACE, RELEASED_WARN};
+use crate::age::created_at;
 use crate::context::CheckContext;
 use crate::format::plural;
 
@@ -17,12 +18,12 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, volumes: &[&'a Value], u
         match volume.phase() {
             "Failed" => failed(context, volume),
             "Released" => {
-                let asked = volume["metadata"]["deletionTimestamp"].as_time();
+                let deleted_at = volume["metadata"]["deletionTimestamp"].as_time();
                 let policy = volume["spec"]["persistentVolumeReclaimPolicy"].str();
                 // A PV that is being deleted should disappear soon, whatever its reclaim policy.
-                let policy = if asked.is_some() { "Delete" } else { policy };
+                let policy = if deleted_at.is_some() { "Delete" } else { policy };
                 let class = volume["spec"]["storageClassName"].str();
-                let since = asked.or_else(|| released_at(volume));
+                let since = deleted_at.or_else(|| released_at(volume));
                 if let Some(since) = since.filter(|since| is_overdue(context, policy, *since)) {
                     released.entry((policy, class)).or_default().push((volume, since));
                 }
@@ -43,7 +44,7 @@ fn released_at(volume: &Value) -> Option<Time> {
     volume["status"]["lastPhaseTransitionTime"]
         .as_time()
         .or_else(|| managed.filter(owns_phase).filter_map(|entry| entry["time"].as_time()).max())
-        .or_else(|| volume["metadata"]["creationTimestamp"].as_time())
+        .or_else(|| created_at(volume))
 }
 
 fn failed(context: &mut CheckContext<'_>, volume: &Value) {
@@ -89,7 +90,8 @@ fn report_released(context: &mut CheckContext<'_>, policy: &str, class: &str, vo
             Code::VOLUME_RELEASED,
             format!("{count} {has} been Released and unused {longest}"),
             "a Released PV still costs money, and does not bind to a new PVC automatically",
-            "back up any data that you need and delete the PV, or remove spec.claimRef to make the PV Available again",
+            "back up any data that you need and delete the PV, or remove spec.claimRef to make the PV \
+             Available again",
         )
     };
     let finding = Finding::new(code, Outcome::Warn, ObjectRef::of(first), title)
@@ -112,8 +114,9 @@ fn policy(context: &mut CheckContext<'_>, volume: &Value) {
     let spec = &volume["spec"];
     let class = context.view().get("storageclasses.storage.k8s.io", "", spec["storageClassName"].str());
     let keeps = class.is_some_and(|class| class["reclaimPolicy"] == "Retain");
-    let is_made = volume.annotation("pv.kubernetes.io/provisioned-by").is_some();
-    if !keeps || !is_made || spec["persistentVolumeReclaimPolicy"] != "Delete" || volume.is_deleting() {
+    let is_provisioned = volume.annotation("pv.kubernetes.io/provisioned-by").is_some();
+    if !keeps || !is_provisioned || spec["persistentVolumeReclaimPolicy"] != "Delete" || volume.is_deleting()
+    {
         return;
     }
     let title = format!(
@@ -136,13 +139,15 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
     if terms.is_null() || context.age(first).is_within(context.duration(&PENDING_GRACE)) {
         return;
     }
-    let so = || format!("cannot check the node affinity of the PV of PVC {namespace}/{name}");
-    if !context.knows("nodes", "", so)
+
+    let consequence = || format!("cannot check the node affinity of the PV of PVC {namespace}/{name}");
+    if !context.knows("nodes", "", consequence)
         || context.view().count("nodes") == 0
         || context.view().list("nodes").any(|node| view::placement::matches_selector(terms, node))
     {
         return;
     }
+
     let title =
         format!("is waiting for PVC {name:?}: the node affinity of PV {:?} matches no node", volume.name());
     let finding = Finding::new(Code::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
@@ -155,10 +160,14 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
                 .expected("a matching node")
                 .on(ObjectRef::of(volume)),
         )
-        .because("the pod cannot be scheduled; if the volume was a local disk of a deleted node, its data is lost")
+        .because(
+            "the pod cannot be scheduled; if the volume was a local disk of a deleted node, its data is \
+             lost",
+        )
         .remedy("add a node whose labels match spec.nodeAffinity of the PV")
         .remedy(
-            "or, if the data is replicated or backed up, delete the PVC and the pod so that both are recreated",
+            "or, if the data is replicated or backed up, delete the PVC and the pod so that both are \
+             recreated",
         );
     context.report(finding);
 }

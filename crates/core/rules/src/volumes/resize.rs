@@ -16,11 +16,11 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
     let state = claim["status"]["allocatedResourceStatuses"]["storage"].str();
     let error = ERRORS.iter().find(|kind| claim.condition(kind)["status"] == "True");
     if state.ends_with("Infeasible") || error.is_some() {
-        let said =
-            error.map_or(String::new(), |kind| format!(": {}", condition::said(claim.condition(kind))));
-        let asked = claim["spec"]["resources"]["requests"]["storage"].str();
-        let evidence = Evidence::new("/spec/resources/requests/storage", asked);
-        let title = format!("volume expansion to {asked} failed{said}");
+        let detail =
+            error.map_or(String::new(), |kind| format!(": {}", condition::message(claim.condition(kind))));
+        let requested = claim["spec"]["resources"]["requests"]["storage"].str();
+        let evidence = Evidence::new("/spec/resources/requests/storage", requested);
+        let title = format!("volume expansion to {requested} failed{detail}");
         return context.report(context.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
     }
     for kind in ["Resizing", "FileSystemResizePending"] {

@@ -6,13 +6,16 @@ use report::{Code, Evidence, Finding, Note, ObjectRef, Outcome};
 use super::ordinal::{self, StatefulSetSlot};
 use super::users::ClaimUsers;
 use super::{UNUSED_FAIL, UNUSED_WARN};
+use crate::age::created_at;
 use crate::context::CheckContext;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     let namespace = claim.namespace();
-    let so = || format!("cannot check whether PVC {} is in use", claim.full_name());
-    if !context.knows("pods", namespace, so) || !context.knows("statefulsets.apps", namespace, so) {
+    let consequence = || format!("cannot check whether PVC {} is in use", claim.full_name());
+    if !context.knows("pods", namespace, consequence)
+        || !context.knows("statefulsets.apps", namespace, consequence)
+    {
         return;
     }
     if let Some(place) = ordinal::place(context.view(), claim) {
@@ -22,7 +25,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
         return;
     }
     // Report a PVC only if every resource that could explain it was read.
-    if WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {
+    if WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, consequence)) {
         return;
     }
     let since = idle_since(context, claim, users);
@@ -30,8 +33,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
 
     // The creation time is only a bound: a pod that no longer exists may have used the PVC a minute ago.
     let is_recorded = claim.condition("Unused")["status"] == "True";
-    let since =
-        since.filter(|since| is_recorded || Some(*since) != claim["metadata"]["creationTimestamp"].as_time());
+    let since = since.filter(|since| is_recorded || Some(*since) != created_at(claim));
     let mut finding_title = match since {
         Some(since) => format!("is Bound, but no pod has used it {}", context.since(since).lasted()),
         None => {
@@ -85,15 +87,15 @@ fn severity(context: &CheckContext<'_>, since: Option<Time>) -> Option<Outcome> 
 /// previous view in which it was used.
 fn idle_since(context: &CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) -> Option<Time> {
     let condition = claim.condition("Unused");
-    let told = condition["lastTransitionTime"].as_time().filter(|_| condition["status"] == "True");
-    let created = claim["metadata"]["creationTimestamp"].as_time();
+    let unused_since = condition["lastTransitionTime"].as_time().filter(|_| condition["status"] == "True");
+    let created = created_at(claim);
     let used_before = context.previous().filter(|_| users.was_used(claim));
-    told.or(created).max(used_before.map(|previous| previous.now()))
+    unused_since.or(created).max(used_before.map(|previous| previous.now()))
 }
 
 /// Returns whether there is a harmless reason why no pod uses the PVC, and notes it.
 fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) -> bool {
-    if let Some(template) = users.meant_for(claim) {
+    if let Some(template) = users.template_using(claim) {
         let workload = ObjectRef::of(template.workload);
         if template.wants == DesiredState::Pods {
             without_pod(context, claim, &workload, users);
@@ -172,15 +174,18 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
             format!("PVC {} is unused while {set} is being updated or deleted", claim.full_name()),
         ));
     }
+
     let (what, mut outcome) = match pod {
         Some(pod) if pod.is_finished() => (format!("pod {pod_name} has terminated"), Outcome::Fail),
         Some(_) => (format!("pod {pod_name} does not mount it"), Outcome::Fail),
         None => (format!("pod {pod_name} does not exist"), Outcome::Fail),
     };
+    // During a rollout the pod is deleted before it is recreated, so its absence may be brief.
     let is_rolling = status["currentRevision"] != status["updateRevision"];
     if pod.is_none() && (is_rolling || place.is_held_back(context.view())) {
         outcome = Outcome::Warn;
     }
+
     let mut evidence = Evidence::new("/spec/replicas", place.replicas().to_string());
     evidence.object = Some(set.clone());
     let ordinal = place.ordinal.to_string();
@@ -217,11 +222,11 @@ fn beyond(
         place.ordinal,
         place.wanted()
     );
-    let so = || format!("cannot check whether an HPA may need PVC {} again", claim.full_name());
+    let consequence = || format!("cannot check whether an HPA may need PVC {} again", claim.full_name());
     if let Some(scaler) = scaler(context, place.set) {
         title = format!("{title}; {scaler} may scale up again");
         outcome = Outcome::Warn;
-    } else if !context.knows(SCALERS[0], claim.namespace(), so) {
+    } else if !context.knows(SCALERS[0], claim.namespace(), consequence) {
         title = format!("{title}; an HPA may scale up again");
         outcome = Outcome::Warn;
     }
@@ -232,8 +237,14 @@ fn beyond(
         .owned_by(set.clone())
         .evidence(Evidence::new("/spec/replicas", place.replicas().to_string()).on(set.clone()))
         .evidence(Evidence::new(pointer, policy).on(set))
-        .because("the volume costs money, and if the StatefulSet scales up again, the new replica starts with this old data")
-        .remedy("check that the data was moved to other replicas before the scale-down, then back up and delete the PVC");
+        .because(
+            "the volume costs money, and if the StatefulSet scales up again, the new replica starts with \
+             this old data",
+        )
+        .remedy(
+            "check that the data was moved to other replicas before the scale-down, then back up and delete \
+             the PVC",
+        );
     context.report(finding);
 }
 

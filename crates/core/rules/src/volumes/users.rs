@@ -15,35 +15,35 @@ pub(super) struct ClaimUsers<'a> {
     live: ByClaim<'a>,
     ended: ByClaim<'a>,
     /// The PVCs in workload templates, by namespace and name.
-    meant: BTreeMap<(&'a str, &'a str), Template<'a>>,
+    templates: BTreeMap<(&'a str, &'a str), Template<'a>>,
     /// The pods of each PVC in the previous view.
     earlier: ByClaim<'a>,
 }
 
 impl<'a> ClaimUsers<'a> {
     pub(super) fn of(context: &CheckContext<'a>, pods: &[&'a Value]) -> Self {
-        let (ended, live) = pods.iter().partition::<Vec<&Value>, _>(|pod| has_ended(pod));
+        let (ended, live) = pods.iter().partition::<Vec<&Value>, _>(|pod| pod.is_finished());
         let earlier = context.previous().into_iter().flat_map(|previous| previous.list("pods"));
-        let mut meant = BTreeMap::new();
+        let mut templates = BTreeMap::new();
         for template in context.indexes().all_templates() {
             for volume in template.spec["volumes"].items() {
                 let name = volume["persistentVolumeClaim"]["claimName"].str();
                 if !name.is_empty() {
-                    meant.entry((template.workload.namespace(), name)).or_insert(template);
+                    templates.entry((template.workload.namespace(), name)).or_insert(template);
                 }
             }
         }
         Self {
             live: by_claim(live),
             ended: by_claim(ended),
-            meant,
-            earlier: by_claim(earlier.filter(|pod| !has_ended(pod))),
+            templates,
+            earlier: by_claim(earlier.filter(|pod| !pod.is_finished())),
         }
     }
 
     /// The workload whose template uses a PVC.
-    pub(super) fn meant_for(&self, claim: &Value) -> Option<Template<'a>> {
-        self.meant.get(&(claim.namespace(), claim.name())).copied()
+    pub(super) fn template_using(&self, claim: &Value) -> Option<Template<'a>> {
+        self.templates.get(&(claim.namespace(), claim.name())).copied()
     }
 
     /// Returns whether a pod used the PVC in the previous view.
@@ -83,10 +83,6 @@ impl<'a> ClaimUsers<'a> {
     }
 }
 
-fn has_ended(pod: &Value) -> bool {
-    pod.is_finished()
-}
-
 fn by_claim<'a>(pods: impl IntoIterator<Item = &'a Value>) -> ByClaim<'a> {
     let mut users = ByClaim::new();
     for pod in pods {
@@ -122,7 +118,8 @@ fn claims_of(pod: &Value) -> Vec<String> {
 /// A pod that pulls images or runs init containers is also Pending, but its volumes are mounted.
 pub(super) fn is_waiting(pod: &Value) -> bool {
     let has_begun = |status: &Value| {
-        let (state, reason) = (&status["state"], status["state"]["waiting"]["reason"].str());
+        let state = &status["state"];
+        let reason = state["waiting"]["reason"].str();
         !state["running"].is_null()
             || !state["terminated"].is_null()
             || !matches!(reason, "" | "ContainerCreating" | "PodInitializing")

@@ -31,8 +31,9 @@ fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool
     let name = target["name"].str();
     let namespace = autoscaler.namespace();
     let Some(resource) = workload::resource_of(kind) else { return false };
-    let so = || format!("could not check whether {kind} {namespace}/{name}, the target of an HPA, exists");
-    if !matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
+    let consequence =
+        || format!("could not check whether {kind} {namespace}/{name}, the target of an HPA, exists");
+    if !matches!(context.get(resource, namespace, name, consequence), Lookup::Absent) {
         return false;
     }
     let missing = ObjectRef::new(target["apiVersion"].str(), kind, namespace, name);
@@ -69,7 +70,8 @@ fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
         if lasted.is_within(context.duration(if is_limit { &LIMIT_WARN } else { &AUTOSCALER_GRACE })) {
             continue;
         }
-        let title = format!("HPA {problem} {} ({reason}): {}", lasted.lasted(), condition::said(condition));
+        let title =
+            format!("HPA {problem} {} ({reason}): {}", lasted.lasted(), condition::message(condition));
         let expected = if *wrong == "True" { "False" } else { "True" };
         let evidence = if annotated.is_some() {
             let pointer = format!("/metadata/annotations/{}", V1_CONDITIONS.replace('/', "~1"));

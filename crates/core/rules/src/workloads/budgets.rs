@@ -31,6 +31,7 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
     if !is_observed || pods == 0 || status["disruptionsAllowed"].int() > 0 {
         return;
     }
+
     if healthy < pods || healthy < desired {
         // The PDB is protecting an unhealthy workload, as intended.
         return context.note_on(
@@ -42,6 +43,7 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
             ),
         );
     }
+
     if is_unblocked_by_operator(context, budget) {
         let name = budget.full_name();
         return context.note_on(
@@ -52,6 +54,7 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
             ),
         );
     }
+
     let title = format!(
         "PDB allows 0 disruptions ({}, {desired} required), so a node drain will hang",
         plural(healthy.unsigned_abs(), "healthy pod")
@@ -86,7 +89,8 @@ fn operator_remedy(budget: &Value) -> Option<Vec<String>> {
     let mut remedy = vec![
         "do not edit the PDB, because an operator manages it and reverts changes".to_owned(),
         format!(
-            "change the PDB settings or the number of instances in {resource}, or follow the operator's procedure for node maintenance"
+            "change the PDB settings or the number of instances in {resource}, or follow the operator's \
+             procedure for node maintenance"
         ),
     ];
     remedy.extend(owner.map(|owner| {
@@ -119,8 +123,9 @@ fn is_unblocked_by_operator(context: &CheckContext<'_>, budget: &Value) -> bool 
 
 /// The API server refuses to evict a pod that two PDBs select (`pkg/registry/core/pod/storage/eviction.go`).
 fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
-    let so = || format!("could not check whether two PDBs in namespace {namespace} select the same pod");
-    context.knows("pods", namespace, so);
+    let consequence =
+        || format!("could not check whether two PDBs in namespace {namespace} select the same pod");
+    context.knows("pods", namespace, consequence);
     let mut selecting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (budget, selector) in budgets {
         for pod in context.indexes().pods(namespace, selector) {

@@ -78,8 +78,9 @@ fn orphans(context: &mut CheckContext<'_>) {
                 if owner.api_version.split_once('/').map_or("", |(group, _)| group) != group {
                     continue;
                 }
-                let there = view.get(of_owner, object.namespace(), owner.name);
-                let is_gone = there.is_none_or(|there| !there.uid().is_empty() && there.uid() != owner.uid);
+                let existing = view.get(of_owner, object.namespace(), owner.name);
+                let is_gone =
+                    existing.is_none_or(|existing| !existing.uid().is_empty() && existing.uid() != owner.uid);
                 if !is_gone {
                     found = owner.uid;
                 } else if context.has_all_in(of_owner, object.namespace()) {

@@ -7,6 +7,7 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use view::View;
 
 use super::FAILED_WINDOW;
+use crate::age::created_at;
 use crate::context::CheckContext;
 use crate::format::span;
 use crate::{condition, workload};
@@ -52,7 +53,8 @@ fn failed(context: &mut CheckContext<'_>, job: &Value) {
     }
     let failed = job.condition("Failed");
     let ago = context.since(condition::since(job, "Failed"));
-    let title = format!("Job failed {} ({}): {}", ago.ago(), failed["reason"].str(), condition::said(failed));
+    let title =
+        format!("Job failed {} ({}): {}", ago.ago(), failed["reason"].str(), condition::message(failed));
     // The Job's pods have more detail, if they exist.
     let mut finding = context
         .finding(Code::JOB_FAILED, job, title)
@@ -93,7 +95,7 @@ fn longest_period(schedule: &str) -> Option<Duration> {
 fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) {
     let status = &cron_job["status"];
     let Some(period) = longest_period(cron_job["spec"]["schedule"].str()) else { return };
-    let created = cron_job["metadata"]["creationTimestamp"].as_time();
+    let created = created_at(cron_job);
     let started = status["lastScheduleTime"].as_time();
     let succeeded = status["lastSuccessfulTime"].as_time();
 
@@ -102,7 +104,7 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) 
     let jobs = indexes.controlled_by(cron_job.namespace(), "CronJob", cron_job.name());
     let scheduled =
         jobs.iter().filter(|job| job.annotation("cronjob.kubernetes.io/instantiate") != Some("manual"));
-    let last_job = scheduled.filter_map(|job| job["metadata"]["creationTimestamp"].as_time()).max();
+    let last_job = scheduled.filter_map(|job| created_at(job)).max();
     let idle = context.since(started.max(last_job));
 
     // A CronJob that has never run may be new, or scheduled for a future date.

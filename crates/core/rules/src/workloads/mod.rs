@@ -58,7 +58,8 @@ pub(crate) const CHECK: Check = Check {
                 "the HPA cannot read or update the replica count, so the workload does not scale \
                  with the load",
                 &[
-                    "check that the HPA's target workload (spec.scaleTargetRef) exists and has a scale subresource",
+                    "check that the HPA's target workload (spec.scaleTargetRef) exists and has a scale \
+                     subresource",
                     "kubectl -n {namespace} describe hpa {name}",
                 ],
             ),
@@ -74,7 +75,8 @@ pub(crate) const CHECK: Check = Check {
             "the API server rejects every eviction of a pod that has several PDBs, so a drain \
              of its node cannot finish",
             &[
-                "change the selectors of the PodDisruptionBudgets (PDBs) so that each pod has only one PDB, or delete the extra PDBs",
+                "change the selectors of the PodDisruptionBudgets (PDBs) so that each pod has only one PDB, \
+                 or delete the extra PDBs",
                 "kubectl -n {namespace} get pdb",
             ],
         ),

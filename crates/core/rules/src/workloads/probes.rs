@@ -16,7 +16,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, template: &Template<'_>) {
     for (at, container) in template.spec["containers"].items().iter().enumerate() {
         let place = format!("{}/spec/containers/{at}", template.pointer());
         ports(context, template, container, &place);
-        patience(context, template, container, &place);
+        early_liveness_kill(context, template, container, &place);
     }
 }
 
@@ -27,8 +27,8 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
     for probe in PROBES {
         for kind in ["httpGet", "tcpSocket"] {
             let Some(port) = container[probe][kind]["port"].as_str() else { continue };
-            let is_there = container["ports"].items().iter().any(|has| has["name"] == port);
-            if is_there || port.parse::<u16>().is_ok() {
+            let is_declared = container["ports"].items().iter().any(|has| has["name"] == port);
+            if is_declared || port.parse::<u16>().is_ok() {
                 continue;
             }
             let title = format!(
@@ -60,22 +60,27 @@ fn times(probe: &Value) -> (i64, i64) {
 }
 
 /// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.
-fn patience(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Value, place: &str) {
+fn early_liveness_kill(
+    context: &mut CheckContext<'_>,
+    template: &Template<'_>,
+    container: &Value,
+    place: &str,
+) {
     let liveness = &container["livenessProbe"];
     let readiness = &container["readinessProbe"];
     if liveness.is_null() || readiness.is_null() || !container["startupProbe"].is_null() {
         return;
     }
     let (_, killed) = times(liveness);
-    let (asked, _) = times(readiness);
-    if killed >= asked {
+    let (first_readiness, _) = times(readiness);
+    if killed >= first_readiness {
         return;
     }
     let workload = template.workload;
     let name = container["name"].str();
     let title = format!(
-        "the livenessProbe can kill container {name:?} after {killed}s, before its \
-         readinessProbe starts at {asked}s"
+        "the livenessProbe can kill container {name:?} after {killed}s, before its readinessProbe starts at \
+         {first_readiness}s"
     );
     let finding = context
         .finding(Code::PROBES_CONTRADICT, workload, title)

@@ -35,6 +35,7 @@ pub(crate) struct RejectedWorkload<'a> {
 pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> {
     let view = context.view();
     let mut found: BTreeMap<ObjectRef, RejectedWorkload<'a>> = BTreeMap::new();
+
     let resources = ["deployments.apps", "replicasets.apps", "replicationcontrollers"];
     for object in resources.into_iter().flat_map(|resource| view.list(resource)) {
         let failure = object.condition("ReplicaFailure");
@@ -50,16 +51,20 @@ pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> 
                 .on(ObjectRef::of(object)),
         });
     }
+
+    // StatefulSets, DaemonSets and Jobs have no ReplicaFailure condition, so only Events show the rejection.
     for event in view.list("events").chain(view.list("events.events.k8s.io")) {
         if event["reason"] != "FailedCreate" || !events::is_warning(event) {
             continue;
         }
-        let about = events::about_whom(event);
-        let kind = about["kind"].str();
+
+        let involved = events::involved_object(event);
+        let kind = involved["kind"].str();
         let namespace = event.namespace();
-        let name = about["name"].str();
+        let name = involved["name"].str();
         let resource = workload::resource_of(kind);
         let object = resource.and_then(|resource| view.get(resource, namespace, name));
+
         // An Event outlives the problem.
         if object.is_some_and(|object| lacks(object) == 0) {
             continue;
@@ -68,15 +73,17 @@ pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> 
         if object.is_none() && resource.is_none_or(|resource| context.has_all_in(resource, namespace)) {
             continue;
         }
-        let own = ObjectRef::new(about["apiVersion"].str(), kind, namespace, name);
+
+        let own = ObjectRef::new(involved["apiVersion"].str(), kind, namespace, name);
         let workload = object.map_or(own, top);
         found.entry(workload.clone()).or_insert_with(|| RejectedWorkload {
             workload,
             object,
-            message: events::said(event).to_owned(),
+            message: events::message(event).to_owned(),
             evidence: events::evidence(event),
         });
     }
+
     found.into_values().collect()
 }
 
@@ -108,7 +115,7 @@ fn lacks(object: &Value) -> i64 {
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     for refused in find(context) {
-        let reason = REASONS.iter().find(|(said, _)| refused.message.contains(said));
+        let reason = REASONS.iter().find(|(pattern, _)| refused.message.contains(pattern));
         let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
         let pods = missing.map_or("pods".to_owned(), |count| plural(count.unsigned_abs(), "pod"));

@@ -4,6 +4,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
+use crate::age::created_at;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::{kubectl, plural};
@@ -33,6 +34,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     if wanted == 0 || spec["paused"].bool() || status.is_empty() || !is_observed(deployment) {
         return;
     }
+
     let progressing = deployment.condition("Progressing");
     if progressing["status"] == "False" && progressing["reason"] == "ProgressDeadlineExceeded" {
         let lasted = context.since(condition::since(deployment, "Progressing"));
@@ -48,6 +50,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
             .evidence(condition::evidence(deployment, "Progressing", "reason", "NewReplicaSetAvailable"));
         return context.report(finding);
     }
+
     if deployment.condition("Available")["status"] != "False" {
         return;
     }
@@ -62,6 +65,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
             ),
         );
     }
+
     let available = status["availableReplicas"].int();
     let title =
         format!("Deployment has had too few available replicas ({available}/{wanted}) {}", lasted.lasted());
@@ -83,15 +87,15 @@ fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
     }
     let youngest = context.view().list_in("pods", set.namespace());
     let youngest = youngest.filter(|pod| pod.controller_of().is_some_and(|owner| owner.uid == set.uid()));
-    let youngest = youngest.filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).max();
-    let lasted = context.since(youngest.max(set["metadata"]["creationTimestamp"].as_time()));
+    let youngest = youngest.filter_map(created_at).max();
+    let lasted = context.since(youngest.max(created_at(set)));
     if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
-    let there = status["replicas"].int();
+    let current = status["replicas"].int();
     let title = format!(
         "StatefulSet has 0/{wanted} replicas ready ({} created)",
-        plural(there.unsigned_abs(), "pod")
+        plural(current.unsigned_abs(), "pod")
     );
     let finding = context
         .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
@@ -104,6 +108,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
     if status.is_empty() || !is_observed(set) {
         return;
     }
+
     // A pod on an unreachable node counts as misscheduled, because it does not tolerate that taint.
     let unready =
         context.view().list("nodes").filter(|node| node.condition("Ready")["status"] != "True").count();
@@ -124,23 +129,25 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
             );
         context.report(finding);
     }
+
     let wanted = status["desiredNumberScheduled"].int();
-    let there = status["currentNumberScheduled"].int();
+    let scheduled = status["currentNumberScheduled"].int();
     // A node that has just joined has no pod yet.
-    let newest =
-        context.view().list("nodes").filter_map(|node| node["metadata"]["creationTimestamp"].as_time()).max();
-    let lasted = context.since(newest.max(set["metadata"]["creationTimestamp"].as_time()));
-    if there >= wanted || lasted.is_within(context.duration(&PROGRESS_GRACE)) {
+    let newest = context.view().list("nodes").filter_map(created_at).max();
+    let lasted = context.since(newest.max(created_at(set)));
+    if scheduled >= wanted || lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
+
     let finding = context
         .finding(
             Code::DAEMON_PODS_MISSING,
             set,
-            format!("DaemonSet has pods on only {there}/{wanted} eligible nodes"),
+            format!("DaemonSet has pods on only {scheduled}/{wanted} eligible nodes"),
         )
         .evidence(
-            Evidence::new("/status/currentNumberScheduled", there.to_string()).expected(wanted.to_string()),
+            Evidence::new("/status/currentNumberScheduled", scheduled.to_string())
+                .expected(wanted.to_string()),
         );
     context.report(finding);
 }

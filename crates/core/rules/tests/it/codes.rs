@@ -91,7 +91,7 @@ fn document() -> String {
 }
 
 #[test]
-fn what_a_rule_explains_exists_and_does_not_explain_it_in_turn() {
+fn explained_codes_exist_and_are_not_mutual() {
     let explained = |code: report::Code| -> Vec<report::Code> {
         let (check, rule) = rules::find_rule(code.as_str())
             .unwrap_or_else(|| panic!("{code} is explained and does not exist"));

@@ -21,6 +21,7 @@ fn view(case: &Case) -> View {
         |object: &Value| case.text("within").is_none_or(|only| ["", only].contains(&object.namespace()));
     let mut view = View::from_objects(objects.into_iter().filter(is_within), now);
     assert!(view.problems().is_empty(), "{}: {:?}", case.at, view.problems());
+
     if let Some(check) = rules::find(&case.command) {
         // Of a live cluster a check is given nothing but what it says it reads, and what Ingresses name.
         let is_read = |resource: &&GroupResource| {
@@ -34,6 +35,7 @@ fn view(case: &Case) -> View {
         let read = view.resources().filter(is_read).flat_map(|resource| view.list(resource));
         view = View::from_objects(read.cloned().collect::<Vec<_>>(), now);
     }
+
     if let Some(only) = case.text("within") {
         view = view.with_namespace(only);
     }
@@ -51,6 +53,7 @@ fn view(case: &Case) -> View {
         };
         view = view.with_requested_deprecated_apis(Ok(requested.split('+').map(api).collect()));
     }
+
     if case.has("partial") {
         for resource in rules::ALL.iter().flat_map(|check| check.reads) {
             view = view.with_unread(Unread::not_given(*resource, "some were given", BTreeSet::new()));
@@ -62,6 +65,7 @@ fn view(case: &Case) -> View {
             Unread::new(resource, namespace, "forbidden").with_cause(view::UnreadCause::Forbidden),
         );
     }
+
     view
 }
 
@@ -77,7 +81,7 @@ fn parameters(case: &Case) -> Parameters {
     parameters
 }
 
-fn said(result: &CheckResult) -> String {
+fn summarize(result: &CheckResult) -> String {
     let mut lines = Vec::new();
     for finding in &result.findings {
         let owner = finding.owner.as_ref().map_or(String::new(), |owner| format!(" of {owner}"));
@@ -123,7 +127,7 @@ fn run(case: &Case, view: &View, previous: Option<&View>) -> Vec<CheckResult> {
 }
 
 #[test]
-fn each_check_says_what_the_fixtures_expect_and_each_code_is_shown() {
+fn checks_match_the_fixtures_and_every_code_is_covered() {
     let mut shown = BTreeSet::new();
     let mut understated = BTreeSet::new();
     each_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures", |file| {
@@ -144,9 +148,9 @@ fn each_check_says_what_the_fixtures_expect_and_each_code_is_shown() {
                 results.iter().flat_map(|result| &result.findings).map(|finding| finding.code.clone()),
             );
             match results.as_slice() {
-                [result] => said(result),
+                [result] => summarize(result),
                 results => {
-                    results.iter().map(|result| format!("{}:\n{}", result.name, said(result))).collect()
+                    results.iter().map(|result| format!("{}:\n{}", result.name, summarize(result))).collect()
                 }
             }
         });

@@ -52,7 +52,7 @@ fn found_directly(view: &View) -> BTreeSet<String> {
 const OWN: [&str; 3] = ["pod-health", "volume-attachment", "route-health"];
 
 #[test]
-fn finds_what_was_planted_and_nothing_else() {
+fn finds_exactly_the_injected_problems() {
     assert_eq!(found(&harbor()), PLANTED.map(str::to_owned).into());
 }
 
@@ -94,7 +94,7 @@ fn the_remedy_for_an_old_kubelet_names_the_versions_to_install() {
 }
 
 #[test]
-fn every_finding_can_be_acted_on() {
+fn every_finding_has_evidence_a_reason_and_a_remedy() {
     for finding in run(&harbor()).iter().flat_map(|result| &result.findings) {
         assert!(
             !finding.evidence.is_empty() && !finding.why.is_empty() && !finding.remedy.is_empty(),
@@ -146,7 +146,7 @@ fn identities_survive_new_pods_new_revisions_and_time() {
 }
 
 #[test]
-fn names_the_lookalikes_only_as_harmless() {
+fn healthy_objects_that_look_broken_get_only_notes() {
     let results = run(&harbor());
     let notes: Vec<&String> =
         results.iter().flat_map(|result| &result.notes).map(|note| &note.text).collect();
@@ -160,7 +160,7 @@ fn names_the_lookalikes_only_as_harmless() {
 }
 
 #[test]
-fn time_makes_a_finding_of_the_newcomer() {
+fn a_new_pod_is_reported_after_its_grace_period() {
     let view = harbor();
     let later = view.now() + Duration::from_secs(3600);
     let more: BTreeSet<String> = &found(&view.at(later)) - &found(&harbor());
@@ -219,7 +219,7 @@ fn check_repair(view: &View, gone: &str) {
 }
 
 #[test]
-fn a_repaired_pod_takes_exactly_its_finding_with_it() {
+fn repairing_a_pod_removes_only_its_finding() {
     check_repair(&repaired("Pod", "shop", "cart-", &heal), "POD_OOM_KILLED");
     check_repair(&repaired("Pod", "shop", "search-", &heal), "POD_CRASH_LOOP");
     check_repair(&repaired("Pod", "shop", "promo-", &heal), "POD_IMAGE_PULL");
@@ -235,7 +235,7 @@ fn a_repaired_pod_takes_exactly_its_finding_with_it() {
 }
 
 #[test]
-fn a_repaired_claim_takes_exactly_its_finding_with_it() {
+fn repairing_a_pvc_removes_only_its_finding() {
     let named = |name: &'static str| {
         repaired("PersistentVolumeClaim", "data", name, &move |claim| claim.name() != name)
     };
@@ -262,7 +262,7 @@ fn a_repaired_claim_takes_exactly_its_finding_with_it() {
 }
 
 #[test]
-fn a_repaired_route_takes_exactly_its_finding_with_it() {
+fn repairing_a_route_removes_only_its_finding() {
     let ready = |slice: &mut Value| {
         let mut endpoints = slice["endpoints"].items().to_vec();
         for endpoint in &mut endpoints {
@@ -289,7 +289,7 @@ fn a_repaired_route_takes_exactly_its_finding_with_it() {
 }
 
 #[test]
-fn what_could_not_be_read_is_an_error_and_never_a_pass() {
+fn an_unreadable_resource_is_an_error_and_never_a_pass() {
     let needed = [
         (
             "pods",
@@ -313,7 +313,8 @@ fn what_could_not_be_read_is_an_error_and_never_a_pass() {
         ("services", vec!["route-health", "service-health", "api-health", "setting-health"]),
         ("secrets", vec!["route-health"]),
     ];
-    for (resource, blinded) in needed {
+
+    for (resource, expected_errors) in needed {
         // A cluster that refuses a resource hands out none of it.
         let objects: Vec<Value> = harbor()
             .snapshot()
@@ -323,16 +324,19 @@ fn what_could_not_be_read_is_an_error_and_never_a_pass() {
             .collect();
         let view =
             View::from_objects(objects, harbor().now()).with_unread(Unread::new(resource, None, "forbidden"));
+
         let results = run(&view);
-        let is_blind = |result: &&CheckResult| {
+        let reports_error = |result: &&CheckResult| {
             result.errors.iter().any(|error| error.contains(resource) && error.contains("forbidden"))
         };
-        let blind: Vec<&str> = results.iter().filter(is_blind).map(|result| result.name.as_str()).collect();
-        if blind != blinded {
-            eprintln!("XX {resource} {blind:?}");
+        let with_errors: Vec<&str> =
+            results.iter().filter(reports_error).map(|result| result.name.as_str()).collect();
+        if with_errors != expected_errors {
+            eprintln!("XX {resource} {with_errors:?}");
         }
+
         let planted = PLANTED.map(str::to_owned).into();
-        let invented: Vec<String> = found(&view).difference(&planted).cloned().collect();
+        let unexpected: Vec<String> = found(&view).difference(&planted).cloned().collect();
         // What is left of a cause when whoever suffers from it, or the check that knows why, sees nothing.
         let left = [
             "POD_STUCK_CREATING Pod data/ledger",
@@ -343,7 +347,7 @@ fn what_could_not_be_read_is_an_error_and_never_a_pass() {
             "warn CONFIG_MAP_MISSING",
         ];
         let allowed = |line: &String| left.iter().any(|left| line.contains(left));
-        assert!(invented.iter().all(allowed), "{resource}: {invented:?}");
+        assert!(unexpected.iter().all(allowed), "{resource}: {unexpected:?}");
     }
 }
 
@@ -356,7 +360,7 @@ fn one_namespace_that_could_not_be_read_is_an_error() {
 }
 
 #[test]
-fn an_empty_view_has_nothing_to_look_at() {
+fn an_empty_view_skips_every_check() {
     let view = View::from_objects([], harbor().now());
     for result in run(&view) {
         assert_eq!(result.outcome, Outcome::Skip, "{}", result.name);
@@ -403,7 +407,7 @@ fn paths(value: &Value, at: &[String], depth: usize) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn a_field_that_is_missing_or_nonsense_stops_no_check() {
+fn missing_or_invalid_fields_do_not_crash_checks() {
     const NAMES: [&str; 4] = ["apiVersion", "kind", "metadata", "metadata/name"];
     let whole = harbor();
     let objects: Vec<Value> = whole.resources().flat_map(|resource| whole.list(resource)).cloned().collect();

@@ -180,7 +180,7 @@ fn objects_that_were_not_read_are_neither_a_pass_nor_a_failure() {
 }
 
 #[test]
-fn a_mistake_has_its_line_and_column() {
+fn parse_errors_include_line_and_column() {
     let valid = "- code: MINE\n  kinds: [Pod]\n  message: wrong\n  remedy: fix it\n  require: true\n";
     for (old, new, expected) in [
         ("true", "objct.spec.x", "8:12: invalid CEL expression: undeclared reference to 'objct'"),

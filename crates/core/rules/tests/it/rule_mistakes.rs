@@ -161,7 +161,7 @@ fn mistakes_about_custom_kinds_are_errors_of_the_rule() {
 }
 
 #[test]
-fn a_rule_that_judges_no_object_is_a_gap() {
+fn a_rule_that_matches_no_object_is_a_gap() {
     for (kinds, more, expected) in [
         ("Job", "", "no Job was found (mine.yaml:4)"),
         ("Deployment.apps.other.example", "", "was found"),
@@ -181,7 +181,7 @@ fn a_rule_that_judges_no_object_is_a_gap() {
 }
 
 #[test]
-fn custom_resources_that_were_not_judged_are_named() {
+fn unchecked_custom_resources_are_listed() {
     let view = cluster().with_unread(Unread::new("ships.x.io", None, "").with_cause(UnreadCause::TooLarge));
     let check = |parameters| rules::run_all(&view, None, &parameters, &["operator-health"]).remove(0);
 

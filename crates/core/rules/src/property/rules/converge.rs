@@ -56,6 +56,7 @@ impl ReplicasConverge {
         let status = &workload["status"];
         let count = self.census.of(workload.uid());
         let desired = workload["spec"]["replicas"].as_i64().unwrap_or(1);
+
         let observed = CountMismatch {
             what: "status.observedGeneration",
             is: status["observedGeneration"].int(),
@@ -72,6 +73,7 @@ impl ReplicasConverge {
             is: status[name].int(),
             wanted,
         };
+
         let mut gaps = match workload.kind() {
             "ReplicaSet" | "StatefulSet" => {
                 let [live, ready] = pods(desired);
@@ -95,6 +97,7 @@ impl ReplicasConverge {
             "Job" => job_gap(workload, count.live).into_iter().collect(),
             _ => Vec::new(),
         };
+
         gaps.retain(|gap| gap.is != gap.wanted && (self.ready || gap.what != "ready pods"));
         gaps
     }
@@ -102,9 +105,9 @@ impl ReplicasConverge {
     fn deployment_gaps(&self, deployment: &Value, desired: i64, view: &View) -> Vec<CountMismatch> {
         let status = &deployment["status"];
         let sets = view.owned_by(deployment.uid()).filter(|(_, object)| object.kind() == "ReplicaSet");
-        let asked: i64 = sets.map(|(_, set)| set["spec"]["replicas"].as_i64().unwrap_or(1)).sum();
+        let set_replicas: i64 = sets.map(|(_, set)| set["spec"]["replicas"].as_i64().unwrap_or(1)).sum();
         let mut gaps = vec![
-            CountMismatch { what: "replicas of its ReplicaSets", is: asked, wanted: desired },
+            CountMismatch { what: "replicas of its ReplicaSets", is: set_replicas, wanted: desired },
             CountMismatch { what: "status.replicas", is: status["replicas"].int(), wanted: desired },
         ];
         if !deployment["spec"]["paused"].bool() {

@@ -45,8 +45,8 @@ impl CheckFinding {
         let found = result.findings.into_iter().filter(|finding| finding.code == self.code);
         let found = found.filter_map(|finding| {
             let about = finding.owner.as_ref().unwrap_or(&finding.object);
-            let is_meant = self.scope.covers(&about.namespace, &about.name);
-            is_meant.then(|| (Subject::named(&about.kind, &about.namespace, &about.name), finding.title))
+            let is_in_scope = self.scope.covers(&about.namespace, &about.name);
+            is_in_scope.then(|| (Subject::named(&about.kind, &about.namespace, &about.name), finding.title))
         });
         let before = std::mem::replace(&mut self.found, found.collect());
         touched.extend(before.into_keys());
@@ -78,7 +78,7 @@ impl Judge for CheckFinding {
         self.run(change.after, touched);
     }
 
-    fn end_silence(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
+    fn run_overdue(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
         if moment.at >= self.next {
             self.run(moment.view, touched);
         }

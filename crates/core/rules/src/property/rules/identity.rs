@@ -115,7 +115,8 @@ impl Judge for OnePodPerIdentity {
         let Some(identity) = self.identities.get(subject) else { return Explanation::default() };
         let describe = |(uid, node): (&Text, &Text)| {
             format!(
-                "the pod with UID {uid} was deleted while its containers were running on node {node}, which still exists"
+                "the pod with UID {uid} was deleted while its containers were running on node {node}, which \
+                 still exists"
             )
         };
         Explanation {

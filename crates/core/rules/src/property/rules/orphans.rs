@@ -44,7 +44,7 @@ impl Judge for NoOrphans {
             && change.previous.is_some_and(|previous| {
                 previous.uid() == &**uid && previous["metadata"]["ownerReferences"] == *owners
             });
-        let came_or_went = !is_unchanged
+        let is_created_or_deleted = !is_unchanged
             && match change.present() {
                 Some(_) => self.existing.insert(uid.clone()),
                 None => self.existing.remove(uid),
@@ -58,7 +58,7 @@ impl Judge for NoOrphans {
             touched.add(Subject::of(change.object));
         }
         // Each initial object is already marked by its own change.
-        if came_or_went && !change.initial {
+        if is_created_or_deleted && !change.initial {
             let owned = change.after.owned_by(uid).map(|(_, object)| object);
             touched.extend(owned.filter(|object| self.scope.covers(object.namespace(), "")).map(Subject::of));
         }

@@ -3,10 +3,11 @@
 //! A node controller with a stalled cache marks healthy nodes NotReady (kubernetes#121793).
 
 use super::Scope;
+use crate::nodes::is_unreachable;
 use crate::parameters::Arguments;
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, Time};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -23,10 +24,6 @@ impl SilentNodes {
     pub(crate) fn new(arguments: &Arguments) -> Self {
         Self { scope: Scope::new(arguments), grace: arguments.duration("grace"), lease_ages: BTreeMap::new() }
     }
-}
-
-fn is_silent(node: &Value) -> bool {
-    node.condition("Ready")["status"] == "Unknown"
 }
 
 /// Returns the time since a node renewed its Lease, if it has one.
@@ -54,8 +51,8 @@ impl Judge for SilentNodes {
             return;
         }
         let subject = Subject::of(change.object);
-        match change.present().filter(|node| is_silent(node)) {
-            Some(_) if change.initial || change.previous.is_some_and(is_silent) => {}
+        match change.present().filter(|node| is_unreachable(node)) {
+            Some(_) if change.initial || change.previous.is_some_and(is_unreachable) => {}
             // A node that never had a Lease is not evaluated.
             Some(_) => {
                 if let Some(age) = lease_age(change) {

@@ -72,8 +72,8 @@ impl Judge for PodsUndisturbed {
             self.last_origin = origin.map(Value::clone);
         } else {
             // A pod counts once, and not at all if it was terminating from the start.
-            let goes = object.is_deleting() || change.kind == EventKind::Deleted;
-            if !goes || change.previous.is_some_and(ObjectExt::is_deleting) {
+            let is_removed = object.is_deleting() || change.kind == EventKind::Deleted;
+            if !is_removed || change.previous.is_some_and(ObjectExt::is_deleting) {
                 return;
             }
         }

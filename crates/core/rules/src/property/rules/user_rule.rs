@@ -112,7 +112,7 @@ impl Judge for UserRule {
         }
     }
 
-    fn end_silence(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
+    fn run_overdue(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
         if moment.at >= self.next {
             self.run(moment, self.startup, touched);
         }

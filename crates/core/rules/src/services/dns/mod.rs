@@ -32,14 +32,17 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
             || !endpoints::pods_of(view, service).is_empty()
             || indexes.pods(service.namespace(), &selector(service)).iter().any(|pod| is_live(pod, false))
     };
+
     // After a migration, the Service of the previous DNS server may remain without pods.
     if !server::is_dns_service(service) || server::services(view).any(has_pods) {
         return false;
     }
+
     let templates = indexes.templates(namespace, &selector(service));
     if templates.iter().any(|template| template.wants == DesiredState::Pods) {
         return false;
     }
+
     let is_complete = ["pods"].iter().chain(&WITH_TEMPLATES).all(|kind| context.has_all_in(kind, namespace));
     let workload = templates.first().map(|template| (ObjectRef::of(template.workload), template.wants));
     let reason = match &workload {
@@ -47,6 +50,7 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
         None if is_complete => "spec.selector matches no pods or workloads".to_owned(),
         None => return false,
     };
+
     let all_nodes = |holds: fn(&Value) -> bool| view.count("nodes") > 0 && view.list("nodes").all(holds);
     if all_nodes(|node| node.label("eks.amazonaws.com/compute-type") == Some("auto")) {
         let name = service.full_name();
@@ -56,6 +60,7 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
         );
         return true;
     }
+
     let title = format!("the cluster DNS has no ready endpoints: {reason}");
     let selected = object::json::to_string(&service["spec"]["selector"]);
     let mut finding = context
@@ -64,11 +69,13 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
     if let Some((workload, DesiredState::Nothing)) = &workload {
         finding.remedy = vec![kubectl("scale --replicas=2", workload)];
     }
+
     // No object shows whether a GKE cluster uses Cloud DNS.
     if all_nodes(|node| node.label("cloud.google.com/gke-nodepool").is_some()) {
         finding.outcome = Outcome::Warn;
         finding.remedy.push("if the cluster uses Cloud DNS for GKE, waive this finding".to_owned());
     }
+
     context.report(finding);
     true
 }

@@ -61,10 +61,12 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
     let servers = server::all(context);
     let mut clients = Clients::default();
+
     for policy in view.list(NETWORK_POLICIES).filter(|policy| network_policy::restricts_egress(policy)) {
         let namespace = policy.namespace();
-        let so = || format!("cannot check whether NetworkPolicies in namespace {namespace} block DNS");
-        context.knows("pods", namespace, so);
+        let consequence =
+            || format!("cannot check whether NetworkPolicies in namespace {namespace} block DNS");
+        context.knows("pods", namespace, consequence);
         let Ok(selector) = Selector::from_label_selector(&policy["spec"]["podSelector"]) else { continue };
         let mut pods = context.indexes().pods(namespace, &selector);
         pods.retain(|pod| is_subject(pod));
@@ -74,6 +76,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
             clients.add(pod, Some(policy), access);
         }
     }
+
     for policy in cilium::RESOURCES.iter().flat_map(|resource| view.list(*resource)) {
         for spec in cilium::specs(policy) {
             let access = best(&servers, |server| cilium::access(policy, spec, server));
@@ -90,6 +93,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
             }
         }
     }
+
     let others = other_policies::allowing(view, &servers);
     let mut reported = BTreeSet::new();
     for Client { pod, restricted_by, access } in clients.0.into_values() {

@@ -56,6 +56,7 @@ pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
         pods.retain(|pod| is_live(pod, true));
         pods
     };
+
     let mut servers = Vec::new();
     for service in services(view).filter(|service| !service["spec"]["selector"].is_empty()) {
         let ports = service["spec"]["ports"].items().iter().filter(|port| port["port"].int() == PORT);
@@ -65,6 +66,8 @@ pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
         let pods = live(service.namespace(), &service["spec"]["selector"]);
         servers.extend(pods.into_iter().map(|pod| of_pod(view, pod, target, &addresses)));
     }
+
+    // If no Service leads to a DNS pod, look for pods with the usual labels.
     let usual = USUAL.map(|(namespace, key, value, port)| {
         let mut labels = Value::map();
         labels.set(&[key], value);
@@ -76,12 +79,15 @@ pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
             servers.extend(pods.map(|pod| of_pod(view, pod, Some(&Value::Int(*port)), &[])));
         }
     }
+
+    // The input may lack the pods, so assume that they exist with those labels.
     if servers.is_empty() {
         servers.extend(usual.map(|(namespace, labels, port)| {
             let endpoint = Endpoint::new(view, namespace, labels);
             Server { endpoint, port, port_name: Some("dns"), addresses: Vec::new(), is_assumed: true }
         }));
     }
+
     // The caches of all nodes are alike.
     let caches =
         ["node-local-dns", "nodelocaldns"].map(|name| live("kube-system", &value!({"k8s-app": name})));

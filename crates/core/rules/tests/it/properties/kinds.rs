@@ -25,7 +25,7 @@ fn check(run: Run, outcome: Outcome) -> Verdict {
 }
 
 #[test]
-fn sometimes_needs_it_to_hold_once() {
+fn sometimes_requires_the_rule_to_hold_once() {
     let mut run = counting(Kind::Sometimes, 0);
     add(&mut run, &["a"]);
     check(run, Outcome::Held);
@@ -75,7 +75,7 @@ fn eventually_is_violated_at_its_deadline() {
 }
 
 #[test]
-fn a_deadline_that_passes_between_two_commits_is_judged_on_the_state_before() {
+fn a_deadline_between_commits_uses_the_earlier_state() {
     let mut run = counting(Kind::Eventually { within: WITHIN }, 1);
     add(&mut run, &["a", "b"]);
     run.faults_stopped();
@@ -108,7 +108,7 @@ fn a_rule_that_never_applied_is_reported() {
 }
 
 #[test]
-fn verdicts_are_written_for_machines() {
+fn verdicts_serialize_to_json() {
     let mut run = counting(Kind::Always, 0);
     run.skip(2);
     add(&mut run, &["a"]);
@@ -124,7 +124,7 @@ fn verdicts_are_written_for_machines() {
 }
 
 #[test]
-fn a_finding_that_appears_while_nothing_is_written_is_seen() {
+fn a_finding_that_appears_without_a_commit_is_detected() {
     let stuck = value!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {

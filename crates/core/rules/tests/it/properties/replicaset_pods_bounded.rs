@@ -56,7 +56,7 @@ fn finished_and_deleting_pods_are_not_live() {
 }
 
 #[test]
-fn deleting_pods_count_when_asked_to() {
+fn terminating_pods_count_if_configured() {
     let mut run = run(value!({"countDeleting": true}), 1);
     add(&mut run, &["a"]);
     let deleting = value!("2026-01-01T00:00:30Z");
@@ -83,7 +83,7 @@ fn creates_of_unknown_outcome_and_slack_are_tolerated() {
 }
 
 #[test]
-fn once_the_controller_has_seen_everything_nothing_is_unknown_any_more() {
+fn no_create_is_unknown_once_the_controller_has_caught_up() {
     let mut run = run(Value::Null, 1);
     run.create_of_unknown_outcome(&pod("ReplicaSet", "web", ""));
     add(&mut run, &["a"]);
@@ -114,7 +114,7 @@ fn scaling_down_is_no_violation_until_the_controller_has_caught_up() {
 }
 
 #[test]
-fn pods_of_a_deleted_owner_are_nobodys_surplus() {
+fn pods_of_a_deleted_owner_are_not_surplus() {
     let mut run = run(Value::Null, 1);
     add(&mut run, &["a"]);
     run.delete("replicasets.apps", "shop", "web");

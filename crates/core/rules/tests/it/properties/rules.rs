@@ -31,7 +31,7 @@ fn eventually(rule: &str, parameters: Value, objects: &[(&str, Value)]) -> Run {
 // ----- replicas-converge -----
 
 #[test]
-fn a_replicaset_converges_when_pods_and_status_are_there() {
+fn a_replicaset_converges_when_pods_and_status_match_the_spec() {
     let replicaset = workload("ReplicaSet", "web", 2);
     let start = || eventually("replicas-converge", Value::Null, &[("replicasets.apps", replicaset.clone())]);
     let full = replicaset.clone().with(&["status", "replicas"], 2);
@@ -58,7 +58,7 @@ fn a_replicaset_converges_when_pods_and_status_are_there() {
 }
 
 #[test]
-fn readiness_counts_when_asked_for() {
+fn readiness_counts_if_configured() {
     let full = workload("ReplicaSet", "web", 1).with(&["status", "replicas"], 1);
     let ready = pod("ReplicaSet", "web", "a")
         .with(&["status", "conditions"], value!([{"type": "Ready", "status": "True"}]));
@@ -90,7 +90,7 @@ fn a_deployment_converges_when_its_replicasets_and_status_do() {
 }
 
 #[test]
-fn a_job_converges_when_it_runs_as_much_as_it_may_or_is_done() {
+fn a_job_converges_at_full_parallelism_or_when_finished() {
     let job = |status: Value| {
         value!({"apiVersion": "batch/v1", "kind": "Job",
             "metadata": {"namespace": "shop", "name": "import", "uid": "Job-import"},
@@ -124,7 +124,7 @@ fn a_workload_that_is_gone_need_not_converge() {
 // ----- quiescent -----
 
 #[test]
-fn quiet_means_nothing_but_heartbeats() {
+fn quiescence_allows_only_heartbeats() {
     let node = |heartbeat: &str, ready: &str| {
         let condition = value!([{"type": "Ready", "status": ready, "lastHeartbeatTime": heartbeat}]);
         value!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1", "uid": "n1"}, "status": {"conditions": condition}})
@@ -161,7 +161,7 @@ fn quiet_means_nothing_but_heartbeats() {
 // ----- no-orphans -----
 
 #[test]
-fn an_object_whose_owner_is_gone_is_an_orphan_until_it_goes_too() {
+fn an_object_whose_owner_is_gone_is_an_orphan_until_deleted() {
     let start = || {
         let objects =
             [("replicasets.apps", workload("ReplicaSet", "web", 1)), ("pods", pod("ReplicaSet", "web", "a"))];
@@ -292,7 +292,7 @@ fn a_volume_is_not_given_to_a_node_while_another_may_write() {
 // ----- silent-nodes-have-old-leases -----
 
 #[test]
-fn a_node_that_renews_its_lease_is_not_called_silent() {
+fn a_node_that_renews_its_lease_is_not_unreachable() {
     let node = |ready: &str| {
         value!({
             "apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1", "uid": "n1"},
@@ -401,7 +401,7 @@ fn writes_are_counted_against_changes_and_size() {
 // ----- once -----
 
 #[test]
-fn a_rule_judged_once_is_a_check() {
+fn a_rule_evaluated_once_is_a_check() {
     let objects =
         [workload("ReplicaSet", "web", 1), pod("ReplicaSet", "web", "a"), pod("ReplicaSet", "web", "b")];
     let view = View::from_objects(objects, crate::properties::run::epoch());
@@ -475,11 +475,11 @@ fn with_a_lost_node(kind: Option<Kind>, is_found: bool) -> Run {
 }
 
 #[test]
-fn what_a_check_finds_can_be_forbidden_awaited_and_asked_to_go() {
-    let told = "node has been NotReady for 9m";
-    check(with_a_lost_node(None, true), Outcome::Violated, told);
+fn a_finding_code_works_in_each_kind_of_property() {
+    let message = "node has been NotReady for 9m";
+    check(with_a_lost_node(None, true), Outcome::Violated, message);
     check(with_a_lost_node(None, false), Outcome::Held, "");
-    check(with_a_lost_node(Some(Kind::Always), true), Outcome::Violated, told);
+    check(with_a_lost_node(Some(Kind::Always), true), Outcome::Violated, message);
     check(with_a_lost_node(Some(Kind::Sometimes), true), Outcome::Held, "");
     check(with_a_lost_node(Some(Kind::Sometimes), false), Outcome::DidNotHappen, "");
 
@@ -509,7 +509,7 @@ fn what_a_check_finds_can_be_forbidden_awaited_and_asked_to_go() {
 // ----- pods-undisturbed -----
 
 #[test]
-fn only_pods_of_a_workload_that_was_changed_may_be_taken_away() {
+fn only_pods_of_a_changed_workload_may_be_deleted() {
     let set = workload("StatefulSet", "db", 2);
     let start = || {
         let objects = [
