@@ -22,7 +22,7 @@ pub(crate) async fn check(
                 let results = rules::run_all(&view, None, parameters, &wanted);
                 results.iter().flat_map(problems).collect()
             }
-            Err(why) => vec![why.to_string()],
+            Err(error) => vec![error.to_string()],
         };
         if found.is_empty() {
             return Ok(());
@@ -39,5 +39,5 @@ fn problems(result: &CheckResult) -> Vec<String> {
     let fails = result.findings.iter().filter(|finding| finding.outcome == Outcome::Fail);
     let fails = fails.map(|finding| format!("{}: {}", finding.object, finding.title));
     let unknown = result.errors.iter().chain(&result.skipped);
-    fails.chain(unknown.map(|why| format!("{}: {why}", result.name))).collect()
+    fails.chain(unknown.map(|reason| format!("{}: {reason}", result.name))).collect()
 }

@@ -6,7 +6,8 @@ use schema::{Resource, Verbs};
 
 /// Returns one resource for each served version of a CRD, the storage version first.
 pub fn crd_resources(definition: &Value) -> Vec<Resource> {
-    let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
+    let spec = &definition["spec"];
+    let names = &spec["names"];
     let kind = names["kind"].str();
     let or_lower = |name: &Value| if name.is_null() { kind.to_lowercase() } else { name.str().to_owned() };
     let resource = |version: &Value| Resource {
@@ -54,7 +55,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn the_version_that_is_stored_comes_first() {
+    fn the_storage_version_comes_first() {
         let version = |name: &str, storage: bool| value!({"name": name, "served": true, "storage": storage});
         let definition = value!({"kind": "CustomResourceDefinition", "spec": {
             "group": "sea.io", "scope": "Namespaced", "names": {"plural": "ships", "kind": "Ship", "shortNames": ["sh"]},
@@ -66,8 +67,8 @@ mod tests {
         let groups: Vec<&str> = found.iter().map(|found| found["spec"]["group"].str()).collect();
         assert_eq!(groups, ["sea.io", "in.file"]);
         let resources = crd_resources(&found[0]);
-        let told: Vec<_> =
+        let versions: Vec<_> =
             resources.iter().map(|it| (&*it.version, &*it.singular, it.is_called("sh"))).collect();
-        assert_eq!(told, [("v1", "ship", true), ("v1alpha1", "ship", true)]);
+        assert_eq!(versions, [("v1", "ship", true), ("v1alpha1", "ship", true)]);
     }
 }

@@ -19,29 +19,33 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
     let deadline = client.elapsed() + timeout;
     let pods = GroupVersionResource::new("", "v1", "pods");
     let nodes = GroupVersionResource::new("", "v1", "nodes");
+
     let cordon = value!({"spec": {"unschedulable": true}});
     let cordoned = client.request(Request::patch(&nodes, "", node, PatchType::Merge, cordon)).await;
     cordoned.map_err(|error| StepError::Node { node: node.to_owned(), source: Box::new(error) })?;
+
     // kubectl lists the pods once, so a replacement that tolerates the cordon does not block it.
     let mut listed: Option<BTreeSet<String>> = None;
     loop {
-        let mut left = pods_on(client, &pods, node).await;
-        if let (Ok(left), false) = (&mut left, client.drain_waits_for_new_pods()) {
-            let listed = listed.get_or_insert_with(|| left.iter().map(|pod| pod.uid().to_owned()).collect());
-            left.retain(|pod| listed.contains(pod.uid()));
+        let mut remaining = pods_on(client, &pods, node).await;
+        if let (Ok(remaining), false) = (&mut remaining, client.drain_waits_for_new_pods()) {
+            let listed =
+                listed.get_or_insert_with(|| remaining.iter().map(|pod| pod.uid().to_owned()).collect());
+            remaining.retain(|pod| listed.contains(pod.uid()));
         }
-        let left = match left {
-            Ok(left) if left.is_empty() => return Ok(()),
-            Ok(left) => left,
+        let remaining = match remaining {
+            Ok(remaining) if remaining.is_empty() => return Ok(()),
+            Ok(remaining) => remaining,
             // The API server may be unavailable for a while.
             Err(_) if client.elapsed() < deadline => {
                 client.sleep(POLL).await;
                 continue;
             }
-            Err(why) => return Err(why),
+            Err(error) => return Err(error),
         };
+
         let mut refusals = Vec::new();
-        for pod in left.iter().filter(|pod| !pod.is_deleting()) {
+        for pod in remaining.iter().filter(|pod| !pod.is_deleting()) {
             let request = eviction(&pods, pod.namespace(), pod.name());
             if let Err(error) = client.request(request).await
                 && !error.is_not_found()
@@ -49,12 +53,14 @@ pub(crate) async fn drain(client: &impl Client, node: &str, timeout: Duration) -
                 refusals.push(blocker(pod, Some(error.to_string())));
             }
         }
+
         if client.elapsed() >= deadline {
             let mut blockers = refusals;
-            let going = left.iter().filter(|pod| pod.is_deleting());
-            blockers.extend(going.map(|pod| blocker(pod, None)));
+            let terminating = remaining.iter().filter(|pod| pod.is_deleting());
+            blockers.extend(terminating.map(|pod| blocker(pod, None)));
             return Err(StepError::DrainTimedOut { timeout, blockers });
         }
+
         client.sleep(if refusals.is_empty() { POLL } else { RETRY }).await;
     }
 }

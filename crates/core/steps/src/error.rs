@@ -36,12 +36,14 @@ pub enum LoadError {
     NotFound { path: String },
     /// The format of the referencing file only allows inline objects.
     #[error(
-        "this step cannot load another file with `{{file: PATH}}`; write the Kubernetes objects directly in the step"
+        "this step cannot load another file with `{{file: PATH}}`; write the Kubernetes objects directly in \
+         the step"
     )]
     InlineOnly,
     /// Overridden parameters name a file that the defaults did not, so it was not read when the document was parsed.
     #[error(
-        "cannot read {path}: a file name can use only the default value of a parameter; change the default value in the scenario file"
+        "cannot read {path}: a file name can use only the default value of a parameter; change the default \
+         value in the scenario file"
     )]
     NotCached { path: String },
     /// The file could not be read. The error type belongs to the loader.
@@ -68,7 +70,8 @@ pub enum StepError {
     NotRejected { target: Box<Target>, expected: String },
     /// A dry run failed, but not with the expected message.
     #[error(
-        "the API server rejected {target}, but its error message lacks the expected text {expected:?}: {source}"
+        "the API server rejected {target}, but its error message lacks the expected text {expected:?}: \
+         {source}"
     )]
     WrongRejection { target: Box<Target>, expected: String, source: Box<ApiError> },
     #[error("timed out after {}s waiting for {target} {condition}{details}{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]

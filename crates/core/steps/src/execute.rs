@@ -15,69 +15,44 @@ const RETRY: Duration = Duration::from_secs(1);
 /// The polling interval of `waitFor`.
 const POLL: Duration = Duration::from_millis(500);
 
-/// Executes an action, and retries transient failures for up to `patience`. `count` is the number of earlier
-/// repetitions.
+/// Executes an action, and retries transient failures for up to `retry_timeout`. `count` is the number of
+/// earlier repetitions.
 pub async fn execute(
     client: &impl Client,
     action: &Action,
-    patience: Duration,
+    retry_timeout: Duration,
     count: u64,
 ) -> Result<(), StepError> {
-    let patch = |target: &Target, subresource: &str, merge: Value| {
-        let Target { resource, namespace, name } = target;
-        Request::patch(resource, namespace, name, PatchType::Merge, merge).with_subresource(subresource)
-    };
     let (target, request) = match action {
         Action::Create(objects) => {
             for (resource, object) in objects {
-                create(client, resource, object, patience).await?;
+                create(client, resource, object, retry_timeout).await?;
             }
             return Ok(());
         }
         Action::Apply(objects) => {
             for (resource, object) in objects {
-                let namespace = object.namespace();
-                let name = object.name();
-                let request = Request::patch(resource, namespace, name, PatchType::Apply, object.clone());
-                let request = request.with(|options| {
-                    options.field_manager = MANAGER.into();
-                    options.force = Some(true);
-                });
-                let applied = retry(client, patience, async || client.request(request.clone()).await).await;
-                applied.map_err(|error| StepError::request(&target_of(resource, object), error))?;
+                apply(client, resource, object, retry_timeout).await?;
             }
             return Ok(());
         }
         Action::Send(request) => {
-            let sent = retry(client, patience, async || client.request(Request::clone(request)).await).await;
+            let sent =
+                retry(client, retry_timeout, async || client.request(Request::clone(request)).await).await;
             return sent.map_err(|error| StepError::Send(Box::new(error)));
         }
         Action::WaitFor { target, condition, timeout, diagnosis } => {
             return wait_for(client, target, condition, *timeout, diagnosis).await;
         }
         Action::DryRun { object, rejection } => {
-            return dry_run(client, object, rejection.as_deref(), patience).await;
+            return dry_run(client, object, rejection.as_deref(), retry_timeout).await;
         }
         Action::Sleep(duration) => {
             client.sleep(*duration).await;
             return Ok(());
         }
         Action::SetCondition { target, condition } => {
-            let send = async || {
-                let object =
-                    client.request(Request::get(&target.resource, &target.namespace, &target.name)).await?;
-                let others = object["status"]["conditions"]
-                    .items()
-                    .iter()
-                    .filter(|other| other["type"] != condition["type"]);
-                let conditions: Value = others.chain([condition]).cloned().collect();
-                // A merge patch replaces the whole list, so it must fail if the list has changed meanwhile.
-                let version = &object["metadata"]["resourceVersion"];
-                let merge =
-                    value!({"metadata": {"resourceVersion": version}, "status": {"conditions": conditions}});
-                client.request(patch(target, "status", merge)).await
-            };
-            return retry(client, patience, send).await.map_err(|error| StepError::request(target, error));
+            return set_condition(client, target, condition, retry_timeout).await;
         }
         Action::Drain { node, timeout } => return drain(client, node, *timeout).await,
         Action::Check { rules, parameters, timeout } => {
@@ -86,10 +61,10 @@ pub async fn execute(
         Action::Run(command) => return Ok(client.run_command(command, &[]).await.map(|_| ())?),
         Action::Fault(name) => return Ok(client.begin_fault(name).await?),
         Action::Patch { target, subresource, merge } => {
-            (target, patch(target, subresource, substitute_count(merge, count)))
+            (target, merge_patch(target, subresource, substitute_count(merge, count)))
         }
         Action::Scale { target, replicas } => {
-            (target, patch(target, "", value!({"spec": {"replicas": *replicas}})))
+            (target, merge_patch(target, "", value!({"spec": {"replicas": *replicas}})))
         }
         Action::Evict(target) => (target, eviction(&target.resource, &target.namespace, &target.name)),
         Action::Delete { target, propagation, grace_s } => {
@@ -109,20 +84,21 @@ pub async fn execute(
             (target, request)
         }
     };
+
     // An object that is already gone counts as deleted.
     let is_delete = matches!(action, Action::Delete { .. } | Action::Evict(_));
     let send = async || match client.request(request.clone()).await {
         Err(error) if is_delete && error.is_not_found() => Ok(Value::Null),
         other => other,
     };
-    retry(client, patience, send).await.map_err(|error| StepError::request(target, error))
+    retry(client, retry_timeout, send).await.map_err(|error| StepError::request(target, error))
 }
 
 async fn create(
     client: &impl Client,
     resource: &GroupVersionResource,
     object: &Value,
-    patience: Duration,
+    retry_timeout: Duration,
 ) -> Result<(), StepError> {
     let in_doubt = Cell::new(false);
     let send = async || match client.request(Request::create(resource, object.clone())).await {
@@ -134,8 +110,50 @@ async fn create(
         }
         other => other,
     };
-    let made = retry(client, patience, send).await;
-    made.map_err(|error| StepError::request(&target_of(resource, object), error))
+    let created = retry(client, retry_timeout, send).await;
+    created.map_err(|error| StepError::request(&target_of(resource, object), error))
+}
+
+async fn apply(
+    client: &impl Client,
+    resource: &GroupVersionResource,
+    object: &Value,
+    retry_timeout: Duration,
+) -> Result<(), StepError> {
+    let request =
+        Request::patch(resource, object.namespace(), object.name(), PatchType::Apply, object.clone());
+    let request = request.with(|options| {
+        options.field_manager = MANAGER.into();
+        options.force = Some(true);
+    });
+
+    let applied = retry(client, retry_timeout, async || client.request(request.clone()).await).await;
+    applied.map_err(|error| StepError::request(&target_of(resource, object), error))
+}
+
+async fn set_condition(
+    client: &impl Client,
+    target: &Target,
+    condition: &Value,
+    retry_timeout: Duration,
+) -> Result<(), StepError> {
+    let send = async || {
+        let object = client.request(Request::get(&target.resource, &target.namespace, &target.name)).await?;
+        let existing = object["status"]["conditions"].items();
+        let others = existing.iter().filter(|other| other["type"] != condition["type"]);
+        let conditions: Value = others.chain([condition]).cloned().collect();
+
+        // A merge patch replaces the whole list, so it must fail if the list has changed meanwhile.
+        let version = &object["metadata"]["resourceVersion"];
+        let merge = value!({"metadata": {"resourceVersion": version}, "status": {"conditions": conditions}});
+        client.request(merge_patch(target, "status", merge)).await
+    };
+    retry(client, retry_timeout, send).await.map_err(|error| StepError::request(target, error))
+}
+
+fn merge_patch(target: &Target, subresource: &str, merge: Value) -> Request {
+    let Target { resource, namespace, name } = target;
+    Request::patch(resource, namespace, name, PatchType::Merge, merge).with_subresource(subresource)
 }
 
 fn target_of(resource: &GroupVersionResource, object: &Value) -> Target {
@@ -152,13 +170,13 @@ pub(crate) fn eviction(pods: &GroupVersionResource, namespace: &str, name: &str)
     Request::create(pods, body).named(name).with_subresource("eviction")
 }
 
-/// Retries a request after transient failures, for up to `patience`.
+/// Retries a request after transient failures, for up to `retry_timeout`.
 async fn retry(
     client: &impl Client,
-    patience: Duration,
+    retry_timeout: Duration,
     send: impl AsyncFn() -> Result<Value, ApiError>,
 ) -> Result<(), ApiError> {
-    let end = client.elapsed() + patience;
+    let end = client.elapsed() + retry_timeout;
     loop {
         match send().await {
             Err(error) if is_transient(&error) && client.elapsed() < end => client.sleep(RETRY).await,
@@ -200,20 +218,26 @@ async fn dry_run(
     client: &impl Client,
     (resource, object): &(GroupVersionResource, Value),
     rejection: Option<&str>,
-    patience: Duration,
+    retry_timeout: Duration,
 ) -> Result<(), StepError> {
     let request =
         Request::create(resource, object.clone()).with(|options| options.dry_run = vec!["All".into()]);
-    let asked = retry(client, patience, async || client.request(request.clone()).await).await;
+    let result = retry(client, retry_timeout, async || client.request(request.clone()).await).await;
     let target = Box::new(target_of(resource, object));
-    match (asked, rejection) {
+    match (result, rejection) {
         (Ok(()), None) => Ok(()),
-        (Ok(()), Some(says)) => Err(StepError::NotRejected { target, expected: says.to_owned() }),
-        (Err(ApiError::Status { message, .. }), Some(says)) if message.contains(says) => Ok(()),
-        (Err(error), None) => Err(StepError::Request { target, source: Box::new(error) }),
-        (Err(error), Some(says)) => {
-            Err(StepError::WrongRejection { target, expected: says.to_owned(), source: Box::new(error) })
+        (Ok(()), Some(expected_text)) => {
+            Err(StepError::NotRejected { target, expected: expected_text.to_owned() })
         }
+        (Err(ApiError::Status { message, .. }), Some(expected_text)) if message.contains(expected_text) => {
+            Ok(())
+        }
+        (Err(error), None) => Err(StepError::Request { target, source: Box::new(error) }),
+        (Err(error), Some(expected_text)) => Err(StepError::WrongRejection {
+            target,
+            expected: expected_text.to_owned(),
+            source: Box::new(error),
+        }),
     }
 }
 
@@ -227,25 +251,10 @@ async fn wait_for(
     let deadline = client.elapsed() + timeout;
     loop {
         let found = client.request(Request::get(&target.resource, &target.namespace, &target.name)).await;
-        let holds = match (&found, condition) {
-            (Ok(_), Condition::Exists) => true,
-            (Err(error), Condition::Gone) => error.is_not_found(),
-            (Ok(object), Condition::True(kind)) => object.condition(kind)["status"] == "True",
-            (Ok(object), Condition::Field(path, wanted)) => at(object, path) == wanted,
-            (Ok(object), Condition::Selects(query, wanted)) => {
-                let values = query.path.all(object);
-                !values.is_empty() && values.iter().all(|value| value == wanted)
-            }
-            (Ok(object), Condition::AtLeast(path, minimum)) => at(object, path).as_i64() >= Some(*minimum),
-            (Ok(object), Condition::Changes(path, before)) => {
-                let now = at(object, path);
-                !now.is_null() && now != before
-            }
-            _ => false,
-        };
-        if holds {
+        if holds(condition, found.as_ref()) {
             return Ok(());
         }
+
         let details = || found.as_ref().map(|object| diagnosis.details(object)).unwrap_or_default();
         if let Some(state) = found.as_ref().ok().and_then(|object| diagnosis.final_state(object)) {
             return Err(StepError::FinalState {
@@ -263,7 +272,28 @@ async fn wait_for(
                 last_error: found.err().map(Box::new),
             });
         }
+
         client.sleep(POLL).await;
+    }
+}
+
+/// Returns whether a condition holds for the result of reading its object.
+fn holds(condition: &Condition, found: Result<&Value, &ApiError>) -> bool {
+    match (found, condition) {
+        (Ok(_), Condition::Exists) => true,
+        (Err(error), Condition::Gone) => error.is_not_found(),
+        (Ok(object), Condition::True(kind)) => object.condition(kind)["status"] == "True",
+        (Ok(object), Condition::Field(path, wanted)) => at(object, path) == wanted,
+        (Ok(object), Condition::Selects(query, wanted)) => {
+            let values = query.path.all(object);
+            !values.is_empty() && values.iter().all(|value| value == wanted)
+        }
+        (Ok(object), Condition::AtLeast(path, minimum)) => at(object, path).as_i64() >= Some(*minimum),
+        (Ok(object), Condition::Changes(path, before)) => {
+            let now = at(object, path);
+            !now.is_null() && now != before
+        }
+        _ => false,
     }
 }
 

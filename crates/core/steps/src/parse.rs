@@ -224,13 +224,14 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "refuses",
         " {object, says}",
-        "creates an object as a server-side dry run, which must be rejected with a message that contains `says`",
+        "creates an object as a server-side dry run, which must be rejected with a message that contains \
+         `says`",
         |node, context| {
             let mut fields = node.fields()?;
             let object = fields.require("object")?;
-            let says = fields.require("says")?.text()?.to_owned();
+            let rejection = fields.require("says")?.text()?.to_owned();
             fields.finish()?;
-            read_dry_run(&object, context, Some(says))
+            read_dry_run(&object, context, Some(rejection))
         },
     ),
     ("sleep", ": 30s", "waits for a duration", |node, _| Ok(Action::Sleep(node.duration()?))),
@@ -239,7 +240,8 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "drain",
         " {node, timeout}",
-        "drains a node like `kubectl drain`; after the timeout, it fails and names the pods that block the drain",
+        "drains a node like `kubectl drain`; after the timeout, it fails and names the pods that block the \
+         drain",
         |node, _| {
             let mut fields = node.fields()?;
             let name = fields.require("node")?.text()?.to_owned();
@@ -273,7 +275,8 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "run",
         ": COMMAND",
-        "runs a shell command on this machine; only for live clusters, in upgrade plans and `seaworthy steps`",
+        "runs a shell command on this machine; only for live clusters, in upgrade plans and `seaworthy \
+         steps`",
         |node, context| match node.text()?.trim() {
             "" => Err(node.error("the command is empty")),
             _ if !context.is_live => {
@@ -406,12 +409,12 @@ fn read_resource<'s>(fields: &mut Fields<'_>, context: &StepContext<'s>) -> Read
     let kind = fields.require("kind")?;
     let text = kind.text()?;
     let version = fields.maybe("apiVersion", |node| node.text().map(schema::split_api_version))?;
-    let is_it = |resource: &&Resource| {
+    let is_match = |resource: &&Resource| {
         resource.is_called(text)
             && version.is_none_or(|version| (&*resource.group, &*resource.version) == version)
     };
-    let own = context.schema.find(text).filter(is_it);
-    let all = || context.schema.resources().iter().chain(context.custom_resources).find(is_it);
+    let own = context.schema.find(text).filter(is_match);
+    let all = || context.schema.resources().iter().chain(context.custom_resources).find(is_match);
     let resource = own.or_else(all).ok_or_else(|| {
         let kinds = context.schema.resources_by_default().chain(context.custom_resources);
         let kinds: Vec<&str> = kinds.map(|resource| &*resource.kind).collect();
@@ -492,9 +495,9 @@ fn resolve_object<'s>(
     if kind.is_empty() || object.api_version().is_empty() {
         return Err(node.error("an object needs apiVersion and kind"));
     }
-    let is_it =
+    let is_match =
         |custom: &&Resource| (&*custom.group, &*custom.version, &*custom.kind) == (group, version, &*kind);
-    let custom = || context.custom_resources.iter().find(is_it);
+    let custom = || context.custom_resources.iter().find(is_match);
     let resource =
         context.schema.resource_for_kind(group, version, &kind).or_else(custom).ok_or_else(|| {
             let release = context.schema.version();
