@@ -10,7 +10,8 @@ use store::{Indexes, Snapshot};
 pub enum Problem {
     /// An object appeared more than once. The highest resourceVersion wins, then the first.
     #[error(
-        "{resource} {object} appears more than once; Seaworthy uses resourceVersion {kept} and ignores resourceVersion {dropped}"
+        "{resource} {object} appears more than once; Seaworthy uses resourceVersion {kept} and ignores \
+         resourceVersion {dropped}"
     )]
     Duplicate {
         resource: GroupResource,

@@ -48,12 +48,12 @@ const DEPTH_MAX: usize = 64;
 pub fn newest_time<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<Time> {
     objects
         .into_iter()
-        .filter_map(|object| deletion_asked(object).max(newest_within(object, DEPTH_MAX)))
+        .filter_map(|object| deletion_requested_at(object).max(newest_within(object, DEPTH_MAX)))
         .max()
 }
 
 /// Returns when the deletion was requested.
-fn deletion_asked(object: &Value) -> Option<Time> {
+fn deletion_requested_at(object: &Value) -> Option<Time> {
     let metadata = &object["metadata"];
     let gone_at = Time::parse(metadata["deletionTimestamp"].str()).ok()?;
     let grace_s = u64::try_from(metadata["deletionGracePeriodSeconds"].int()).unwrap_or(0);
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_what_happened_last() {
+    fn finds_the_newest_timestamp() {
         check(value!({}), None);
         let created = "2026-01-01T00:00:00Z";
         check(value!({"metadata": {"creationTimestamp": created}}), Some(created));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_renewed_without_end_tells_until_when() {
+    fn leases_and_heartbeats_bound_the_dump_time() {
         let newest = Time::parse("2026-01-01T00:00:00Z").unwrap();
         let check = |object: Value, expected: Option<&str>| {
             let latest = latest_time([&object], newest).map(Time::rfc3339);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deletion_was_asked_for_before_its_timestamp() {
+    fn the_grace_period_is_subtracted_from_a_deletion_timestamp() {
         let metadata =
             value!({"deletionTimestamp": "2026-01-01T00:00:30Z", "deletionGracePeriodSeconds": 30});
         check(value!({"metadata": metadata}), Some("2026-01-01T00:00:00Z"));

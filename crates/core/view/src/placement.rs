@@ -123,19 +123,19 @@ pub fn requests_by(pod: &Value, of: impl Fn(&Value) -> Resources) -> Resources {
         total.add(&of(container));
     }
     let mut sidecars = Resources::default();
-    let mut most = Resources::default();
+    let mut init_peak = Resources::default();
     for container in pod["spec"]["initContainers"].items() {
-        let mut asked = of(container);
+        let mut requested = of(container);
         if container["restartPolicy"] == "Always" {
-            total.add(&asked);
-            sidecars.add(&asked);
-            most.raise_to(&sidecars);
+            total.add(&requested);
+            sidecars.add(&requested);
+            init_peak.raise_to(&sidecars);
         } else {
-            asked.add(&sidecars);
-            most.raise_to(&asked);
+            requested.add(&sidecars);
+            init_peak.raise_to(&requested);
         }
     }
-    total.raise_to(&most);
+    total.raise_to(&init_peak);
     total.add(&Resources::of(&pod["spec"]["overhead"]));
     total
 }

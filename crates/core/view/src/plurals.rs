@@ -55,7 +55,8 @@ impl Plurals {
         if object.kind() != "CustomResourceDefinition" {
             return;
         }
-        let (spec, names) = (&object["spec"], &object["spec"]["names"]);
+        let spec = &object["spec"];
+        let names = &spec["names"];
         if let (Some(group), Some(kind), Some(plural)) =
             (spec["group"].as_text(), names["kind"].as_text(), names["plural"].as_text())
         {
@@ -84,8 +85,8 @@ fn guess(group: &str, kind: &str) -> String {
     if let Some(stem) = lower.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'i', 'o', 'u'])) {
         return format!("{stem}ies");
     }
-    let hisses = ["s", "x", "z", "ch", "sh"].iter().any(|end| lower.ends_with(end));
-    format!("{lower}{}", if hisses { "es" } else { "s" })
+    let ends_in_sibilant = ["s", "x", "z", "ch", "sh"].iter().any(|end| lower.ends_with(end));
+    format!("{lower}{}", if ends_in_sibilant { "es" } else { "s" })
 }
 
 #[cfg(test)]
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_definition_overrules_the_rule() {
+    fn a_crd_overrides_the_guessed_plural() {
         let mut plurals = Plurals::new().with("sea.example.com", "Mouse", "mice");
         plurals.learn(&value!({
             "kind": "CustomResourceDefinition",

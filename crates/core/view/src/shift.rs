@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_cluster_wrote_moves() {
+    fn timestamps_written_by_the_cluster_are_shifted() {
         check(
             value!({
                 "kind": "Pod",
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_users_wrote_stays() {
+    fn user_data_is_not_shifted() {
         let time = "2026-01-01T00:00:00Z";
         let object = value!({
             "kind": "Deployment", "metadata": {"annotations": {"restartedAt": time}, "labels": {"at": time}},

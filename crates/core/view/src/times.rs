@@ -11,29 +11,29 @@ const DEPTH_MAX: usize = 64;
 /// YAML libraries write `2026-03-10 10:00:00`, and spreadsheets drop the seconds. A time without a zone is
 /// read as UTC. Other values are not changed.
 pub fn mend_times(object: &mut Value) {
-    if needs_mending("", object, DEPTH_MAX) {
-        *object = mended("", object, DEPTH_MAX);
+    if needs_normalizing("", object, DEPTH_MAX) {
+        *object = normalized("", object, DEPTH_MAX);
     }
 }
 
 /// The fast path: almost no object needs a change.
-fn needs_mending(key: &str, value: &Value, depth: usize) -> bool {
+fn needs_normalizing(key: &str, value: &Value, depth: usize) -> bool {
     match value {
         Value::Str(text) => is_time(key, text) && plain(text).is_some(),
         _ if depth == 0 || is_free(key) => false,
-        Value::List(list) => list.iter().any(|item| needs_mending("", item, depth - 1)),
-        Value::Map(map) => map.iter().any(|(key, item)| needs_mending(key.as_str(), item, depth - 1)),
+        Value::List(list) => list.iter().any(|item| needs_normalizing("", item, depth - 1)),
+        Value::Map(map) => map.iter().any(|(key, item)| needs_normalizing(key.as_str(), item, depth - 1)),
         _ => false,
     }
 }
 
-fn mended(key: &str, value: &Value, depth: usize) -> Value {
+fn normalized(key: &str, value: &Value, depth: usize) -> Value {
     match value {
         Value::Str(text) if is_time(key, text) => plain(text).map_or_else(|| value.clone(), Value::from),
         _ if depth == 0 || is_free(key) => value.clone(),
-        Value::List(list) => Value::List(list.iter().map(|item| mended("", item, depth - 1)).collect()),
+        Value::List(list) => Value::List(list.iter().map(|item| normalized("", item, depth - 1)).collect()),
         Value::Map(map) => {
-            let of = |(key, item): (&Key, &Value)| (key.clone(), mended(key.as_str(), item, depth - 1));
+            let of = |(key, item): (&Key, &Value)| (key.clone(), normalized(key.as_str(), item, depth - 1));
             Value::Map(map.iter().map(of).collect())
         }
         _ => value.clone(),
@@ -71,7 +71,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn times_of_other_programs_are_understood() {
+    fn timestamps_in_other_formats_are_parsed() {
         let check = |text: &str, expected: &str| {
             let mut object = value!({"status": {"conditions": [{"lastTransitionTime": text}]}});
             mend_times(&mut object);
@@ -100,11 +100,11 @@ mod tests {
     }
 
     #[test]
-    fn what_users_wrote_stays() {
+    fn user_data_is_unchanged() {
         let object =
             value!({"data": {"time": "2026-03-10 10:00:00"}, "spec": {"note": "2026-03-10 10:00:00"}});
-        let mut mended = object.clone();
-        mend_times(&mut mended);
-        assert_eq!(mended, object);
+        let mut normalized = object.clone();
+        mend_times(&mut normalized);
+        assert_eq!(normalized, object);
     }
 }

@@ -5,7 +5,7 @@ use schema::{KubernetesVersion, Schema};
 use view::Plurals;
 
 #[test]
-fn the_rule_holds_for_every_built_in_kind_of_every_release() {
+fn the_guessed_plural_is_correct_for_every_built_in_kind() {
     let plurals = Plurals::new();
     for version in KubernetesVersion::ALL {
         let resources = Schema::for_version(version).resources();

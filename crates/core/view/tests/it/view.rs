@@ -41,7 +41,7 @@ fn objects_are_found_under_the_resources_of_their_kinds() {
 }
 
 #[test]
-fn definitions_among_the_objects_name_their_resources_wherever_they_stand() {
+fn crds_name_their_resources_regardless_of_input_order() {
     let fish = object("sea.example.com/v1", "Fish", "shop", "cod");
     let definition =
         object("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "fish.sea.example.com").with(
@@ -50,12 +50,12 @@ fn definitions_among_the_objects_name_their_resources_wherever_they_stand() {
         );
     let view = View::from_objects([fish.clone(), definition], now());
     assert_eq!(view.count("fish.sea.example.com"), 1);
-    let told = Plurals::new().with("sea.example.com", "Fish", "shoals");
-    assert_eq!(View::from_objects_with([fish], now(), told).count("shoals.sea.example.com"), 1);
+    let plurals = Plurals::new().with("sea.example.com", "Fish", "shoals");
+    assert_eq!(View::from_objects_with([fish], now(), plurals).count("shoals.sea.example.com"), 1);
 }
 
 #[test]
-fn lists_are_taken_apart() {
+fn lists_are_flattened() {
     let bare = value!({"metadata": {"namespace": "shop", "name": "bare"}});
     let typed = value!({"apiVersion": "v1", "kind": "PodList", "items": [bare]});
     let mixed = value!({"apiVersion": "v1", "kind": "List", "items": [pod("shop", "a"), typed]});
@@ -65,7 +65,7 @@ fn lists_are_taken_apart() {
 }
 
 #[test]
-fn lists_come_in_the_order_of_the_api_server_and_one_namespace_alone() {
+fn lists_are_in_api_server_order_and_filter_by_namespace() {
     let view = View::from_objects([pod("a", "x"), pod("b", "x"), pod("a-b", "x"), pod("a", "w")], now());
     assert_eq!(names(view.list("pods")), ["a-b/x", "a/w", "a/x", "b/x"]);
     assert_eq!(names(view.list_in("pods", "a")), ["a/w", "a/x"]);
@@ -88,7 +88,7 @@ fn unread_is_not_empty() {
 }
 
 #[test]
-fn what_a_partial_source_does_not_hold_can_be_marked_unread() {
+fn resources_absent_from_partial_input_can_be_marked_unread() {
     let view = View::from_objects([pod("a", "x")], now())
         .with_absent_unread(["pods", "secrets", "secrets"], "the folder holds none");
     assert!(view.readable("pods").is_ok());
@@ -97,7 +97,7 @@ fn what_a_partial_source_does_not_hold_can_be_marked_unread() {
 }
 
 #[test]
-fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
+fn the_newer_duplicate_is_kept_and_the_other_is_reported() {
     let at = |revision: &str, phase: &str| {
         pod("a", "x").with(&["metadata", "resourceVersion"], revision).with(&["status", "phase"], phase)
     };
@@ -106,7 +106,7 @@ fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
         now(),
     );
     assert_eq!(view.get("pods", "a", "x").unwrap()["status"]["phase"], "Failed");
-    let told: Vec<_> = view
+    let problems: Vec<_> = view
         .problems()
         .iter()
         .map(|problem| match problem {
@@ -114,7 +114,7 @@ fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
             other => panic!("{other}"),
         })
         .collect();
-    assert_eq!(told, [(10, 9, false), (10, 9, false), (10, 10, true)]);
+    assert_eq!(problems, [(10, 9, false), (10, 9, false), (10, 10, true)]);
     assert_eq!(
         view.problems()[0].to_string(),
         "pods a/x appears more than once; Seaworthy uses resourceVersion 10 and ignores resourceVersion 9"
@@ -122,7 +122,7 @@ fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
 }
 
 #[test]
-fn what_is_no_object_is_told() {
+fn values_that_are_not_objects_are_reported() {
     let values = [
         value!("text"),
         value!({"kind": "Pod", "metadata": {"name": "x"}}),
@@ -145,7 +145,7 @@ fn what_is_no_object_is_told() {
 }
 
 #[test]
-fn revisions_of_a_dump_stay_as_they_are() {
+fn revisions_of_a_dump_are_preserved() {
     let view = View::from_objects([pod("a", "x").with(&["metadata", "resourceVersion"], "812")], now());
     assert_eq!(view.get("pods", "a", "x").unwrap()["metadata"]["resourceVersion"], "812");
     assert_eq!(view.snapshot().revision(), 812);
@@ -153,7 +153,7 @@ fn revisions_of_a_dump_stay_as_they_are() {
 }
 
 #[test]
-fn objects_are_found_by_owner_node_labels_and_what_they_are_about() {
+fn objects_are_found_by_owner_node_labels_and_involved_object() {
     let owned =
         pod("a", "owned").with(&["metadata", "ownerReferences"], value!([{"uid": "u1", "controller": true}]));
     let bound =
@@ -194,7 +194,7 @@ fn objects_are_found_by_owner_node_labels_and_what_they_are_about() {
 }
 
 #[test]
-fn a_view_has_its_own_now_and_tells_where_it_came_from() {
+fn a_view_has_its_own_time_and_source() {
     let created = pod("a", "x").with(&["metadata", "creationTimestamp"], "2026-01-31T09:20:00Z");
     let view =
         View::from_objects([created], now()).with_source("folder dump").with_kubernetes_version("v1.36.3");
