@@ -121,7 +121,8 @@ fn time(time: UnixTime) -> Time {
 pub enum HandshakeError {
     /// The server responded in plain text.
     #[error(
-        "the server did not respond with TLS; check whether the port expects plain text, such as http instead of https"
+        "the server did not respond with TLS; check whether the port expects plain text, such as http \
+         instead of https"
     )]
     NotTls,
     /// The server found nothing to agree on.

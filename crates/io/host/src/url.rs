@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_read_with_all_their_parts() {
+    fn urls_are_parsed_into_their_parts() {
         check("https://a.io", "https://a.io", "a.io:443");
         check("HTTPS://a.io:6443/", "https://a.io:6443", "a.io:6443");
         check("https://a.io/k8s/clusters/c-1/?x=y", "https://a.io/k8s/clusters/c-1", "a.io:443");
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_address_is_refused() {
+    fn invalid_urls_are_rejected() {
         for text in [
             "",
             "a.io:6443",

@@ -81,7 +81,8 @@ impl Request {
             self.headers.retain(|(name, _)| is_harmless(name));
         }
         if !matches!(status.as_u16(), 307 | 308) && self.method != Method::HEAD {
-            (self.method, self.body) = (Method::GET, Bytes::new());
+            self.method = Method::GET;
+            self.body = Bytes::new();
         }
         self.url = to.into();
         Ok(())

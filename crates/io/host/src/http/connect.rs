@@ -150,6 +150,8 @@ async fn socks_handshake(stream: &mut impl Stream, proxy: &Url, server: &Url) ->
         Ok(length) => Ok([&[length], text.as_bytes()].concat()),
         Err(_) => Err(ProxyError::SocksFieldTooLong),
     };
+
+    // RFC 1928: the version, the number of methods, and the methods (0 is no authentication, 2 a password).
     let methods: &[u8] = if proxy.login.is_some() { &[5, 2, 0, 2] } else { &[5, 1, 0] };
     stream.write_all(methods).await?;
     let mut chosen = [0; 2];
@@ -157,6 +159,7 @@ async fn socks_handshake(stream: &mut impl Stream, proxy: &Url, server: &Url) ->
     match (chosen, &proxy.login) {
         ([5, 0], _) => {}
         ([5, 2], Some((name, password))) => {
+            // RFC 1929: version 1 of the username and password exchange.
             stream.write_all(&[vec![1], sized(name)?, sized(password)?].concat()).await?;
             stream.read_exact(&mut chosen).await?;
             if chosen[1] != 0 {
@@ -166,18 +169,23 @@ async fn socks_handshake(stream: &mut impl Stream, proxy: &Url, server: &Url) ->
         ([5, _], _) => return Err(ProxyError::SocksAuthenticationRequired),
         _ => return Err(ProxyError::NotSocks5),
     }
+
+    // The address type is 1 for IPv4, 4 for IPv6, and 3 for a name, which the proxy resolves.
     let address = match server.host.parse() {
         Ok(IpAddr::V4(address)) => [&[1], address.octets().as_slice()].concat(),
         Ok(IpAddr::V6(address)) => [&[4], address.octets().as_slice()].concat(),
         Err(_) => [vec![3], sized(&server.host)?].concat(),
     };
+    // The version, the CONNECT command, and a reserved byte.
     let request = [&[5, 1, 0], address.as_slice(), &server.port().to_be_bytes()].concat();
     stream.write_all(&request).await?;
+
     let mut reply = [0; 4];
     stream.read_exact(&mut reply).await?;
     if reply[1] != 0 {
         return Err(ProxyError::SocksRejected { target: server.host_port(), reply: reply[1] });
     }
+
     // Skip the bound address and port.
     let rest = match reply[3] {
         4 => 16,

@@ -74,7 +74,8 @@ pub enum ProxyError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
     #[error(
-        "the proxy's response to the CONNECT request is too long; check that the proxy URL points to an HTTP proxy"
+        "the proxy's response to the CONNECT request is too long; check that the proxy URL points to an \
+         HTTP proxy"
     )]
     ResponseTooLong,
     #[error("the proxy requires authentication; add USER:PASSWORD@ to the proxy URL")]

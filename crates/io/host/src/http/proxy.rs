@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn the_proxy_is_that_of_the_scheme_and_needs_none_itself() {
+    fn the_proxy_is_chosen_by_scheme_and_its_own_scheme_is_optional() {
         let both = [("HTTPS_PROXY", "proxy:3128"), ("http_proxy", "http://plain:80/")];
         assert_eq!(proxy("https://a.io", &both).unwrap(), "http://proxy:3128");
         assert_eq!(proxy("http://a.io", &both).unwrap(), "http://plain:80");

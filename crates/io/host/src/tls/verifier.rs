@@ -64,6 +64,7 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let Some(roots) = &self.roots else { return Ok(ServerCertVerified::assertion()) };
+
         // Go checks the dates and names before the chain.
         let (from, until) = validity(certificate)?;
         if now < from {
@@ -72,16 +73,20 @@ impl ServerCertVerifier for Verifier {
         if now > until {
             return Err(CertificateError::ExpiredContext { time: now, not_after: until }.into());
         }
+
         let read = read(certificate)?;
         if read.tbs_certificate().version() == x509_cert::Version::V1 {
             return Err(CertificateError::Other(OtherError(Arc::new(VersionOne))).into());
         }
+
         let parsed = ParsedCertificate::try_from(certificate)?;
         match self.names {
             NameCheck::None => {}
             NameCheck::OrCommonName if has_only_common_name(&read, &name.to_str()) => {}
             _ => verify_server_name(&parsed, name)?,
         }
+
+        // A certificate that is itself in the CA bundle needs no chain.
         if !self.trusted.contains(certificate) {
             let verified = verify_server_cert_signed_by_trust_anchor(
                 &parsed,
@@ -98,6 +103,7 @@ impl ServerCertVerifier for Verifier {
                 other => other,
             })?;
         }
+
         Ok(ServerCertVerified::assertion())
     }
 
