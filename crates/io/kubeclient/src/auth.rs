@@ -71,7 +71,7 @@ impl Authenticator {
         !cached.as_ref().is_some_and(is_same)
     }
 
-    async fn obtain(&self, former: Option<&Identity>) -> Result<Identity, CredentialError> {
+    async fn obtain(&self, previous: Option<&Identity>) -> Result<Identity, CredentialError> {
         let mut authorization = String::new();
         let mut certificate = self.user.certificate.clone();
         let mut expiry = None;
@@ -103,9 +103,12 @@ impl Authenticator {
                 if !output.token.expose().is_empty() {
                     authorization = format!("Bearer {}", output.token.expose());
                 }
-                (certificate, expiry) = (certificate.or(output.certificate), output.expiry);
+                certificate = certificate.or(output.certificate);
+                expiry = output.expiry;
             }
         }
+
+        // A login in the server's URL applies only if there are no other credentials.
         if let Some((name, password)) = self.server.login.as_ref().filter(|_| authorization.is_empty()) {
             authorization = basic_auth(name, password);
         }
@@ -116,11 +119,13 @@ impl Authenticator {
             });
             header.map_err(|_| CredentialError::InvalidToken)
         });
-        let tls = match (former, &self.trust) {
+
+        let tls = match (previous, &self.trust) {
             (_, None) => None,
-            (Some(former), _) if former.certificate == certificate => former.tls.clone(),
+            (Some(previous), _) if previous.certificate == certificate => previous.tls.clone(),
             (_, Some(trust)) => Some(tls::client(trust, certificate.as_ref())?),
         };
+
         Ok(Identity { authorization: authorization.transpose()?, tls, certificate, expiry })
     }
 

@@ -36,7 +36,8 @@ pub enum RequestError {
     #[error("the response is not {expected}: {found}")]
     UnexpectedResponse { expected: String, found: String },
     #[error(
-        "the server redirects to {url}; if that URL is the API server, put the URL in the field `server` of the kubeconfig"
+        "the server redirects to {url}; if that URL is the API server, put the URL in the field `server` of \
+         the kubeconfig"
     )]
     RedirectToOtherScheme { url: String },
     #[error(transparent)]
@@ -198,17 +199,20 @@ pub enum KubeconfigEntryError {
     #[error("has an invalid credential plugin: {0}")]
     Plugin(#[source] PluginConfigError),
     #[error(
-        "has an `auth-provider` without an `id-token`; run any kubectl command to add the token to the kubeconfig"
+        "has an `auth-provider` without an `id-token`; run any kubectl command to add the token to the \
+         kubeconfig"
     )]
     MissingIdToken,
     #[error(
-        "uses auth-provider {name}, which was removed in Kubernetes 1.26; use the credential plugin {plugin} instead"
+        "uses auth-provider {name}, which was removed in Kubernetes 1.26; use the credential plugin \
+         {plugin} instead"
     )]
     RemovedProvider { name: &'static str, plugin: &'static str },
     #[error("uses the unknown auth-provider {name:?}")]
     UnknownProvider { name: String },
     #[error(
-        "sets impersonation fields (`as-groups`, `as-uid` or `as-user-extra`) but no user to impersonate (`as`)"
+        "sets impersonation fields (`as-groups`, `as-uid` or `as-user-extra`) but no user to impersonate \
+         (`as`)"
     )]
     ImpersonationWithoutUser,
 }

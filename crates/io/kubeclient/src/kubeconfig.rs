@@ -128,6 +128,7 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
             Err(error) => return Err(invalid(path, KubeconfigError::Unreadable(error))),
         }
     }
+
     let current = files.iter().map(|file| file.config["current-context"].str()).find(|name| !name.is_empty());
     let context = config.context.as_deref().or(current);
     // Like kubectl, fall back to the service account even if an empty kubeconfig exists.
@@ -137,6 +138,7 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
     if files.is_empty() {
         return Err(OpenError::NoKubeconfig { searched: config.kubeconfigs.clone() });
     }
+
     let mut known: Vec<String> = Vec::new();
     for name in files.iter().flat_map(|file| file.config["contexts"].items()).map(|entry| entry["name"].str())
     {
@@ -149,6 +151,7 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
     let Some(entry) = find(&files, "context", context) else {
         return Err(OpenError::NoSuchContext { paths, context: context.to_owned(), known });
     };
+
     let named = |kind: &'static str, name: &str| {
         let missing = || entry.invalid(EntryError::DanglingReference { kind, name: name.to_owned() });
         find(&files, kind, name).ok_or_else(missing)
@@ -158,6 +161,7 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
         "" => None,
         name => Some(named("user", name)?),
     };
+
     resolve_entries(context, &cluster, user.as_ref())
 }
 
@@ -171,6 +175,7 @@ fn resolve_entries(
     let server = Url::parse(text).or_else(|| Url::parse(&format!("http://{text}")));
     let server = server.filter(Url::is_http);
     let server = server.ok_or_else(|| cluster.invalid(EntryError::InvalidServer))?;
+
     let proxy = match cluster.text("proxy-url")? {
         "" => None,
         text => {
@@ -179,6 +184,7 @@ fn resolve_entries(
             Some(proxy.ok_or_else(|| cluster.invalid(EntryError::InvalidProxyUrl))?)
         }
     };
+
     let mut trust = Trust::default();
     if server.is_secure() {
         trust = Trust {
@@ -189,6 +195,7 @@ fn resolve_entries(
             return Err(cluster.invalid(EntryError::CaWithSkipVerify));
         }
     }
+
     let server_name = cluster.text("tls-server-name")?.to_owned();
     let compresses = !cluster.flag("disable-compression")?;
     let mut resolved = ResolvedContext {
@@ -200,6 +207,7 @@ fn resolve_entries(
         compresses,
         user: User::default(),
     };
+
     if let Some(user) = user {
         let info = || cluster_info(cluster, &resolved);
         resolved.user = User {

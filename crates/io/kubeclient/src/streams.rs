@@ -114,6 +114,8 @@ impl Client {
         let path = format!("{}&stdin=true&stdout=true&stderr=true{command}", container.path("exec"));
         let opening = self.open_websocket(&path, "v5.channel.k8s.io, v4.channel.k8s.io");
         let (mut socket, protocol) = self.within_timeout(opening).await?;
+
+        // The first byte of each message is its channel.
         let mut buffer = vec![STDIN; MESSAGE_BYTES];
         loop {
             let length = input.read(&mut buffer[1..]).map_err(interrupted)?;
@@ -122,9 +124,11 @@ impl Client {
             }
             socket.send(Message::binary(buffer[..=length].to_vec())).await.map_err(interrupted)?;
         }
+        // Only v5 of the protocol can close stdin without closing the connection.
         if protocol.starts_with("v5") {
             socket.send(Message::binary(vec![CLOSE, STDIN])).await.map_err(interrupted)?;
         }
+
         let mut stderr = Vec::new();
         while let Some(message) = socket.next().await {
             let message = message.map_err(interrupted)?;
@@ -148,6 +152,7 @@ impl Client {
                 _ => {}
             }
         }
+
         Err(RequestError::ExecClosed)
     }
 }
