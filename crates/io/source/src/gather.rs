@@ -43,7 +43,7 @@ const FULL_DUMP_NOTE: &str =
 /// How many objects a note names; the rest are counted.
 const NAMED_MAX: usize = 5;
 /// How many errors are shown per file; the rest are counted.
-const TROUBLES_PER_FILE_MAX: usize = 100;
+const PROBLEMS_PER_FILE_MAX: usize = 100;
 
 /// The group, kind, namespace and name of an object.
 pub(crate) type ObjectKey = (Text, Text, Text, Text);
@@ -53,7 +53,8 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, mut objects, lists, mut troubles, broken, export_periods, .. } = batch;
+    let Batch { files, mut objects, lists, mut problems, broken, export_periods, .. } = batch;
+
     let manifests = manifests::among(&objects, &files, options.namespace);
     notes.extend(count_note(
         &name_excerpts(&mut objects),
@@ -64,14 +65,15 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
             keep_manifests(&mut given.object);
         }
     }
-    let gathering = Collector::of(
+
+    let collector = Collector::of(
         objects,
         &files,
         Normalization { is_raw: false, secrets: options.secrets },
-        &mut troubles,
+        &mut problems,
     );
-    notes.extend(gathering.notes());
-    let Collector { kinds, mut kept, places, mut converted, .. } = gathering;
+    notes.extend(collector.notes());
+    let Collector { kinds, mut kept, places, mut converted, .. } = collector;
     let origins = Origins::new(&files, places, &kept);
     notes.extend(count_note(&quoted::restore(&mut kept), "removed the quotes around numbers or booleans in"));
 
@@ -102,41 +104,44 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }
-    troubles.extend(view.problems().iter().map(|problem| refused(problem, &places, &files)));
+    problems.extend(view.problems().iter().map(|problem| refused(problem, &places, &files)));
 
     for lost in &broken {
         if let Some(resource) = kinds.resource_named(&lost.api_version, &lost.kind) {
             view = view.with_unread(Unread::new(&resource, None, &lost.reason));
         }
     }
-    if let Some(record) = record {
-        // A copy records which namespaces and resources it lacks.
-        if let Some(namespace) = record.namespace.as_deref().filter(|_| options.namespace.is_none()) {
-            view = view.with_namespace(namespace);
+
+    if let Some(record) = &record {
+        view = with_record(view, record, options);
+    } else {
+        if given.is_cluster {
+            notes.push(FULL_DUMP_NOTE.to_owned());
         }
-        view = record.unread().fold(view, View::with_unread);
-        if let Some(requested) = &record.requested_deprecated_apis {
-            view = view.with_requested_deprecated_apis(Ok(requested.clone()));
-        }
-        if !record.kubernetes_version.is_empty() {
-            view = view.with_kubernetes_version(&record.kubernetes_version);
-        }
-        let troubles = sorted(troubles);
-        return Ok(Loaded {
-            view,
-            origin,
-            origins,
-            now_from,
-            objects,
-            manifests,
-            troubles,
-            notes,
-            record: Some(record),
-        });
+        view = with_not_given(view, &given);
     }
-    if given.is_cluster {
-        notes.push(FULL_DUMP_NOTE.to_owned());
+
+    let troubles = sorted(problems);
+    Ok(Loaded { view, origin, origins, now_from, objects, manifests, troubles, notes, record })
+}
+
+/// Applies the record of a copy, which says which namespaces and resources the copy lacks.
+fn with_record(mut view: View, record: &Record, options: &Options<'_>) -> View {
+    if let Some(namespace) = record.namespace.as_deref().filter(|_| options.namespace.is_none()) {
+        view = view.with_namespace(namespace);
     }
+    view = record.unread().fold(view, View::with_unread);
+    if let Some(requested) = &record.requested_deprecated_apis {
+        view = view.with_requested_deprecated_apis(Ok(requested.clone()));
+    }
+    if !record.kubernetes_version.is_empty() {
+        view = view.with_kubernetes_version(&record.kubernetes_version);
+    }
+    view
+}
+
+/// Marks the built-in resources that the input does not cover completely as not given.
+fn with_not_given(mut view: View, given: &InputCoverage) -> View {
     for resource in kinds::built_in() {
         if let (Ok(()), Coverage::Namespaces(namespaces)) =
             (view.readable(&resource), given.coverage(&resource))
@@ -145,8 +150,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
             view = view.with_unread(Unread::not_given(&resource, reason, namespaces));
         }
     }
-    let troubles = sorted(troubles);
-    Ok(Loaded { view, origin, origins, now_from, objects, manifests, troubles, notes, record: None })
+    view
 }
 
 /// Returns the objects as they were written, with Secret values, for loading into a cluster.
@@ -154,27 +158,27 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, objects, mut troubles, .. } = batch;
-    let gathering =
-        Collector::of(objects, &files, Normalization { is_raw: true, secrets: true }, &mut troubles);
-    notes.extend(gathering.notes());
-    let newest = newest_time(gathering.kept.iter().map(|given| &given.object));
-    let origins = Origins::new(&files, gathering.places, &gathering.kept);
+    let Batch { files, objects, mut problems, .. } = batch;
+    let collector =
+        Collector::of(objects, &files, Normalization { is_raw: true, secrets: true }, &mut problems);
+    notes.extend(collector.notes());
+    let newest = newest_time(collector.kept.iter().map(|given| &given.object));
+    let origins = Origins::new(&files, collector.places, &collector.kept);
     let placed = |given: ParsedObject| PlacedObject { place: given.place.text(&files), object: given.object };
-    let objects = gathering.kept.into_iter().map(placed).collect();
-    Objects { objects, origins, newest, troubles: sorted(troubles), notes, record }
+    let objects = collector.kept.into_iter().map(placed).collect();
+    Objects { objects, origins, newest, troubles: sorted(problems), notes, record }
 }
 
-fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
-    troubles.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
-    let folded = merge_identical(troubles);
-    let of_file = |troubles: &[LoadProblem]| {
-        let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| LoadProblem {
+fn sorted(mut problems: Vec<LoadProblem>) -> Vec<LoadProblem> {
+    problems.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
+    let folded = merge_identical(problems);
+    let of_file = |problems: &[LoadProblem]| {
+        let more = problems.get(PROBLEMS_PER_FILE_MAX).map(|next| LoadProblem {
             file: next.file.clone(),
-            message: format!("{} not shown", plural(troubles.len() - TROUBLES_PER_FILE_MAX, "more error")),
+            message: format!("{} not shown", plural(problems.len() - PROBLEMS_PER_FILE_MAX, "more error")),
             ..LoadProblem::default()
         });
-        troubles.iter().take(TROUBLES_PER_FILE_MAX).cloned().chain(more).collect::<Vec<_>>()
+        problems.iter().take(PROBLEMS_PER_FILE_MAX).cloned().chain(more).collect::<Vec<_>>()
     };
     folded.chunk_by(|one, next| one.file == next.file).flat_map(of_file).collect()
 }
@@ -215,7 +219,7 @@ impl<'a> Collector<'a> {
         mut objects: Vec<ParsedObject>,
         files: &'a [FileName],
         Normalization { is_raw, secrets }: Normalization,
-        troubles: &mut Vec<LoadProblem>,
+        problems: &mut Vec<LoadProblem>,
     ) -> Self {
         map_chunks(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
@@ -230,14 +234,14 @@ impl<'a> Collector<'a> {
             });
         }
         let kinds = Kinds::of(objects.iter().map(|given| &given.object));
-        let mut gathering = Self { files, is_raw, kinds, ..Self::default() };
+        let mut collector = Self { files, is_raw, kinds, ..Self::default() };
         for given in objects {
-            if let Err(trouble) = gathering.add(given) {
-                troubles.push(trouble);
+            if let Err(problem) = collector.add(given) {
+                problems.push(problem);
             }
         }
-        troubles.append(&mut gathering.conflicts);
-        gathering
+        problems.append(&mut collector.conflicts);
+        collector
     }
 
     /// Returns notes about objects that were adjusted without losing anything.
@@ -259,7 +263,8 @@ impl<'a> Collector<'a> {
             self.not_for_clusters.push(self.files[given.place.file].name.clone());
             return Ok(());
         }
-        let wrong = |error: ObjectError| given.place.trouble(self.files, error.to_string());
+
+        let invalid = |error: ObjectError| given.place.problem(self.files, error.to_string());
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let kind = (text(&object["apiVersion"]), text(&object["kind"]));
         let mut removed_version = None;
@@ -268,13 +273,14 @@ impl<'a> Collector<'a> {
             self.converted.push((kind.0, unnamed));
             return Ok(());
         }
+
         let group = match self.groups.get(&kind) {
             Some(group) => group.clone(),
             None => {
                 // A new object with a removed API version must be rejected, as a cluster would reject it.
                 let may_be_old = !self.is_raw || !object.uid().is_empty();
                 let is_renewed = may_be_old && removed_versions::renew(object);
-                let group = group_of(object).map_err(wrong)?;
+                let group = group_of(object).map_err(invalid)?;
                 if is_renewed {
                     self.renewed.push(named(object));
                     removed_version = Some(kind.0).filter(|_| !is_stored(object));
@@ -284,6 +290,7 @@ impl<'a> Collector<'a> {
                 group
             }
         };
+
         if manifests::is_unnamed(object) && (self.is_raw || !is_stored(object)) {
             // The API server will generate its name. A view cannot hold an object without one.
             if self.is_raw {
@@ -296,7 +303,8 @@ impl<'a> Collector<'a> {
             }
             return Ok(());
         }
-        check_name(object).map_err(wrong)?;
+
+        check_name(object).map_err(invalid)?;
         let mut namespace = object["metadata"]["namespace"].as_text().cloned().unwrap_or_default();
         if namespace.is_empty() && self.kinds.is_namespaced(&group, object.kind()) {
             namespace = "default".into();
@@ -305,6 +313,7 @@ impl<'a> Collector<'a> {
                 self.defaulted.push(named(object));
             }
         }
+
         self.converted.extend(removed_version.map(|version| (version, object.clone())));
         let key = (group, text(&object["kind"]), namespace, text(&object["metadata"]["name"]));
         match self.places.get(&key) {
@@ -334,7 +343,7 @@ impl<'a> Collector<'a> {
             let first = kept.place.text(self.files);
             let message =
                 format!("duplicate {name} differs from the one in {first}; only the first is checked");
-            self.conflicts.push(given.place.trouble(self.files, message));
+            self.conflicts.push(given.place.problem(self.files, message));
         }
     }
 }
@@ -427,10 +436,10 @@ fn named(object: &Value) -> String {
 
 /// Drops the objects of other namespaces.
 fn restrict(kept: &mut Vec<ParsedObject>, namespace: &str, origin: &Origin) -> Result<(), SourceError> {
-    let is_it = |object: &Value| {
+    let is_match = |object: &Value| {
         object.kind() == "Namespace" && object.api_version() == "v1" && object.name() == namespace
     };
-    if !kept.iter().any(|given| given.object.namespace() == namespace || is_it(&given.object)) {
+    if !kept.iter().any(|given| given.object.namespace() == namespace || is_match(&given.object)) {
         let place = match origin {
             Origin::Manifests { path, .. } => path.clone(),
             Origin::Cluster { context, .. } => format!("context {context}"),
@@ -448,33 +457,33 @@ fn restrict(kept: &mut Vec<ParsedObject>, namespace: &str, origin: &Origin) -> R
 /// Converts a problem that the view reports.
 fn refused(problem: &Problem, places: &[Location], files: &[FileName]) -> LoadProblem {
     match problem {
-        Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.to_string()),
+        Problem::NotAnObject { position, reason } => places[*position].problem(files, reason.to_string()),
         other => LoadProblem { message: other.to_string(), ..LoadProblem::default() },
     }
 }
 
 /// Merges identical problems of many items of one List.
-fn merge_identical(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
+fn merge_identical(problems: Vec<LoadProblem>) -> Vec<LoadProblem> {
     let mut folded: Vec<(LoadProblem, usize)> = Vec::new();
-    for trouble in troubles {
+    for problem in problems {
         match folded.last_mut() {
             Some((first, more))
-                if trouble.item.is_some()
+                if problem.item.is_some()
                     && (&first.file, first.document, &first.message)
-                        == (&trouble.file, trouble.document, &trouble.message) =>
+                        == (&problem.file, problem.document, &problem.message) =>
             {
                 *more += 1;
             }
-            _ => folded.push((trouble, 0)),
+            _ => folded.push((problem, 0)),
         }
     }
-    let counted = folded.into_iter().map(|(mut trouble, more)| {
+    let counted = folded.into_iter().map(|(mut problem, more)| {
         match more {
             0 => {}
-            1 => trouble.message.push_str(" (1 more item has the same error)"),
-            _ => trouble.message.push_str(&format!(" ({more} more items have the same error)")),
+            1 => problem.message.push_str(" (1 more item has the same error)"),
+            _ => problem.message.push_str(&format!(" ({more} more items have the same error)")),
         }
-        trouble
+        problem
     });
     counted.collect()
 }

@@ -18,7 +18,8 @@ const RELEASE_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug, thiserror::Error)]
 enum ReleaseError {
     #[error(
-        "cannot read the Helm manifests, because the exported Helm release Secret is redacted; export the cluster again with `seaworthy copy take`"
+        "cannot read the Helm manifests, because the exported Helm release Secret is redacted; export the \
+         cluster again with `seaworthy copy take`"
     )]
     Redacted,
     #[error("the data of the Helm release is not valid base64")]
@@ -162,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_says_why() {
+    fn an_unreadable_release_reports_the_reason() {
         let mut broken = secret("deployed", "").with(&["data", "release"], "b29wcw==");
         keep_manifests(&mut broken);
         assert_eq!(broken["release"]["error"], "expected value at line 1 column 1");

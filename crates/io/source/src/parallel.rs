@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_part_is_worked_on_once_and_in_its_order() {
+    fn every_chunk_is_processed_once_and_in_order() {
         for count in [0, 10, 10_001] {
             let mut list: Vec<usize> = (0..count).collect();
             let seen = map_chunks(&mut list, |part| {

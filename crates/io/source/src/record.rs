@@ -110,7 +110,8 @@ pub enum RecordError {
     #[error(transparent)]
     Malformed(#[from] serde_json::Error),
     #[error(
-        "the saved copy of the cluster has a newer format (version {format}) than Seaworthy supports (up to {}); upgrade Seaworthy",
+        "the saved copy of the cluster has a newer format (version {format}) than Seaworthy supports (up to \
+         {}); upgrade Seaworthy",
         RECORD_FORMAT
     )]
     NewerFormat { format: u32 },

@@ -194,13 +194,13 @@ mod tests {
     }
 
     #[test]
-    fn keys_and_emptiness_stay_and_values_go() {
+    fn values_are_redacted_but_keys_and_empty_values_are_kept() {
         check("Opaque", value!({"a": "c2VjcmV0", "empty": ""}), value!({"a": REDACTED_DATA, "empty": ""}));
         check("Opaque", value!({"odd": ["c2VjcmV0"]}), value!({"odd": REDACTED_DATA}));
     }
 
     #[test]
-    fn certificates_stay_but_never_keys() {
+    fn certificates_are_kept_but_private_keys_are_redacted() {
         let tls = "kubernetes.io/tls";
         check(
             tls,
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_of_the_values_go_too() {
+    fn copies_of_secret_values_are_redacted() {
         let mut secret = value!({
             "apiVersion": "v1", "kind": "Secret",
             "metadata": {"name": "a", "annotations": {"kapp.k14s.io/original": "hunter2", "helm.sh/hook": "test"}},

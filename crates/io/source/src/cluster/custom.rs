@@ -55,6 +55,7 @@ impl Lister<'_> {
     pub(super) async fn list_custom(&self, resources: &[&Resource], listed: &mut ListResults) {
         let mut budget = Budget { left: CUSTOM_BYTES_MAX };
         let mut longer = Vec::new();
+
         let requests = resources.iter().filter(|resource| resource.omission().is_none());
         let requests = requests.map(|resource| async move {
             let path =
@@ -70,6 +71,7 @@ impl Lister<'_> {
                     continue;
                 }
             };
+
             let mut objects = self.redacted(items(&page, resource));
             let bytes = trim(&mut objects);
             let metadata = &page["metadata"];
@@ -88,14 +90,18 @@ impl Lister<'_> {
                 longer.push(Estimate { resource, object_bytes, total_bytes });
             }
         }
+
+        // The smallest come first, so that the budget covers as many resources as possible.
         longer.sort_by_key(|estimate| estimate.total_bytes);
         for estimate in longer {
             let mut read = self.all_pages(&estimate, &mut budget).await;
+            // The continue token has expired, so the list starts again.
             if read.as_ref().is_err_and(|error| error.has_code(410)) {
                 read = self.all_pages(&estimate, &mut budget).await;
             }
             listed.add(self.outcome(estimate.resource, read));
         }
+
         listed.notes.extend(omission_note(resources));
     }
 

@@ -123,16 +123,17 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
     let core = get_root(client, "/api", "APIVersions", "versions")
         .await
         .map_err(|error| discovery_error(client, error))?;
-    let mut places: Vec<(String, String, String)> = Vec::new();
+    let mut group_versions: Vec<(String, String, String)> = Vec::new();
     match core["kind"].str() {
         "APIGroupDiscoveryList" => found.add_aggregated(&core),
         _ => {
             let versions = core["versions"].items().iter().map(Value::str);
-            places.extend(
+            group_versions.extend(
                 versions.map(|version| (String::new(), version.to_owned(), format!("/api/{version}"))),
             );
         }
     }
+
     // A user who may read only the core group still sees pods.
     match get_root(client, "/apis", "APIGroupList", "groups").await {
         Err(error) if matches!(error.code(), None | Some(401)) => return Err(discovery_error(client, error)),
@@ -143,17 +144,20 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
                 groups["groups"].items().iter().filter(|group| options.wants_group(group["name"].str()))
             {
                 let name = group["name"].str();
-                places.extend(versions(group).into_iter().map(|version| {
+                group_versions.extend(versions(group).into_iter().map(|version| {
                     let version = version.str();
                     (name.to_owned(), version.to_owned(), format!("/apis/{name}/{version}"))
                 }));
             }
         }
     }
-    let asked = places.iter().map(|(group, _, path)| get(client, path, JSON, is_custom_group(group)));
-    let answers: Vec<_> = stream::iter(asked).buffered(GROUPS_AT_ONCE).collect().await;
-    for ((group, version, path), answer) in places.iter().zip(answers) {
-        match answer.and_then(|list| expect_discovery(list, "APIResourceList", "resources")) {
+
+    // Without aggregated discovery, each group version needs a request of its own.
+    let requests =
+        group_versions.iter().map(|(group, _, path)| get(client, path, JSON, is_custom_group(group)));
+    let responses: Vec<_> = stream::iter(requests).buffered(GROUPS_AT_ONCE).collect().await;
+    for ((group, version, path), response) in group_versions.iter().zip(responses) {
+        match response.and_then(|list| expect_discovery(list, "APIResourceList", "resources")) {
             Ok(list) => found.add_list(group, version, &list),
             Err(error) => found.mark_unread(
                 Some(group),
@@ -162,6 +166,7 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
             ),
         }
     }
+
     Ok(found.finish())
 }
 

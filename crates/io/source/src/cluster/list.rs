@@ -132,6 +132,7 @@ impl<'a> Lister<'a> {
         // Extension APIs come last, so that an aggregated API server that hangs delays nothing else.
         wanted.sort_by_key(|resource| resource.is_extension);
         self.total = wanted.len() + custom.iter().filter(|resource| resource.omission().is_none()).count();
+
         if let (Some(namespace), Some(namespaces)) = (self.options.namespace, namespaces) {
             let outcome = self.list(namespaces, None).await;
             if outcome.error.is_none() && outcome.objects.is_empty() {
@@ -145,34 +146,40 @@ impl<'a> Lister<'a> {
                 listed.add(outcome);
             }
         }
+
         let within = |resource: &Resource| self.namespace_of(resource).map(str::to_owned);
         let lists = wanted.into_iter().map(|resource| self.list(resource, within(resource)));
         let outcomes: Vec<ListOutcome<'_>> =
             stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
-        let is_narrower = |outcome: &ListOutcome<'_>| {
+
+        // RBAC may forbid a cluster-wide list, but allow it in some namespaces.
+        let may_list_per_namespace = |outcome: &ListOutcome<'_>| {
             let is_forbidden = outcome.error.as_ref().is_some_and(|error| error.has_code(403));
             is_forbidden && outcome.resource.namespaced && self.options.namespace.is_none()
         };
-        let (refused, read): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(is_narrower);
+        let (forbidden, read): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(may_list_per_namespace);
         let names = match read.iter().find(|outcome| is_namespace(&outcome.resource.name())) {
             Some(outcome) => names(&outcome.objects),
-            None if refused.is_empty() => Vec::new(),
+            None if forbidden.is_empty() => Vec::new(),
             None => match namespaces {
                 Some(namespaces) => names(&self.list(namespaces, None).await.objects),
                 None => Vec::new(),
             },
         };
         listed.extend(read);
-        self.list_per_namespace(refused, &names, &mut listed).await;
+        self.list_per_namespace(forbidden, &names, &mut listed).await;
+
         let named: Vec<&Resource> =
             named(&listed.objects, discovered).into_iter().filter(|resource| !is_named(resource)).collect();
         listed.named = named.iter().map(|resource| resource.name()).collect();
         for resource in named {
             listed.add(self.list(resource, within(resource)).await);
         }
+
         custom.retain(|resource| !listed.named.contains(&resource.name()));
         self.list_custom(&custom, &mut listed).await;
         self.add_definitions(discovered, &mut listed).await;
+
         Ok(listed)
     }
 
@@ -208,7 +215,7 @@ impl<'a> Lister<'a> {
         listed: &mut ListResults,
     ) {
         let mut tried = 0;
-        let mut given_up = Vec::new();
+        let mut abandoned = Vec::new();
         refused.sort_by_key(|outcome| (outcome.resource.is_extension, outcome.resource.name()));
         let is_tenant = refused.iter().any(|outcome| outcome.resource.kind == "Pod");
         let mut tried_custom = 0;
@@ -216,7 +223,7 @@ impl<'a> Lister<'a> {
             tried += namespaces.len();
             tried_custom += if outcome.resource.is_extension && !is_tenant { namespaces.len() } else { 0 };
             if tried > NAMESPACE_LISTS_MAX || tried_custom > CUSTOM_NAMESPACE_LISTS_MAX {
-                given_up.push(outcome.resource.name().to_string());
+                abandoned.push(outcome.resource.name().to_string());
                 listed.add(outcome);
                 continue;
             }
@@ -231,8 +238,8 @@ impl<'a> Lister<'a> {
                 listed.extend(single);
             }
         }
-        if !given_up.is_empty() {
-            let what = given_up.join(", ");
+        if !abandoned.is_empty() {
+            let what = abandoned.join(", ");
             listed.notes.push(format!(
                 "too many namespaces to list {what} in each of them; select one with --namespace"
             ));
@@ -248,7 +255,8 @@ impl<'a> Lister<'a> {
             ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
         if let Some((objects, revision)) = self.stream(&path, resource).await {
             self.count(objects.len());
-            (outcome.objects, outcome.revision) = (self.redacted(objects), revision);
+            outcome.objects = self.redacted(objects);
+            outcome.revision = revision;
             outcome.is_stored_form = true;
             self.finish(resource);
             return outcome;

@@ -122,6 +122,7 @@ pub fn data_of(object: &Value) -> Vec<(String, Vec<u8>)> {
 pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let version = discovery::version(client).await?;
     let discovered = discovery::discover(client, options).await?;
+
     // The metrics come first, because they would also show the lists below.
     let requested = if options.deprecated_apis { Some(deprecated_apis::read(client).await) } else { None };
     let mut listed = Lister::new(client, options).list_all(&discovered).await?;
@@ -131,12 +132,14 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
         unread = listed.unread.len(),
         "cluster listed"
     );
-    let mut unserved = std::mem::take(&mut listed.unread);
+
+    let mut unread_lists = std::mem::take(&mut listed.unread);
     let mut lists = std::mem::take(&mut listed.lists);
     lists.sort();
     let named = std::mem::take(&mut listed.named);
     // Lists finish in any order, which must not affect the output.
-    unserved.sort();
+    unread_lists.sort();
+
     let mut loaded = finish(listed, client, &discovered, options);
     loaded.view = requested.into_iter().fold(loaded.view, View::with_requested_deprecated_apis);
     loaded.record = Some(Record {
@@ -150,6 +153,7 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
         requested_deprecated_apis: loaded.view.requested_deprecated_apis().ok().map(<[_]>::to_vec),
         ..Record::default()
     });
+
     let is_read = |resource: &&Resource| {
         options.names_served(resource)
             || named.contains(&resource.name())
@@ -162,10 +166,11 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
         .collect();
     // These are unknown, but they were not requested, so reports do not mention them.
     let unwanted = unwanted.iter().map(|resource| Unread::not_given(resource, UNWANTED, BTreeSet::new()));
+
     Ok(with_facts(
         loaded,
         version,
-        undiscovered(&discovered, options).into_iter().chain(unserved).chain(unwanted),
+        undiscovered(&discovered, options).into_iter().chain(unread_lists).chain(unwanted),
     ))
 }
 
@@ -205,6 +210,7 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
 fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
     let ListResults { objects, mut notes, .. } = listed;
     crate::redact::keep_names_visible(objects.iter());
+
     let newest = newest_time(&objects);
     let (now, now_from) = now(options.at, client.server_time(), newest);
     if let (Some(date), Some(newest)) = (client.server_time(), newest)
@@ -216,6 +222,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
             "possible clock skew: an object has the timestamp {newest}, {ahead}s ahead of the API server"
         ));
     }
+
     let plurals = discovered.resources.iter().fold(Plurals::new(), |plurals, resource| {
         plurals.with(&resource.group, &resource.kind, &resource.plural)
     });
@@ -226,12 +233,14 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }
-    let trouble = |message: String| LoadProblem {
+
+    let load_problem = |message: String| LoadProblem {
         file: client.context().to_owned(),
         message,
         ..LoadProblem::default()
     };
-    let troubles = view.problems().iter().map(|problem| trouble(problem.to_string())).collect();
+    let troubles = view.problems().iter().map(|problem| load_problem(problem.to_string())).collect();
+
     let origin = Origin::Cluster { context: client.context().to_owned(), server: client.server() };
     let origins = Origins::default();
     Loaded {

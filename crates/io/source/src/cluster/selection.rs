@@ -68,10 +68,10 @@ const OMITTED: &[(&str, &[&str], Omission)] = &[
 ];
 
 fn omission(resource: &GroupResource) -> Option<Omission> {
-    let is_it = |(group, plurals, _): &&(&str, &[&str], Omission)| {
+    let is_match = |(group, plurals, _): &&(&str, &[&str], Omission)| {
         **group == *resource.group && (plurals.is_empty() || plurals.contains(&&*resource.resource))
     };
-    OMITTED.iter().find(is_it).map(|(.., why)| *why)
+    OMITTED.iter().find(is_match).map(|(.., reason)| *reason)
 }
 
 impl Resource {
@@ -83,7 +83,7 @@ impl Resource {
 
 /// Returns whether some resources of an API group are known to contain tokens or passwords.
 pub fn has_credentials(group: &str) -> bool {
-    OMITTED.iter().any(|(known, _, why)| *known == group && *why == Omission::Credentials)
+    OMITTED.iter().any(|(known, _, reason)| *known == group && *reason == Omission::Credentials)
 }
 
 /// Returns whether [`CUSTOM`] selects the resource of a CRD.
@@ -96,7 +96,8 @@ pub fn is_named(entry: &str, resource: &GroupResource, kind: &str) -> bool {
     match entry.split_once('.').unwrap_or((entry, "")) {
         ("*", "") => !is_custom_group(&resource.group),
         ("*", group) => {
-            is_within(&resource.group, group) && omission(resource).is_none_or(|why| why == Omission::Data)
+            is_within(&resource.group, group)
+                && omission(resource).is_none_or(|reason| reason == Omission::Data)
         }
         (name, group) => {
             *group == *resource.group

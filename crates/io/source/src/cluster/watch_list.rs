@@ -79,7 +79,7 @@ mod tests {
     use object::value;
 
     #[test]
-    fn what_changes_while_a_list_comes_is_as_it_is_in_the_end() {
+    fn changes_during_a_streaming_list_are_applied() {
         let event = |kind: &str, name: &str, data: i64| value!({"type": kind, "object": {"metadata": {"name": name}, "data": data}});
         let mut listed = Collection::default();
         for event in [

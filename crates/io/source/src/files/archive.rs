@@ -96,7 +96,8 @@ impl<R: Read> Read for RatioLimitedReader<R> {
         let taken = self.1.get();
         if given > EXPANDED_BYTES_FREE.max(taken.saturating_mul(EXPANSION_MAX)) {
             let message = format!(
-                "the archive expands to more than {EXPANSION_MAX} times its size and may be a decompression bomb"
+                "the archive expands to more than {EXPANSION_MAX} times its size and may be a decompression \
+                 bomb"
             );
             return Err(io::Error::new(io::ErrorKind::QuotaExceeded, message));
         }

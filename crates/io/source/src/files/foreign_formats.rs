@@ -46,7 +46,8 @@ pub(super) fn of_text(text: &str) -> Option<String> {
     let first = lines.first()?;
     let what = if first.to_lowercase().starts_with("<!doctype") || first.starts_with('<') {
         return Some(format!(
-            "this is an HTML page, possibly a login page that was saved instead of the file; {SUPPORTED_FORMAT_HINT}"
+            "this is an HTML page, possibly a login page that was saved instead of the file; \
+             {SUPPORTED_FORMAT_HINT}"
         ));
     } else if lines.contains(&"kind: Config") && lines.contains(&"clusters:") {
         return Some("this is a kubeconfig; pass it with --kubeconfig to check its cluster".to_owned());
@@ -56,8 +57,8 @@ pub(super) fn of_text(text: &str) -> Option<String> {
         "the table output of kubectl get"
     } else if most(is_logged) {
         "a log"
-    } else if let Some(said) = lines.iter().find(|line| is_refusal(line)) {
-        return Some(format!("no Kubernetes objects found; kubectl reported: {said}"));
+    } else if let Some(message) = lines.iter().find(|line| is_kubectl_error(line)) {
+        return Some(format!("no Kubernetes objects found; kubectl reported: {message}"));
     } else if text.contains("{{") {
         return Some("this is a template; render it first, for example with helm template".to_owned());
     } else if lines.iter().all(|line| is_name(line)) {
@@ -91,10 +92,10 @@ fn is_logged(line: &str) -> bool {
             .any(|key| line.starts_with(key))
 }
 
-fn is_refusal(line: &str) -> bool {
+fn is_kubectl_error(line: &str) -> bool {
     ["Error from server", "error: ", "No resources found", "Unable to connect"]
         .iter()
-        .any(|said| line.starts_with(said))
+        .any(|prefix| line.starts_with(prefix))
 }
 
 /// Recognises a line of `-o name`, such as `pod/web-0`.

@@ -145,12 +145,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_large_list_is_told_with_its_place_and_the_rest_is_read() {
+    fn an_error_in_a_large_list_has_its_position_and_earlier_items_are_read() {
         let text = list(5_000, ",\n").replace("\"settings-4000\"", "\"settings-4000\" oops");
         assert!(read(text.as_bytes(), 1).is_none());
         let loaded = read_stream(text.as_bytes(), &Options::default()).expect("objects");
         assert_eq!(loaded.objects, 4_999, "all but the broken one");
-        let told = loaded.troubles[0].to_string();
-        assert!(told.contains("4002") && told.contains("the 4000 items before it were read"), "{told}");
+        let message = loaded.troubles[0].to_string();
+        assert!(
+            message.contains("4002") && message.contains("the 4000 items before it were read"),
+            "{message}"
+        );
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn read_all(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Res
         let before = reader.batch.mark();
         reader.path(path)?;
         if paths.len() > 1 && reader.batch.mark() == before {
-            reader.trouble(
+            reader.add_problem(
                 &InputName::new(display_name(path), false),
                 "no Kubernetes objects found".to_owned(),
             );
@@ -77,7 +77,7 @@ impl FileReader<'_> {
 
     fn directory(&mut self, path: &Path) -> Result<(), SourceError> {
         let walked = walk::walk(path)?;
-        self.batch.troubles.extend(walked.troubles);
+        self.batch.problems.extend(walked.problems);
         let total = walked.files.len();
         for (done, file) in walked.files.iter().enumerate() {
             let named = InputName::new(file.display().to_string(), true);
@@ -89,7 +89,7 @@ impl FileReader<'_> {
             match std::fs::File::open(file) {
                 Ok(mut opened) => self.top(&named, &mut opened),
                 Err(error) if named.is_manifest(&[]) => {
-                    self.trouble(&named, format!("could not be read: {error}"))
+                    self.add_problem(&named, format!("could not be read: {error}"))
                 }
                 Err(_) => self.batch.skipped += 1,
             }
@@ -105,7 +105,7 @@ impl FileReader<'_> {
     /// Reads a file that is not inside an archive. Any error is recorded and ends only this file.
     fn top(&mut self, named: &InputName, file: &mut dyn Read) {
         if let Err(error) = self.file(named, file, &ExpansionCounter::default(), archive::NESTED_MAX) {
-            self.trouble(named, error.to_string());
+            self.add_problem(named, error.to_string());
         }
     }
 
@@ -154,14 +154,14 @@ impl FileReader<'_> {
             return Ok(());
         }
         if let FileFormat::Unsupported(name, command) = form {
-            self.trouble(
+            self.add_problem(
                 named,
                 format!("{name} compression is not supported; unpack the file first with {command}"),
             );
             return Ok(());
         }
         if let Some(message) = foreign_format {
-            self.trouble(named, message);
+            self.add_problem(named, message);
             return Ok(());
         }
         let (bytes, error) = self.bytes(&mut whole);
@@ -227,7 +227,7 @@ impl FileReader<'_> {
         let read = file.take(RECORD_BYTES_MAX).read_to_string(&mut text).map_err(RecordError::Unreadable);
         match read.and_then(|_| Record::parse(&text)) {
             Ok(record) => self.batch.records.push((archive.name.clone(), record)),
-            Err(error) => self.trouble(&archive.within(RECORD_PATH), error.to_string()),
+            Err(error) => self.add_problem(&archive.within(RECORD_PATH), error.to_string()),
         }
     }
 
@@ -250,10 +250,10 @@ impl FileReader<'_> {
     /// Parses the objects in a text.
     fn text(&mut self, named: &InputName, bytes: Vec<u8>) {
         let DecodedText { text, damaged_line } = text::decode(bytes);
-        let troubles = self.batch.troubles.len();
+        let problems = self.batch.problems.len();
         self.documents(named, &text, damaged_line);
         self.unrendered.see(&named.name, &text);
-        if self.batch.troubles.len() > troubles {
+        if self.batch.problems.len() > problems {
             self.unrendered.see_broken(&named.name, &text);
         }
     }
@@ -262,6 +262,7 @@ impl FileReader<'_> {
         let cleared = split::clear(text);
         let (stem, extension) = named.parts();
         let mut file = self.batch.file(&named.name, stem, named.is_discovered);
+
         let mut nodes_left = Some(yaml::nodes_allowed(text));
         for (document, lines_before) in cleared.documents() {
             if nodes_left.is_none() {
@@ -278,6 +279,7 @@ impl FileReader<'_> {
                 yaml::read(document, lines_before, &mut nodes_left, &mut file);
             }
         }
+
         if text.trim() == "null" {
             // Go writes an empty slice as `null`.
             file.add(Document::whole(Value::Null, 1));
@@ -290,6 +292,7 @@ impl FileReader<'_> {
             // Some dumps write each value of a ConfigMap to a file of its own.
             return file.add(Document::whole(scalar, 1));
         }
+
         if file.holds_no_object() {
             let is_text = file.is_empty() && cleared.left_out.is_some();
             let only_text = is_text.then(|| "no Kubernetes objects found, only plain text".to_owned());
@@ -297,6 +300,7 @@ impl FileReader<'_> {
                 return file.mark_foreign(message);
             }
         }
+
         if let Some(line) = damaged_line {
             file.note(Note::InvalidUtf8 { line });
         }
@@ -310,19 +314,19 @@ impl FileReader<'_> {
         match error.kind() {
             ErrorKind::QuotaExceeded => return Err(error),
             ErrorKind::UnexpectedEof => {
-                self.trouble(named, "the file is truncated; only its first part was read".to_owned())
+                self.add_problem(named, "the file is truncated; only its first part was read".to_owned())
             }
-            _ => self.trouble(named, format!("could not be read: {error}")),
+            _ => self.add_problem(named, format!("could not be read: {error}")),
         }
         Ok(())
     }
 
-    fn trouble(&mut self, named: &InputName, message: String) {
+    fn add_problem(&mut self, named: &InputName, message: String) {
         let problem = LoadProblem { file: named.name.clone(), message, ..LoadProblem::default() };
 
         // A tar and the compressed stream around it report the same error.
-        if self.batch.troubles.last() != Some(&problem) {
-            self.batch.troubles.push(problem);
+        if self.batch.problems.last() != Some(&problem) {
+            self.batch.problems.push(problem);
         }
     }
 

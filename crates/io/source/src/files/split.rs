@@ -45,7 +45,7 @@ pub(super) struct SkippedLines {
     /// The number of the first such line, from 1.
     line: usize,
     /// A kubectl message among them. Other lines may contain secrets and are never quoted.
-    said: Option<String>,
+    kubectl_message: Option<String>,
 }
 
 pub(super) fn clear(text: &str) -> SplitText<'_> {
@@ -186,9 +186,11 @@ impl<'a> Splitter<'a> {
             self.foreign.push(place);
             return;
         }
+
         if line.trim().is_empty() {
             return;
         }
+
         if line.starts_with([' ', '\t', '\u{a0}']) {
             match (self.undecided.is_empty(), begins_object(line)) {
                 (true, _) => self.content(line, false),
@@ -200,6 +202,7 @@ impl<'a> Splitter<'a> {
             }
             return;
         }
+
         let is_within = self.is_flow && !self.is_closed;
         match classify_line(line) {
             LineKind::Stderr => self.foreign.push(place),
@@ -270,7 +273,8 @@ impl<'a> Splitter<'a> {
         }
         self.fields.clear();
         self.kind = "";
-        (self.is_preamble, self.is_flow) = (true, false);
+        self.is_preamble = true;
+        self.is_flow = false;
     }
 
     /// Classifies the undecided lines. Those inside an object are kept, so that its parse error points to
@@ -316,17 +320,23 @@ impl SplitText<'_> {
 
 impl SkippedLines {
     pub(super) fn note(&self) -> Note {
-        Note::SkippedLines { count: self.lines, first: self.line, kubectl_message: self.said.clone() }
+        Note::SkippedLines {
+            count: self.lines,
+            first: self.line,
+            kubectl_message: self.kubectl_message.clone(),
+        }
     }
 
     fn of(text: &str, lines: &[Range<usize>]) -> Option<Self> {
         let first = lines.first()?;
         let line = 1 + memchr::memchr_iter(b'\n', &text.as_bytes()[..first.start]).count();
-        let said = lines.iter().map(|line| text[line.clone()].trim_end()).find(|line| is_stderr(line));
+        let kubectl_message =
+            lines.iter().map(|line| text[line.clone()].trim_end()).find(|line| is_stderr(line));
         Some(Self {
             lines: lines.len(),
             line,
-            said: said.map(|said| said.chars().take(QUOTED_CHARACTERS_MAX).collect()),
+            kubectl_message: kubectl_message
+                .map(|message| message.chars().take(QUOTED_CHARACTERS_MAX).collect()),
         })
     }
 }

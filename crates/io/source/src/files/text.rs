@@ -105,18 +105,18 @@ mod tests {
     }
 
     #[test]
-    fn bytes_of_a_code_page_are_told() {
+    fn invalid_utf8_is_reported_with_its_line() {
         check(*b"a: 1\nb: caf\xe9\n", "a: 1\nb: caf\u{fffd}\n", Some(2));
     }
 
     #[test]
-    fn colours_and_old_line_ends_go() {
+    fn ansi_colors_and_carriage_returns_are_normalized() {
         check("\u{1b}[34;1m\"a\"\u{1b}[0m: \u{1b}[0;32m1\u{1b}[0m", "\"a\": 1", None);
         check("a: 1\rb: 2\r", "a: 1\nb: 2\n", None);
     }
 
     #[test]
-    fn marks_of_messages_and_pages_go() {
+    fn quote_markers_and_no_break_indentation_are_normalized() {
         check("Look:\n> kind: Pod\n>\n> spec:\n>   a: b\n", "Look:\nkind: Pod\n\nspec:\n  a: b\n", None);
         check("a:\n\u{a0}\u{a0}b:\u{a0}c\u{a0}d\n", "a:\n  b: c\u{a0}d\n", None);
     }

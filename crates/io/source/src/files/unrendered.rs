@@ -75,8 +75,8 @@ impl Unrendered {
     /// Replaces what was read from unrendered files by one problem per tool. `paths` are the paths that the
     /// user gave.
     pub(super) fn settle(self, batch: &mut Batch, paths: &[PathBuf]) {
-        let mut troubles = Vec::new();
-        let mut roots = flux(batch, paths, &mut troubles);
+        let mut problems = Vec::new();
+        let mut roots = flux(batch, paths, &mut problems);
         let is_new = |path: &&PathBuf, roots: &[PathBuf]| !roots.iter().any(|root| path.starts_with(root));
 
         // Subcharts sort after their parents.
@@ -90,13 +90,13 @@ impl Unrendered {
             // A packaged chart is rendered from its archive.
             let chart = shown(first.ancestors().find(|path| path.is_file()).unwrap_or(first));
             let command = format!("helm template {chart} > rendered.yaml");
-            troubles.push(trouble(&chart, "an unrendered Helm chart", others.len(), &command));
+            problems.push(problem(&chart, "an unrendered Helm chart", others.len(), &command));
         }
         let templates: Vec<PathBuf> =
             self.templates.iter().filter(|file| is_new(file, &roots)).cloned().collect();
         if let [first, others @ ..] = &templates[..] {
             let command = "helm template CHART > rendered.yaml";
-            troubles.push(trouble(&shown(first), "an unrendered Helm template", others.len(), command));
+            problems.push(problem(&shown(first), "an unrendered Helm template", others.len(), command));
         }
         roots.extend(templates);
 
@@ -106,13 +106,13 @@ impl Unrendered {
             let tops: Vec<&PathBuf> = all.iter().filter(|path| !self.included.contains(*path)).collect();
             let top = shown(tops.first().copied().unwrap_or(&all[0]));
             let command = format!("kubectl kustomize {top} > rendered.yaml");
-            troubles.push(trouble(&top, "a Kustomize overlay", tops.len().saturating_sub(1), &command));
+            problems.push(problem(&top, "a Kustomize overlay", tops.len().saturating_sub(1), &command));
             roots.extend(all);
             roots.extend(self.included);
         }
-        if !troubles.is_empty() {
+        if !problems.is_empty() {
             batch.forget(|file| roots.iter().any(|root| Path::new(file).starts_with(root)));
-            batch.troubles.extend(troubles);
+            batch.problems.extend(problems);
         }
     }
 }
@@ -120,7 +120,7 @@ impl Unrendered {
 /// Finds Flux objects that were never in a cluster, and returns the paths that only Flux can render.
 ///
 /// A single file with such objects may well be rendered output. It is read as it is, with a note.
-fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -> Vec<PathBuf> {
+fn flux(batch: &mut Batch, paths: &[PathBuf], problems: &mut Vec<LoadProblem>) -> Vec<PathBuf> {
     let is_flux = |object: &Value| {
         matches!(object.kind(), "Kustomization" | "HelmRelease")
             && object.api_version().contains(".toolkit.fluxcd.io/")
@@ -146,11 +146,11 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -
         batch.notes.add(&file.name, Note::UnrenderedFlux { command });
         return Vec::new();
     };
-    troubles.push(trouble(&shown(root), "a Flux repository", 0, &command));
+    problems.push(problem(&shown(root), "a Flux repository", 0, &command));
     vec![root.clone()]
 }
 
-fn trouble(file: &str, what: &str, others: usize, command: &str) -> LoadProblem {
+fn problem(file: &str, what: &str, others: usize, command: &str) -> LoadProblem {
     let others = if others == 0 { String::new() } else { format!(" (the first of {})", others + 1) };
     let message = format!("this is {what}{others}; render it first: {command}");
     LoadProblem { file: file.to_owned(), message, ..LoadProblem::default() }

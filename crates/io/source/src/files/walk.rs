@@ -13,7 +13,7 @@ pub(super) struct DirectoryListing {
     /// Sorted by name.
     pub files: Vec<PathBuf>,
     /// The directories that could not be read.
-    pub troubles: Vec<LoadProblem>,
+    pub problems: Vec<LoadProblem>,
 }
 
 /// Lists the files below a directory, sorted by name.
@@ -36,7 +36,7 @@ impl Walk<'_> {
             return Ok(());
         }
         if depth == 0 {
-            self.trouble(directory, format!("directories are nested more than {DEPTH_MAX} levels deep"));
+            self.add_problem(directory, format!("directories are nested more than {DEPTH_MAX} levels deep"));
             return Ok(());
         }
         let mut entries = Vec::new();
@@ -45,11 +45,11 @@ impl Walk<'_> {
                 for entry in read {
                     match entry {
                         Ok(entry) => entries.push(entry.path()),
-                        Err(error) => self.trouble(directory, format!("could not be read: {error}")),
+                        Err(error) => self.add_problem(directory, format!("could not be read: {error}")),
                     }
                 }
             }
-            Err(error) => self.trouble(directory, format!("could not be read: {error}")),
+            Err(error) => self.add_problem(directory, format!("could not be read: {error}")),
         }
         entries.sort();
         for entry in entries {
@@ -78,9 +78,9 @@ impl Walk<'_> {
         Ok(())
     }
 
-    fn trouble(&mut self, path: &Path, message: String) {
+    fn add_problem(&mut self, path: &Path, message: String) {
         let file = path.display().to_string();
-        self.found.troubles.push(LoadProblem { file, message, ..LoadProblem::default() });
+        self.found.problems.push(LoadProblem { file, message, ..LoadProblem::default() });
     }
 }
 

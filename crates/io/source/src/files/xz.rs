@@ -33,7 +33,8 @@ impl<R: Read> Read for XzDecoder<R> {
 
         Err(match failure.kind() {
             ErrorKind::OutOfMemory => io::Error::other(format!(
-                "decompression needs more than {MEMORY_MIB_MAX} MiB of memory; unpack the file first with xz -d"
+                "decompression needs more than {MEMORY_MIB_MAX} MiB of memory; unpack the file first with \
+                 xz -d"
             )),
             // Callers would retry this kind forever.
             ErrorKind::Interrupted => io::Error::other(failure.to_string()),

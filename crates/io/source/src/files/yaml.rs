@@ -54,6 +54,7 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
             return;
         }
     };
+
     let hint = if text.contains("{{") {
         "; if this is a template, render it first, for example with helm template"
     } else {

@@ -19,7 +19,7 @@ pub(crate) struct Batch {
     pub objects: Vec<ParsedObject>,
     /// The complete Lists. An empty one proves that there are no objects of its kind.
     pub lists: Vec<CompleteList>,
-    pub troubles: Vec<LoadProblem>,
+    pub problems: Vec<LoadProblem>,
     /// The kinds of unreadable documents, where they are known.
     pub broken: Vec<UnreadableKind>,
     /// Files that were skipped because of their names.
@@ -125,8 +125,8 @@ impl Batch {
     /// Returns the current size of the batch.
     pub(crate) fn mark(&self) -> BatchSize {
         let objects = self.objects.len();
-        let troubles = self.troubles.len();
-        BatchSize { objects, others: self.lists.len() + self.foreign_documents, troubles }
+        let problems = self.problems.len();
+        BatchSize { objects, others: self.lists.len() + self.foreign_documents, problems }
     }
 
     /// Takes the metadata of the cluster copy, if all files come from one copy.
@@ -153,7 +153,7 @@ impl Batch {
         self.broken.retain(|lost| !dropped[lost.file]);
         let files = self.files.iter().zip(&dropped).filter(|(_, dropped)| **dropped);
         let names: BTreeSet<&str> = files.map(|(file, _)| file.name.as_str()).collect();
-        self.troubles.retain(|trouble| !names.contains(trouble.file.as_str()));
+        self.problems.retain(|problem| !names.contains(problem.file.as_str()));
         self.notes.forget(|file| names.contains(file));
         if self.objects.is_empty() {
             self.skipped = 0;
@@ -167,7 +167,7 @@ impl Batch {
 
     /// Returns whether the input had neither objects nor problems.
     pub(crate) fn holds_nothing(&self) -> bool {
-        self.objects.is_empty() && self.lists.is_empty() && self.troubles.is_empty()
+        self.objects.is_empty() && self.lists.is_empty() && self.problems.is_empty()
     }
 
     /// Takes the notes about whole files.
@@ -192,7 +192,7 @@ pub(crate) struct File<'a> {
 pub(crate) struct BatchSize {
     objects: usize,
     others: usize,
-    troubles: usize,
+    problems: usize,
 }
 
 impl File<'_> {
@@ -212,8 +212,8 @@ impl File<'_> {
     pub(crate) fn mark_foreign(self, message: String) {
         let file = self.batch.files[self.number].name.clone();
         self.batch.objects.truncate(self.before.objects);
-        self.batch.troubles.truncate(self.before.troubles);
-        self.batch.troubles.push(LoadProblem { file, message, ..LoadProblem::default() });
+        self.batch.problems.truncate(self.before.problems);
+        self.batch.problems.push(LoadProblem { file, message, ..LoadProblem::default() });
     }
 
     /// Drops the objects and Lists that were read from it so far.
@@ -269,7 +269,7 @@ impl File<'_> {
     /// Records an unreadable document, with its pairs of `apiVersion` and `kind` where they are known.
     pub(crate) fn broken(&mut self, fault: SyntaxError, kinds: &[(String, String)]) {
         self.documents += 1;
-        let trouble = LoadProblem {
+        let problem = LoadProblem {
             file: self.batch.files[self.number].name.clone(),
             document: Some(self.documents),
             item: None,
@@ -278,12 +278,12 @@ impl File<'_> {
             message: fault.message,
         };
         for (api_version, kind) in kinds.iter().filter(|(_, kind)| !kind.is_empty() && kind != "List") {
-            let reason = format!("some objects could not be parsed: {trouble}");
+            let reason = format!("some objects could not be parsed: {problem}");
             let api_version = api_version.clone();
             let kind = kind.strip_suffix("List").unwrap_or(kind).to_owned();
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
         }
-        self.batch.troubles.push(trouble);
+        self.batch.problems.push(problem);
     }
 
     fn place(&self, line: usize) -> Location {
@@ -317,11 +317,13 @@ impl File<'_> {
             self.add_object(head, place);
             return;
         }
+
         let items = items.unwrap_or_else(|| {
             let list = if is_list { &head["items"] } else { &head };
             list.items().to_vec()
         });
         let is_empty = items.is_empty();
+
         // For tools that write arrays, the path identifies the resource. They write `[]` or `null` if it has
         // no objects.
         let of_layout = || kindless::of_layout(&self.batch.files[self.number].name);
@@ -335,6 +337,7 @@ impl File<'_> {
             let document = place.document;
             self.batch.lists.push(CompleteList { file, document, api_version, kind, is_empty });
         }
+
         for (at, mut item) in items.into_iter().enumerate() {
             if is_list {
                 inherit_kind(&mut item, &head);
@@ -395,7 +398,7 @@ fn kind_of(value: &Value) -> (String, String) {
 
 impl Location {
     /// Returns a problem at this location.
-    pub(crate) fn trouble(&self, files: &[FileName], message: String) -> LoadProblem {
+    pub(crate) fn problem(&self, files: &[FileName], message: String) -> LoadProblem {
         LoadProblem {
             file: files[self.file].name.clone(),
             document: Some(self.document),

@@ -89,6 +89,7 @@ impl InputCoverage {
         let mut resources: BTreeMap<(&str, &str), GroupResource> = BTreeMap::new();
         let mut active = BTreeSet::new();
         let mut seen = BTreeSet::new();
+
         for ParsedObject { object, place } in kept {
             let kind = (object.api_version(), object.kind());
             let resource = resources.entry(kind).or_insert_with(|| kinds.resource(object)).clone();
@@ -106,6 +107,7 @@ impl InputCoverage {
                 active.insert(object.name());
             }
         }
+
         whole.met = resources.into_values().collect();
         whole.is_cluster = kinds::is_whole_cluster(&whole.met);
         let all_listed = in_lists.values().flat_map(BTreeMap::values).chain(loose.values());
@@ -152,10 +154,12 @@ impl InputCoverage {
                 whole.add(resource, coverage(&listed, &seen));
             }
         }
+
         let secrets = GroupResource::new("", "secrets");
         if whole.covered.get(&secrets).is_some_and(|coverage| lacks_token_secrets(kept, coverage)) {
             whole.covered.remove(&secrets);
         }
+
         if whole.coverage(&GroupResource::new("", "namespaces")) == Coverage::Cluster {
             whole.all_namespaces = Some(active.into_iter().map(Text::from).collect());
         }

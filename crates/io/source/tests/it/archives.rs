@@ -56,8 +56,8 @@ fn read(bytes: &[u8]) -> Loaded {
     read_stream(bytes, &Options::default()).expect("something to read")
 }
 
-fn troubles(loaded: &Loaded) -> String {
-    loaded.troubles.iter().map(|trouble| format!("{trouble}\n")).collect()
+fn error_text(loaded: &Loaded) -> String {
+    loaded.troubles.iter().map(|problem| format!("{problem}\n")).collect()
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn archives_are_read_in_every_order() {
     for bytes in [tar(&files), xz(&tar(&files)), gzip(&tar(&files)), zip(&files), gzip(&zip(&files)), nested]
     {
         let loaded = read(&bytes);
-        assert_eq!(troubles(&loaded), "");
+        assert_eq!(error_text(&loaded), "");
         assert_eq!((loaded.view.count("pods"), loaded.view.count("nodes"), loaded.objects), (1, 1, 2));
         assert!(loaded.notes.iter().any(|note| note.starts_with("skipped 1 file")), "{:?}", loaded.notes);
     }
@@ -81,20 +81,20 @@ fn archives_are_read_in_every_order() {
 }
 
 #[test]
-fn an_archive_is_known_by_its_content_also_in_a_folder() {
+fn an_archive_is_detected_by_content_even_in_a_directory() {
     let folder = TestDir::new();
     for (name, content) in [("b.bin", gzip(POD.as_bytes())), ("c.yaml", zip(&[("n.json", NODE.as_bytes())]))]
     {
         std::fs::write(folder.path().join(name), content).unwrap();
     }
     let loaded = read_path(folder.path(), &Options::default()).unwrap();
-    assert_eq!((loaded.view.count("nodes"), troubles(&loaded).as_str()), (1, ""));
+    assert_eq!((loaded.view.count("nodes"), error_text(&loaded).as_str()), (1, ""));
     let pod = read_path(&folder.path().join("b.bin"), &Options::default()).unwrap();
     assert_eq!(pod.view.list("pods").map(ObjectExt::name).collect::<Vec<_>>(), ["a"]);
 }
 
 #[test]
-fn names_in_archives_lead_nowhere() {
+fn archive_entry_names_cannot_escape_the_directory() {
     let folder = TestDir::new();
     folder.write("in/a.txt", "");
     let names: [(&str, &[u8]); 2] =
@@ -104,8 +104,8 @@ fn names_in_archives_lead_nowhere() {
         std::fs::write(&path, archive).unwrap();
         let loaded = read_path(&path, &Options::default()).unwrap();
         assert_eq!(loaded.objects, 1);
-        let said = troubles(&loaded);
-        assert!(said.contains("in/evil/etc/\u{fffd}[2Jhere.yaml:"), "{said}");
+        let message = error_text(&loaded);
+        assert!(message.contains("in/evil/etc/\u{fffd}[2Jhere.yaml:"), "{message}");
     }
     let mut left: Vec<_> =
         std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
@@ -114,51 +114,51 @@ fn names_in_archives_lead_nowhere() {
 }
 
 #[test]
-fn what_expands_without_end_is_refused() {
+fn decompression_bombs_are_rejected() {
     let blanks = vec![b' '; 20 << 20];
     let packed = gzip(&blanks);
     for bomb in [xz(&blanks), gzip(&packed), packed] {
-        let said = troubles(&read(&bomb));
-        assert!(said.contains("more than 400 times its size"), "{said}");
+        let message = error_text(&read(&bomb));
+        assert!(message.contains("more than 400 times its size"), "{message}");
     }
     let many = zip(&[("a.yaml", blanks[..1 << 20].as_ref()); 20]);
-    let said = troubles(&read(&many));
-    assert!(said.contains("more than 400 times its size"), "many files count together: {said}");
+    let message = error_text(&read(&many));
+    assert!(message.contains("more than 400 times its size"), "many files count together: {message}");
 }
 
 #[test]
-fn archives_in_archives_end_somewhere() {
+fn archive_nesting_is_limited() {
     let mut bytes = POD.as_bytes().to_vec();
     for _ in 0..8 {
         bytes = gzip(&bytes);
     }
     assert_eq!(read(&bytes).objects, 1);
-    let said = troubles(&read(&gzip(&bytes)));
-    assert!(said.contains("nested more than 8 levels deep"), "{said}");
+    let message = error_text(&read(&gzip(&bytes)));
+    assert!(message.contains("nested more than 8 levels deep"), "{message}");
 }
 
 #[test]
-fn an_archive_that_breaks_off_gives_what_was_before() {
+fn a_truncated_archive_yields_its_earlier_entries() {
     let pods: String =
         (0..2000).map(|pod| POD.replace("name: a", &format!("name: a{pod}")) + "---\n").collect();
     let packed = gzip(pods.as_bytes());
     let loaded = read(&packed[..packed.len() / 2]);
     assert!(loaded.objects > 100, "{}", loaded.objects);
-    assert!(troubles(&loaded).contains("the file is truncated"), "{}", troubles(&loaded));
+    assert!(error_text(&loaded).contains("the file is truncated"), "{}", error_text(&loaded));
 }
 
 #[test]
-fn what_is_not_opened_says_what_opens_it() {
+fn unsupported_archive_formats_get_a_hint() {
     for (head, expected) in [
         (&b"BZh91AY"[..], "bzip2 compression is not supported; unpack the file first with bunzip2"),
         (b"\x89PNG\r\n\x1a\n\0\0", "this is an image"),
         (b"%PDF-1.7\n%\xe2\xe3", "this is a PDF document"),
     ] {
-        let said = troubles(&read(head));
-        assert!(said.contains(expected), "{said}");
+        let message = error_text(&read(head));
+        assert!(message.contains(expected), "{message}");
     }
     let table = zip(&[("[Content_Types].xml", b"<Types/>")]);
-    assert!(troubles(&read(&table)).contains("an Office document"));
+    assert!(error_text(&read(&table)).contains("an Office document"));
 }
 
 #[test]
@@ -167,12 +167,12 @@ fn a_truncated_or_damaged_xz_archive_is_an_error() {
 
     // The first six bytes identify the format.
     for position in 6..packed.len() {
-        assert_ne!(troubles(&read(&packed[..position])), "", "cut at {position}");
+        assert_ne!(error_text(&read(&packed[..position])), "", "cut at {position}");
     }
 
     let mut damaged = packed.clone();
     damaged[packed.len() / 2] ^= 1;
-    assert_ne!(troubles(&read(&damaged)), "");
+    assert_ne!(error_text(&read(&damaged)), "");
 }
 
 #[test]
@@ -186,6 +186,6 @@ fn an_xz_dictionary_above_the_memory_limit_is_refused() {
     checksum.update(&packed[12..20]);
     packed[20..24].copy_from_slice(&checksum.sum().to_le_bytes());
 
-    let errors = troubles(&read(&packed));
+    let errors = error_text(&read(&packed));
     assert!(errors.contains("more than 128 MiB of memory"), "{errors}");
 }

@@ -105,7 +105,7 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 }
 
 #[test]
-fn every_page_is_read_and_what_is_refused_is_named() {
+fn every_page_is_read_and_forbidden_resources_are_reported() {
     let core = &["/v1/pods/Pod", "/v1/secrets/Secret", "!/v1/nodes/Node", "/v1/events/Event"];
     let groups = &[
         "apps/v1/deployments/Deployment",
@@ -129,14 +129,17 @@ fn every_page_is_read_and_what_is_refused_is_named() {
         "/apis/apps/v1/deployments" => list("DeploymentList", &["x/web"]),
         _ => refuse(500, "nobody should ask for this"),
     });
+
     let loaded = read(&server);
     assert_eq!((loaded.view.count("pods"), loaded.objects), (1_200, 1_202));
     assert_eq!(lists_of(&server, "/api/v1/pods"), 3);
     assert_eq!(unread(&loaded), ["secrets could not be read: forbidden (403): secrets is forbidden"]);
     assert!(loaded.view.unread()[0].is_forbidden());
+
     let pod = loaded.view.get("pods", "x", "pod-7").unwrap();
     assert_eq!((pod.kind(), pod.api_version()), ("Pod", "v1"), "a server leaves them out on items");
     assert_eq!(loaded.view.get("deployments.apps", "x", "web").unwrap().api_version(), "apps/v1");
+
     assert_eq!(
         (loaded.now_from, loaded.view.now().rfc3339().as_str()),
         (NowFrom::Server, "2026-01-31T09:30:00Z")
@@ -148,7 +151,7 @@ fn every_page_is_read_and_what_is_refused_is_named() {
 }
 
 #[test]
-fn a_server_that_knows_only_the_older_discovery_is_read_too() {
+fn legacy_discovery_is_supported() {
     let verbs = || value!(["list"]);
     let server = HttpServer::start(move |request| match request.path() {
         "/version" => refuse(403, "no"),
@@ -177,7 +180,7 @@ fn a_server_that_knows_only_the_older_discovery_is_read_too() {
 }
 
 #[test]
-fn a_list_that_expires_is_read_again_and_at_last_whole() {
+fn an_expired_list_is_retried_and_finally_read_without_pagination() {
     let restarts = AtomicUsize::new(0);
     let server = server(&["/v1/pods/Pod", "/v1/services/Service"], &[], move |request| {
         let first_page = |kind: &str| {
@@ -203,7 +206,7 @@ fn a_list_that_expires_is_read_again_and_at_last_whole() {
 }
 
 #[test]
-fn only_what_is_asked_for_is_read_and_of_the_rest_nothing_is_said() {
+fn only_requested_resources_are_read_and_reported() {
     let core = &["/v1/pods/Pod", "/v1/secrets/Secret", "!/v1/namespaces/Namespace"];
     let groups = &[
         "apps/v1/deployments/Deployment",
@@ -234,8 +237,8 @@ fn only_what_is_asked_for_is_read_and_of_the_rest_nothing_is_said() {
     for unwanted in ["secrets", "namespaces", "ships.x.io", "services"] {
         assert!(loaded.view.readable(unwanted).is_err(), "nobody knows whether there are {unwanted}");
     }
-    let is_told = |unread: &&view::Unread| !unread.is_not_given;
-    assert_eq!(loaded.view.unread().iter().find(is_told), None);
+    let is_reported = |unread: &&view::Unread| !unread.is_not_given;
+    assert_eq!(loaded.view.unread().iter().find(is_reported), None);
 }
 
 fn read_only(server: &HttpServer, resources: &[&str]) -> Loaded {
@@ -355,8 +358,8 @@ fn the_resources_of_a_group_whose_discovery_failed_are_unread() {
 }
 
 #[test]
-fn a_server_that_is_busy_is_asked_again_and_one_behind_it_that_is_down_costs_nothing() {
-    let asked = AtomicUsize::new(0);
+fn status_429_is_retried_but_an_unavailable_aggregated_api_is_not() {
+    let attempts = AtomicUsize::new(0);
     let groups = &[
         "a.io/v1/metrics/Metric",
         "a.io/v1/nodes/Node",
@@ -364,7 +367,7 @@ fn a_server_that_is_busy_is_asked_again_and_one_behind_it_that_is_down_costs_not
         "z.io/v1/ships/Ship",
     ];
     let server = server(&["/v1/pods/Pod"], groups, move |request| match request.path() {
-        "/api/v1/pods" if asked.fetch_add(1, Ordering::SeqCst) == 0 => {
+        "/api/v1/pods" if attempts.fetch_add(1, Ordering::SeqCst) == 0 => {
             refuse(429, "too many requests").with_header("Retry-After", "1")
         }
         "/api/v1/pods" => list("PodList", &["x/a"]),
@@ -381,7 +384,7 @@ fn a_server_that_is_busy_is_asked_again_and_one_behind_it_that_is_down_costs_not
 }
 
 #[test]
-fn a_group_whose_server_has_not_answered_for_a_while_is_not_asked() {
+fn a_group_with_stale_discovery_is_not_requested() {
     let server = HttpServer::start(|request| match request.path() {
         "/version" => ok(&value!({"gitVersion": "v1.36.3"})),
         "/api" => ok(&discovery(&["/v1/pods/Pod"])),
@@ -402,7 +405,7 @@ fn a_group_whose_server_has_not_answered_for_a_while_is_not_asked() {
 }
 
 #[test]
-fn where_only_some_namespaces_may_be_read_the_others_are_named() {
+fn forbidden_namespaces_are_reported_and_the_others_are_read() {
     let server =
         server(&["/v1/pods/Pod", "/v1/secrets/Secret", "!/v1/namespaces/Namespace"], &[], |request| {
             match request.path() {
@@ -424,7 +427,7 @@ fn where_only_some_namespaces_may_be_read_the_others_are_named() {
 }
 
 #[test]
-fn one_namespace_is_read_without_rights_on_the_others() {
+fn one_namespace_is_read_without_permissions_for_the_others() {
     let played =
         || {
             server(&["/v1/pods/Pod", "!/v1/nodes/Node", "!/v1/namespaces/Namespace"], &[], |request| {
@@ -450,7 +453,7 @@ fn one_namespace_is_read_without_rights_on_the_others() {
 }
 
 #[test]
-fn what_is_too_slow_is_unread_and_the_rest_is_read() {
+fn a_list_that_times_out_is_unread_and_the_rest_is_read() {
     let server = server(&["/v1/pods/Pod", "/v1/services/Service"], &[], |request| match request.path() {
         "/api/v1/pods" => list("PodList", &["x/a"]),
         _ => list("ServiceList", &[]).after(Duration::from_secs(3)),
@@ -469,7 +472,7 @@ fn what_is_too_slow_is_unread_and_the_rest_is_read() {
 }
 
 #[test]
-fn what_discovery_does_not_tell_is_not_taken_for_absent() {
+fn resources_are_not_treated_as_absent_when_discovery_fails() {
     let server = HttpServer::start(|request| match request.path() {
         "/version" => ok(&value!({"gitVersion": "v1.36.3"})),
         "/api" => ok(&discovery(&["/v1/pods/Pod"])),
@@ -484,7 +487,7 @@ fn what_discovery_does_not_tell_is_not_taken_for_absent() {
 }
 
 #[test]
-fn credentials_that_are_not_accepted_end_the_reading() {
+fn rejected_credentials_abort_the_read() {
     let server = HttpServer::start(|_| refuse(401, "Unauthorized"));
     let folder = TestDir::new();
     let error = read_cluster(&access(&folder, &server.url()), &Options::default()).unwrap_err();
@@ -492,7 +495,7 @@ fn credentials_that_are_not_accepted_end_the_reading() {
 }
 
 #[test]
-fn a_server_that_is_not_there_is_named() {
+fn an_unreachable_server_is_named_in_the_error() {
     let folder = TestDir::new();
     // Port 9 of the loopback, "discard", is served by nobody.
     let error = read_cluster(&access(&folder, "http://127.0.0.1:9"), &Options::default()).unwrap_err();
@@ -502,7 +505,7 @@ fn a_server_that_is_not_there_is_named() {
 }
 
 #[test]
-fn kubeconfigs_that_cannot_be_used_say_why() {
+fn invalid_kubeconfigs_report_the_reason() {
     let folder = TestDir::new();
     let good = access(&folder, "http://127.0.0.1:9");
     let error = |access: &ClientConfig| read_cluster(access, &Options::default()).unwrap_err();

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use testkit::{Case, TestDir, each_file};
 
 #[test]
-fn files_are_read_as_the_data_says() {
+fn files_are_read_as_the_fixtures_expect() {
     each_file(env!("CARGO_MANIFEST_DIR"), "tests/data", |file| file.check(answer));
 }
 
@@ -68,7 +68,7 @@ fn summary(loaded: &Loaded, case: &Case) -> String {
     if case.has("now") {
         writeln!(text, "now: {}, {}", view.now().rfc3339(), loaded.now_from).unwrap();
     }
-    loaded.troubles.iter().for_each(|trouble| writeln!(text, "trouble: {trouble}").unwrap());
+    loaded.troubles.iter().for_each(|problem| writeln!(text, "trouble: {problem}").unwrap());
     loaded.notes.iter().for_each(|note| writeln!(text, "note: {note}").unwrap());
     text
 }
@@ -99,7 +99,7 @@ fn whole_cluster(left_out: &str) -> String {
 }
 
 #[test]
-fn an_export_of_everything_says_what_there_is_none_of() {
+fn kinds_absent_from_a_full_dump_count_as_empty() {
     let read = |text: String| read_stream(text.as_bytes(), &Options::default()).unwrap();
     let whole = read(whole_cluster(""));
     assert!(whole.view.readable("replicationcontrollers").is_ok() && whole.view.readable("pods").is_ok());
@@ -116,7 +116,7 @@ fn error(result: Result<Loaded, SourceError>) -> SourceError {
 }
 
 #[test]
-fn a_path_that_does_not_exist_is_told_from_one_that_cannot_be_read() {
+fn a_missing_path_has_its_own_error() {
     let folder = TestDir::new();
     let missing = read_path(&folder.path().join("nothing.yaml"), &Options::default());
     assert!(matches!(error(missing), SourceError::NoSuchPath { .. }));
@@ -135,7 +135,7 @@ fn links_are_followed_once() {
 }
 
 #[test]
-fn what_is_read_is_reported_on_the_way() {
+fn progress_is_reported_for_each_file() {
     let folder = TestDir::new();
     for name in ["b", "a"] {
         folder.write(&format!("{name}.yaml"), "{apiVersion: v1, kind: Pod, metadata: {name: a}}");

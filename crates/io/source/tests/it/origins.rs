@@ -49,7 +49,7 @@ fn an_item_of_a_list_in_flow_style_has_the_line_of_the_list() {
 const DEPLOYMENT: &str = "\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n";
 
 #[test]
-fn the_owner_stands_in_for_an_object_that_is_not_in_the_files() {
+fn an_object_that_is_not_in_the_files_gets_its_owners_location() {
     let directory = TestDir::new();
     let objects = read_objects(&[directory.write("web.yaml", DEPLOYMENT)], None).unwrap();
     let owned = finding("web-1").owned_by(ObjectRef::new("apps/v1", "Deployment", "shop", "web"));
