@@ -16,17 +16,17 @@ pub(crate) fn read(path: &Path, command: &str) -> Result<Baseline, Failure> {
     if matches!(path.try_exists(), Ok(false)) {
         return Ok(Baseline::missing(shown.to_string()));
     }
-    let made_by =
+    let create_hint =
         format!("create a baseline with `seaworthy {command} --save-baseline {}`", files::quoted(path));
-    let text = files::read(path, BYTES_MAX).map_err(|failure| failure.hint(made_by.clone()))?;
+    let text = files::read(path, BYTES_MAX).map_err(|failure| failure.hint(create_hint.clone()))?;
     let report = report::write::from_json(&text)
         .map_err(|error| {
             Failure::usage(format!("the baseline {shown} is not a Seaworthy JSON report: {error}"))
         })
-        .map_err(|failure| failure.hint(made_by.clone()))?;
+        .map_err(|failure| failure.hint(create_hint.clone()))?;
     if report.chapters.is_empty() {
         let message = format!("the baseline {shown} is the report of a failed run and has no results");
-        return Err(Failure::usage(message).hint(made_by));
+        return Err(Failure::usage(message).hint(create_hint));
     }
     let source = report.now.as_ref().map_or_else(|| shown.to_string(), |now| format!("{shown} ({now})"));
     Ok(Baseline::of(&report, source))
@@ -44,12 +44,12 @@ pub(crate) fn save(report: &Report, path: &Path, frontend: &dyn Frontend) -> Res
 /// Returns whether a report may replace the baseline at `path`, and prints the reason if not.
 pub(crate) fn may_replace(report: &Report, path: &Path, frontend: &dyn Frontend) -> bool {
     let old = path.is_file().then(|| files::read(path, BYTES_MAX).ok()).flatten();
-    let may = rules::baseline::may_replace(report, old.as_deref());
-    if !may {
+    let may_replace = rules::baseline::may_replace(report, old.as_deref());
+    if !may_replace {
         frontend.announce(&format!(
             "note: the baseline {} was not written, because this run could not read all of its input",
             path.display()
         ));
     }
-    may
+    may_replace
 }

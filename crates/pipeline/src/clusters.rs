@@ -48,7 +48,8 @@ pub(crate) fn examine_all(
                 (not_checked(&mut all, context, failure), "not checked because of an error".to_owned())
             }
         };
-        (chapter.id, chapter.title) = (format!("check/{context}"), (*context).to_owned());
+        chapter.id = format!("check/{context}");
+        (*context).clone_into(&mut chapter.title);
         chapter.cluster = Some((*context).to_owned());
         all.chapters.push(chapter);
         all.notes.push(format!("cluster {context}: {summary}"));
@@ -81,7 +82,8 @@ fn absorb(all: &mut Draft, context: &str, mut draft: Draft) -> (Chapter, String)
     }
     all.source.objects = Some(all.source.objects.unwrap_or_default() + objects.unwrap_or_default());
     all.now = all.now.take().max(draft.now);
-    (all.strict, all.omission) = (draft.strict, draft.omission);
+    all.strict = draft.strict;
+    all.omission = draft.omission;
     (chapter, summary)
 }
 

@@ -107,7 +107,8 @@ fn severity(setting: &str, config: &Config) -> Result<(String, Outcome), Failure
         "warn" => Ok((code.to_owned(), Outcome::Warn)),
         _ => {
             let hint = format!(
-                "to set the severity, pass {code}=warn or {code}=fail; to ignore the findings, pass --waive {code}=REASON"
+                "to set the severity, pass {code}=warn or {code}=fail; to ignore the findings, pass --waive \
+                 {code}=REASON"
             );
             Err(Failure::usage(format!("--severity {setting}: the severity must be fail or warn")).hint(hint))
         }

@@ -111,7 +111,8 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
         }
         SourceError::Empty { .. } => (
             CouldNotLook,
-            "pass .yaml, .yml or .json manifests, or the output of a command such as `kubectl get pods -A -o json`",
+            "pass .yaml, .yml or .json manifests, or the output of a command such as `kubectl get pods -A \
+             -o json`",
         ),
         SourceError::TooLarge { .. } => {
             (CouldNotLook, "split the input into smaller files, or pass only a part of the input")
@@ -129,7 +130,8 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
         ),
         SourceError::Discovery { .. } => (
             CouldNotLook,
-            "API discovery needs the ClusterRole system:discovery, which all authenticated users have by default",
+            "API discovery needs the ClusterRole system:discovery, which all authenticated users have by \
+             default",
         ),
     };
     (kind, vec![hint.to_owned()])
@@ -169,7 +171,8 @@ fn unreachable(context: &str, error: Option<&ConnectError>) -> Vec<String> {
             "check the server's host name in the kubeconfig, and that any VPN to the server is connected"
         }
         Some(Tls(UnknownAuthority)) => {
-            "check that certificate-authority or certificate-authority-data in the kubeconfig is this cluster's CA"
+            "check that certificate-authority or certificate-authority-data in the kubeconfig is this \
+             cluster's CA"
         }
         Some(Tls(WrongName { .. })) => {
             "set tls-server-name in the kubeconfig to a name in the server's certificate"

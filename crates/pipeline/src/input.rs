@@ -125,9 +125,13 @@ impl Input {
         loaded.map_err(|error| {
             let hint = match &error {
                 SourceError::NoSuchNamespace { namespace, .. } => self.suggest_namespace(namespace, frontend),
-                SourceError::Discovery { source, .. } if self.impersonate.user.is_some() && source.code() != Some(401) => {
-                    return Failure::unchecked(error.to_string())
-                        .hint("--as needs the RBAC verb `impersonate`; test it with `kubectl auth can-i impersonate users`");
+                SourceError::Discovery { source, .. }
+                    if self.impersonate.user.is_some() && source.code() != Some(401) =>
+                {
+                    return Failure::unchecked(error.to_string()).hint(
+                        "--as needs the RBAC verb `impersonate`; test it with `kubectl auth can-i \
+                         impersonate users`",
+                    );
                 }
                 _ => None,
             };
@@ -251,8 +255,8 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
             draft.unread.push(entry.not_given());
         }
     }
-    for trouble in &loaded.troubles {
-        draft.problems.push(Problem::new(ProblemKind::CouldNotLook, trouble.to_string()));
+    for problem in &loaded.troubles {
+        draft.problems.push(Problem::new(ProblemKind::CouldNotLook, problem.to_string()));
     }
     draft
 }

@@ -42,6 +42,7 @@ pub(crate) fn read(
             (loaded, views)
         }
     };
+
     // Cluster-scoped objects are in every view.
     let mut seen = BTreeSet::new();
     let objects = views.iter().flat_map(|view| view.snapshot().iter());

@@ -18,10 +18,11 @@ pub struct Notifier {
 fn receiver(kind: ReceiverKind, reference: &str) -> Result<Receiver, Failure> {
     let flag = format!("--{}", kind.as_str());
     let url = host::secret::resolve(reference, Path::new(".")).map_err(|error| match error {
-        SecretError::NotAReference => {
-            Failure::usage(format!("{flag} takes env:NAME or file:PATH, because a webhook URL is a secret and must not be on the command line"))
-                .hint(format!("put the URL in an environment variable, and use {flag} env:WEBHOOK_URL"))
-        }
+        SecretError::NotAReference => Failure::usage(format!(
+            "{flag} takes env:NAME or file:PATH, because a webhook URL is a secret and must not be on the \
+             command line"
+        ))
+        .hint(format!("put the URL in an environment variable, and use {flag} env:WEBHOOK_URL")),
         error => Failure::usage(format!("{flag}: {error}")),
     })?;
     Receiver::new(kind, Secret::new(url.expose().trim()))

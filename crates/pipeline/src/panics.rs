@@ -24,8 +24,8 @@ pub fn guard<T>(run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> 
     // Inconsistent state is dropped with the command.
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|payload| {
         let kept = std::mem::take(&mut *LAST.lock().unwrap_or_else(PoisonError::into_inner));
-        let said = if kept.is_empty() { message(&*payload).to_owned() } else { kept };
-        Err(Failure::internal(said).hint(
+        let text = if kept.is_empty() { message(&*payload).to_owned() } else { kept };
+        Err(Failure::internal(text).hint(
             "this is a bug in Seaworthy; please report it with this message, the command line and the output of \
              `seaworthy version`. Set RUST_BACKTRACE=1 to get a backtrace",
         ))
@@ -48,7 +48,7 @@ mod tests {
     use report::ProblemKind;
 
     #[test]
-    fn a_panic_becomes_an_internal_failure_that_says_what_to_report() {
+    fn a_panic_becomes_an_internal_failure_with_a_bug_report_hint() {
         let failed = guard::<()>(|| panic!("the {} is missing", "keel")).unwrap_err();
         assert_eq!(failed.kind, ProblemKind::Internal);
         assert!(failed.message.contains("the keel is missing"), "{}", failed.message);

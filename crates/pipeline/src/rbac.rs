@@ -111,6 +111,7 @@ fn for_installed(
         return Err(Failure::usage("--operators cannot be used with more than one --context")
             .hint("run the command once for each context"));
     }
+
     let loaded = source.in_namespace(None).load(frontend, Some(&[CRDS]))?;
     let view = &loaded.view;
     let is_live = matches!(loaded.origin, Origin::Cluster { .. });
@@ -118,14 +119,15 @@ fn for_installed(
         return Err(Failure::unchecked(format!("--operators needs the CRDs, but {unread}"))
             .hint("run the command as a user who may list CRDs, or pass the CRDs with -f"));
     }
-    if let Some(trouble) = loaded.troubles.first() {
-        return Err(Failure::unchecked(format!("--operators cannot read all of the input: {trouble}")));
+    if let Some(problem) = loaded.troubles.first() {
+        return Err(Failure::unchecked(format!("--operators cannot read all of the input: {problem}")));
     }
     if !is_live && view.count(CRDS) == 0 {
         return Err(Failure::usage("--operators needs CRDs, but the input has none").hint(
             "export the CRDs with `kubectl get crds -o yaml > crds.yaml`, and pass that file with -f",
         ));
     }
+
     let mut granted: Vec<String> = Vec::new();
     for crd in view.list(CRDS) {
         let (resource, kind) = names_of(crd)?;
@@ -137,6 +139,7 @@ fn for_installed(
             granted.push(resource.to_string());
         }
     }
+
     for entry in reads.iter().copied().chain(of_operators.iter().map(String::as_str)) {
         let (name, group) = entry.split_once('.').unwrap_or((entry, ""));
         let resource =
@@ -146,6 +149,7 @@ fn for_installed(
         let is_granted = if is_crd_group(group) { is_served } else { is_resource(entry) };
         granted.extend(Some(resource.to_string()).filter(|resource| is_granted && is_resource(resource)));
     }
+
     Ok(role(granted.iter().map(String::as_str)))
 }
 
@@ -156,7 +160,8 @@ fn names_of(crd: &Value) -> Result<(GroupResource, &str), Failure> {
     let plural = names["plural"].str();
     if !group.contains('.') || plural.contains('.') || !is_resource(&format!("{plural}.{group}")) {
         return Err(Failure::usage(format!(
-            "the CRD {} is invalid: spec.group {group:?} and spec.names.plural {plural:?} do not name a custom resource",
+            "the CRD {} is invalid: spec.group {group:?} and spec.names.plural {plural:?} do not name a \
+             custom resource",
             crd.name()
         )));
     }

@@ -209,8 +209,8 @@ fn note_previous(draft: &mut Draft, previous: &Loaded) {
         "restarts are counted since {then} (--previous has {})",
         report::plural(objects, "object")
     ));
-    let message = |trouble: &LoadProblem| format!("--previous: {trouble}");
+    let message = |problem: &LoadProblem| format!("--previous: {problem}");
     let problems =
-        previous.troubles.iter().map(|trouble| Problem::new(ProblemKind::CouldNotLook, message(trouble)));
+        previous.troubles.iter().map(|problem| Problem::new(ProblemKind::CouldNotLook, message(problem)));
     draft.problems.extend(problems);
 }

@@ -73,8 +73,10 @@ impl SelectionOptions {
         // An unset variable yields an empty selector, which selects everything, as in kubectl.
         let selector = self.selector.clone().filter(|selector| !selector.parsed.is_everything());
         if selector.is_some() && targets.iter().any(|target| target.name.is_some()) {
-            return Err(Failure::usage("--selector cannot be used with the name of an object")
-                .hint("pass a resource type without a name, as in `seaworthy check deploy -l app=cart`, or remove --selector"));
+            return Err(Failure::usage("--selector cannot be used with the name of an object").hint(
+                "pass a resource type without a name, as in `seaworthy check deploy -l app=cart`, or remove \
+                 --selector",
+            ));
         }
         let (excluded, excluded_by) = match &self.exclude_namespace[..] {
             [] => (configured, "excludeNamespaces"),
@@ -88,6 +90,7 @@ impl SelectionOptions {
 /// Parses `TYPE/NAME...` or `TYPE[,TYPE...] [NAME...]`.
 fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
     let Some((first, names)) = words.split_first() else { return Ok(Vec::new()) };
+
     let type_name = first.split(['/', ',']).next().unwrap_or_default();
     let is_file_name = Path::new(first)
         .extension()
@@ -106,6 +109,7 @@ fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
             .hint(format!("to check files, run `seaworthy check -f {}`", files::quoted(Path::new(first))))
             .with_hints(as_type));
     }
+
     let target = |type_name: &str, name: Option<&str>| {
         let is_valid =
             !type_name.is_empty() && name.is_none_or(|name| !name.is_empty() && !name.contains('/'));
@@ -119,9 +123,13 @@ fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
     } else {
         first.split(',').flat_map(|of| names.iter().map(move |name| target(of, Some(name)))).collect()
     };
+
     targets.ok_or_else(|| {
         Failure::usage(format!("cannot parse {:?} as a list of Kubernetes objects", words.join(" ")))
-            .hint("use either TYPE/NAME for each object (deploy/cart svc/cart), or one TYPE and names (deploy cart checkout)")
+            .hint(
+                "use either TYPE/NAME for each object (deploy/cart svc/cart), or one TYPE and names (deploy \
+                 cart checkout)",
+            )
             .hint("select the namespace with -n NAMESPACE")
     })
 }
@@ -164,7 +172,10 @@ fn unknown_type(type_name: &str, view: &View) -> Failure {
     let workload = workload.map(|it| format!("did you mean {}/{}?", it.kind.to_lowercase(), it.name));
     Failure::usage(format!("unknown resource type {type_name:?}"))
         .with_hints(workload.or_else(|| did_you_mean(type_name, known)))
-        .hint("pass an object as TYPE/NAME, such as deploy/cart, or pass files with -f PATH; `kubectl api-resources` lists the types")
+        .hint(
+            "pass an object as TYPE/NAME, such as deploy/cart, or pass files with -f PATH; `kubectl \
+             api-resources` lists the types",
+        )
 }
 
 impl Selection {
@@ -194,6 +205,7 @@ impl Selection {
         if !self.names_objects() {
             return Ok(Scope::everything(view, &self.excluded));
         }
+
         let mut roots: Vec<&Value> = Vec::new();
         let mut unreadable = BTreeSet::new();
         for target in &self.targets {
@@ -202,6 +214,7 @@ impl Selection {
             roots.extend(self.find(&resource, target.name.as_deref(), view)?);
             unreadable.extend(view.readable(&resource).err().filter(|unread| !unread.is_not_given));
         }
+
         if let (Some(selector), []) = (&self.selector, &self.targets[..]) {
             // A workload often has its labels only in its pod template, and may have no pods.
             let has_labels = |object: &&Value| {
@@ -216,6 +229,7 @@ impl Selection {
             let unread = WORKLOADS.iter().filter_map(|resource| view.readable(*resource).err());
             unreadable.extend(unread.filter(|unread| !unread.is_not_given));
         }
+
         let incomplete = unreadable.iter().map(|unread| format!("the selection may be incomplete: {unread}"));
         if roots.is_empty() {
             return Err(Failure::unchecked(format!("no objects match {}{}", self.describe(), place(view)))
@@ -223,6 +237,7 @@ impl Selection {
                 .with_hints(self.label_hint(view)));
         }
         draft.problems.extend(incomplete.map(|message| Failure::unchecked(message).problem()));
+
         let matched = plural(roots.len(), "matching object");
         draft
             .notes
@@ -232,7 +247,8 @@ impl Selection {
             format!("objects unrelated to {}", self.describe()),
             "the command line selects objects",
         ));
-        Ok(Scope::around(view, roots, &self.excluded))
+
+        Ok(Scope::from_roots(view, roots, &self.excluded))
     }
 
     /// Returns one gap for each excluded namespace, with the findings that it hides.
@@ -275,7 +291,10 @@ impl Selection {
         let names: Vec<&str> = names.into_iter().collect();
         let hint = did_you_mean(name, names.iter().copied()).unwrap_or_else(|| match &names[..] {
             [] if built_in(&resource.to_string()).is_none() => {
-                format!("no {resource} were read; to make Seaworthy read them, pass the full resource name: {resource}/{name}")
+                format!(
+                    "no {resource} were read; to make Seaworthy read them, pass the full resource name: \
+                     {resource}/{name}"
+                )
             }
             [] => format!("no {resource} were found"),
             names => format!("existing {resource}: {}", sample(names)),

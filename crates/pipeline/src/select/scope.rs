@@ -38,7 +38,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Covers `roots`, and recursively the objects that they own or use.
-    pub(crate) fn around(
+    pub(crate) fn from_roots(
         view: &'a View,
         roots: Vec<&Value>,
         excluded_namespaces: &'a BTreeSet<String>,

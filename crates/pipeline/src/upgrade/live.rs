@@ -77,7 +77,8 @@ impl Job for LiveUpgrade {
         let Cluster { input, frontend, .. } = *cluster;
         if let Some(option) = input.narrows() {
             return Err(Failure::usage(format!(
-                "{option} cannot be used with --live: a real upgrade always starts from the current state of the whole cluster"
+                "{option} cannot be used with --live: a real upgrade always starts from the current state \
+                 of the whole cluster"
             )));
         }
         let access = input.live().ok_or_else(|| {
@@ -110,7 +111,7 @@ impl Job for LiveUpgrade {
         bar.finish_and_clear();
 
         let upgraded =
-            upgraded.map_err(|why| Failure::unchecked(format!("the upgrade was not started: {why}")))?;
+            upgraded.map_err(|error| Failure::unchecked(format!("the upgrade was not started: {error}")))?;
         draft.chapters = vec![upgraded.chapter];
         draft.next = upgraded.stopped.map(|step| self.resume_commands(cluster, step)).unwrap_or_default();
 

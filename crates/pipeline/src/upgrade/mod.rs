@@ -112,7 +112,8 @@ impl Job for Rehearsal {
             self.simulate(cluster, draft)?;
         } else if self.needs_runbook {
             return Err(Failure::usage(
-                "--runbook needs a simulated upgrade, but the simulator does not know these Kubernetes versions",
+                "--runbook needs a simulated upgrade, but the simulator does not know these Kubernetes \
+                 versions",
             ));
         }
 

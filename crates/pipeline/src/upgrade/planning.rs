@@ -109,10 +109,14 @@ impl Upgrade {
 
         if let Some(runs) = rules::cluster_version(view).filter(|runs| runs.supported().is_none()) {
             let from = plan.from;
-            notes.push(format!("the cluster runs Kubernetes {runs} and was simulated as {from}: no upgrade from {runs} was rehearsed"));
+            notes.push(format!(
+                "the cluster runs Kubernetes {runs} and was simulated as {from}: no upgrade from {runs} was \
+                 rehearsed"
+            ));
         }
         if self.options.emulate && plan.from.minor < KubernetesVersion::V1_31 {
-            let note = "--emulate has no effect on versions before 1.31, because kube-apiserver cannot emulate those versions";
+            let note = "--emulate has no effect on versions before 1.31, because kube-apiserver cannot \
+                emulate those versions";
             notes.push(note.to_owned());
         }
         notes
@@ -122,9 +126,16 @@ impl Upgrade {
 pub(crate) fn refuse(error: rehearse::PlanError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        rehearse::PlanError::UnknownVersion => failure.hint("set the cluster's current Kubernetes version with --from, or include the Nodes in the input"),
-        rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
-            failure.hint("`seaworthy check --only upgrade-readiness` needs no simulation, and reports removed APIs and kubelet version skew")
+        rehearse::PlanError::UnknownVersion => failure.hint(
+            "set the cluster's current Kubernetes version with --from, or include the Nodes in the input",
+        ),
+        rehearse::PlanError::Unsupported(runs)
+            if runs.minor < schema::KubernetesVersion::LATEST.minor().into() =>
+        {
+            failure.hint(
+                "`seaworthy check --only upgrade-readiness` needs no simulation, and reports removed APIs \
+                 and kubelet version skew",
+            )
         }
         _ => failure,
     }

@@ -60,7 +60,8 @@ impl RealControlPlane {
         if let Some(version) = self.not_simulated {
             let mut simulation = Chapter::new("simulation", "Simulated upgrade");
             simulation.skipped = Some(format!(
-                "the simulator does not know Kubernetes {version}, so the preflight checks, node drains and Service outages were not tested"
+                "the simulator does not know Kubernetes {version}, so the preflight checks, node drains and \
+                 Service outages were not tested"
             ));
             let reason = format!("the simulator does not know Kubernetes {version}");
             simulation.gaps.push(Gap::new(GapKind::NotSimulated, "node drains", reason).preventing_go());
