@@ -53,12 +53,13 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
         ("zone-loss", "a zone", has_nodes.and_then(|()| zone(&before, &nodes, &movable))),
         ("webhook-loss", "a webhook's pods", webhook(&before)),
     ];
+
     let mut losses = Vec::new();
     for (name, what, loss) in parts {
         let part = simulation::check_entry(name, &format!("workloads recover from the loss of {what}"));
         match loss {
             Ok(loss) => losses.push((part, loss)),
-            Err(Skipped(why)) => chapter.checks.push(part.with_skipped(why)),
+            Err(Skipped(reason)) => chapter.checks.push(part.with_skipped(reason)),
         }
     }
 
@@ -66,9 +67,9 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
     let untried = nodes.iter().filter(|node| !lost.contains(&node.name().to_owned())).count();
     let skipped =
         chapter.checks.iter().find(|check| check.name == "node-loss").and_then(|check| check.skipped.clone());
-    if let Some(why) = &skipped {
-        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "node loss", why));
-        chapter.headline = format!("no node loss was simulated: {why}");
+    if let Some(reason) = &skipped {
+        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "node loss", reason));
+        chapter.headline = format!("no node loss was simulated: {reason}");
     } else if untried > 0 {
         let subject = format!("the loss of {untried} of {} nodes", nodes.len());
         chapter.gaps.push(Gap::new(
@@ -82,6 +83,7 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
         return;
     }
 
+    // A control run without a loss shows what is missing anyway.
     let scenarios: Vec<ScenarioBuilder> =
         losses.iter().map(|(_, loss)| loss.scenario.clone()).chain([scenario()]).collect();
     let mut ends = scenario::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
@@ -98,6 +100,7 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
         Ok(control) => control,
         Err(error) => return chapter.errors.push(format!("the control run failed: {error}")),
     };
+
     let title = format!("Pods that have not recovered {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
     let mut table = Table::new(title, ["simulated loss", "not recovered"]);
     let mut comparison = RuleComparison::new(parameters, [before.clone(), control.clone()]);
@@ -111,6 +114,7 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
                 continue;
             }
         };
+
         let missing = missing(&movable, &control, &end);
         table.row([&loss.what, &named(&missing)]);
         let found = comparison.caused(|| end.clone(), &part.name, &format!("if {} is lost", loss.what));
@@ -119,9 +123,11 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
         });
         // Like every result of a loss, this is a risk and not a present failure.
         chapter.findings.extend(found.map(|mut finding| {
-            (finding.outcome, finding.impact) = (Outcome::Warn, Some(Impact::AtRisk));
+            finding.outcome = Outcome::Warn;
+            finding.impact = Some(Impact::AtRisk);
             finding
         }));
+
         if missing.is_empty() {
             chapter.checks.push(part);
             survived.push(loss.what);
@@ -224,7 +230,10 @@ fn named(missing: &[(ObjectRef, usize)]) -> String {
 fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
     let title = format!("if {} is lost, these pods do not recover: {}", loss.what, named(&missing));
     let mut finding = Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), title)
-        .because("these pods stay down until an operator intervenes or new nodes are added (the simulation adds none)")
+        .because(
+            "these pods stay down until an operator intervenes or new nodes are added (the simulation adds \
+             none)",
+        )
         .affecting(missing.into_iter().map(|(workload, _)| workload))
         .evidence(Evidence::new("", format!("not Ready after {} minutes", LOSS_DURATION.as_secs() / 60)))
         .remedy(loss.remedy);
@@ -296,7 +305,8 @@ fn zone(view: &View, nodes: &[&Value], movable: &BTreeMap<ObjectRef, bool>) -> R
         shown_as: Some(format!("Zone {name}")),
         nodes: nodes.iter().map(|node| node.name().to_owned()).collect(),
         scenario: without_machines(&nodes),
-        remedy: "spread replicas over zones with topologySpreadConstraints, and keep one zone's worth of spare capacity",
+        remedy: "spread replicas over zones with topologySpreadConstraints, and keep one zone's worth of \
+            spare capacity",
     })
 }
 

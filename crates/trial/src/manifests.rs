@@ -57,6 +57,7 @@ pub fn validate_manifests<'a>(
     let is_manifest = |object: &Value| !was_stored(object) && object.kind() != "ComponentStatus";
     let mut manifests = manifests.into_iter().filter(|(object, _)| is_manifest(object)).peekable();
     manifests.peek()?;
+
     let mut validator = Validator::new(view);
     let mut findings = Vec::new();
     let mut notes = Vec::new();
@@ -65,8 +66,8 @@ pub fn validate_manifests<'a>(
     for (object, location) in manifests {
         match validator.validate(object) {
             Validation::NoCrd => _ = without_crd.insert(object.kind().to_owned()),
-            Validation::Skipped(why) => {
-                let text = format!("{} was not validated: {why}", ObjectRef::of(object));
+            Validation::Skipped(reason) => {
+                let text = format!("{} was not validated: {reason}", ObjectRef::of(object));
                 notes.push(Note::about([ObjectRef::of(object)], text));
             }
             Validation::Accepted => validated += 1,
@@ -84,9 +85,11 @@ pub fn validate_manifests<'a>(
             }
         }
     }
+
     // A manifest may be in the input twice.
     let mut identities = BTreeSet::new();
     findings.retain(|finding| identities.insert((finding.object.clone(), finding.title.clone())));
+
     let not_given = (!without_crd.is_empty()).then(|| NotGiven::new(CRDS, without_crd));
     let is_partial = not_given.is_some() || view.unread().iter().any(|unread| unread.is_not_given);
     let result = CheckResult::new(CHECK.name, CHECK.layer.as_str(), CHECK.description)
@@ -240,8 +243,8 @@ impl<'a> Validator<'a> {
 
     /// Returns whether the input reports the cluster's Kubernetes version.
     fn has_version(&self) -> bool {
-        let is_told = |node: &Value| !node["status"]["nodeInfo"]["kubeletVersion"].is_empty();
-        self.view.kubernetes_version().is_some() || self.view.list("nodes").any(is_told)
+        let has_version = |node: &Value| !node["status"]["nodeInfo"]["kubeletVersion"].is_empty();
+        self.view.kubernetes_version().is_some() || self.view.list("nodes").any(has_version)
     }
 
     /// Finds the newest older version that accepts a built-in object, if the version of the cluster is not known.

@@ -76,6 +76,7 @@ pub fn test_resilience(
         "Loaded {} into a simulated Kubernetes {version} control plane.",
         plural(count, "object")
     ));
+
     if simulation::needs_bring_up(state) {
         chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
@@ -87,6 +88,7 @@ pub fn test_resilience(
             return chapter;
         }
     };
+
     if !state.without_controllers().is_empty() {
         chapter.prose.push(format!(
             "The input lacks some owners, so these controllers did not run: {}.",
@@ -94,6 +96,7 @@ pub fn test_resilience(
         ));
     }
     report_left_out(&mut chapter, state.skipped());
+
     let stalled_watch = simulation::check_entry(
         "stalled-watch",
         "a stalled pod watch does not multiply the pods of a ReplicaSet",
@@ -101,7 +104,8 @@ pub fn test_resilience(
     match stall_watch(&mut chapter, &state, origin, seed, managers) {
         Ok(None) if origin == ClusterOrigin::User && rules::cluster_version(view).is_none() => {
             chapter.headline = format!(
-                "the cluster is affected by kubernetes#129795 (too many pods after a stalled watch) if it is older than {FIXED_IN}"
+                "the cluster is affected by kubernetes#129795 (too many pods after a stalled watch) if it \
+                 is older than {FIXED_IN}"
             );
             chapter
                 .checks
@@ -109,14 +113,15 @@ pub fn test_resilience(
         }
         Ok(None) if origin == ClusterOrigin::Demo || chapter.findings.iter().any(Finding::counts) => {}
         Ok(None) => chapter.checks.push(stalled_watch),
-        Ok(Some(why)) if origin == ClusterOrigin::Demo => chapter.errors.push(why),
-        Ok(Some(why)) => {
+        Ok(Some(reason)) if origin == ClusterOrigin::Demo => chapter.errors.push(reason),
+        Ok(Some(reason)) => {
             chapter.headline = "the stalled pod watch (kubernetes#129795) was not simulated".to_owned();
-            chapter.gaps.push(Gap::new(GapKind::NotSimulated, "a stalled watch", &why));
-            chapter.checks.push(stalled_watch.with_skipped(why));
+            chapter.gaps.push(Gap::new(GapKind::NotSimulated, "a stalled watch", &reason));
+            chapter.checks.push(stalled_watch.with_skipped(reason));
         }
         Err(error) => chapter.errors.push(error.to_string()),
     }
+
     if origin == ClusterOrigin::User {
         // The losses say more about this cluster than the stalled watch, so they get the headline.
         let stalled = std::mem::take(&mut chapter.headline);
@@ -136,6 +141,7 @@ pub fn test_resilience(
             chapter.skipped = chapter.checks.first().and_then(|part| part.skipped.clone());
         }
     }
+
     chapter.judge();
     chapter
 }
@@ -160,10 +166,11 @@ fn stall_watch(
 ) -> Result<Option<String>, SimulationError> {
     let Some(subject) = subject(state) else {
         let has_any = state.stored().count("replicasets.apps") > 0;
-        let why =
+        let reason =
             if has_any { "no ReplicaSet has all its desired pods" } else { "the input has no ReplicaSet" };
-        return Ok(Some(format!("{why}, so no workload can be scaled up for this test")));
+        return Ok(Some(format!("{reason}, so no workload can be scaled up for this test")));
     };
+
     let version = state.version();
     let manager = managers(version.into());
     let runs = play(state, &subject, seed, manager.as_ref())?;
@@ -175,14 +182,16 @@ fn stall_watch(
             "{scaled} could not be scaled to {wanted} pods: admission or a quota allowed only {created:.0}"
         )));
     }
+
     let aborted = runs.iter().filter_map(|run| run.result.broken_off.clone());
-    let troubles = runs.iter().flat_map(|run| &run.result.findings).filter(|finding| {
+    let failures = runs.iter().flat_map(|run| &run.result.findings).filter(|finding| {
         origin == ClusterOrigin::Demo
             || matches!(finding.kind, FindingKind::ProgramFailed | FindingKind::StepFailed)
     });
     chapter
         .errors
-        .extend(aborted.chain(troubles.map(|finding| finding.message.clone())).collect::<BTreeSet<_>>());
+        .extend(aborted.chain(failures.map(|finding| finding.message.clone())).collect::<BTreeSet<_>>());
+
     // Only a Deployment has a deadline; `withstand.yaml` says why it is removed.
     let changed =
         if subject.scaled.kind == "Deployment" { ", with progressDeadlineSeconds disabled," } else { "" };
@@ -203,6 +212,7 @@ fn stall_watch(
              kubernetes@{version}.PATCH` (requires Go; about 10 minutes)."
         ),
     });
+
     compare(chapter, &subject, &runs);
     let by_default = controlplane::FeatureGates::of(version).enabled(GATE);
     judge(chapter, &subject, &runs, by_default, origin);
@@ -346,7 +356,8 @@ fn judge(
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let (own, other) = if by_default { (on, off) } else { (off, on) };
     chapter.headline = format!(
-        "stalled pod watch: {wanted} pods desired; peak of {:.0} with the feature gate off, {:.0} with it on (default: {})",
+        "stalled pod watch: {wanted} pods desired; peak of {:.0} with the feature gate off, {:.0} with it \
+         on (default: {})",
         peak(off),
         peak(on),
         if by_default { "on" } else { "off" }

@@ -101,14 +101,14 @@ fn remove_health_checks(chapter: &mut Chapter) {
     }
 }
 
-fn not_simulated(subject: &str, why: &str) -> Gap {
-    Gap::new(GapKind::NotSimulated, subject, why).preventing_go()
+fn not_simulated(subject: &str, reason: &str) -> Gap {
+    Gap::new(GapKind::NotSimulated, subject, reason).preventing_go()
 }
 
-fn skipped(why: String) -> Chapter {
+fn skipped(reason: String) -> Chapter {
     let mut chapter = Chapter::new(IDS[0], TITLE);
-    chapter.gaps.push(not_simulated("the upgrade", &why));
-    chapter.skipped = Some(why);
+    chapter.gaps.push(not_simulated("the upgrade", &reason));
+    chapter.skipped = Some(reason);
     chapter.judge();
     chapter
 }
@@ -137,6 +137,7 @@ fn drain_only(
             "the cluster runs {runs}, and {simulated} is the newest version that Seaworthy supports"
         ));
     }
+
     let plan = match Plan::of_drains(view, simulated).with_parameters(view, parameters.clone()) {
         Ok(plan) => plan,
         Err(error) => return failed(&error),
@@ -146,16 +147,20 @@ fn drain_only(
         Ok(mut rehearsed) => rehearsed.chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
         Err(error) => return failed(&error),
     };
-    (chapter.id, chapter.title) = (IDS[0].to_owned(), format!("{TITLE} to {to}"));
+
+    IDS[0].clone_into(&mut chapter.id);
+    chapter.title = format!("{TITLE} to {to}");
     chapter.prose = substitution.into_iter().collect();
     chapter.checks = rules::run_all(view, None, parameters, &["upgrade-readiness"]);
+
     let control_plane =
         simulation::check_entry("control-plane-upgrade", "the control plane upgrade restarts no pods");
-    let why = format!("versions before {simulated} cannot be simulated");
-    chapter.gaps.push(not_simulated("the control plane upgrade and its rollback", &why));
-    chapter.checks.push(control_plane.with_skipped(why.clone()));
-    chapter.skipped = Some(why);
+    let reason = format!("versions before {simulated} cannot be simulated");
+    chapter.gaps.push(not_simulated("the control plane upgrade and its rollback", &reason));
+    chapter.checks.push(control_plane.with_skipped(reason.clone()));
+    chapter.skipped = Some(reason);
     chapter.checks.extend(plan.steps.is_empty().then(|| skipped_drain(view)));
+
     let rehearsed = if plan.steps.is_empty() {
         "the preflight checks"
     } else {

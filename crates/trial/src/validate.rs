@@ -91,10 +91,10 @@ fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
 
 /// Returns the codes of the findings that name an object.
 fn flags(chapter: &Chapter, object: &ObjectRef) -> Vec<String> {
-    let is_it = |named: &ObjectRef| {
+    let is_match = |named: &ObjectRef| {
         named.kind == object.kind && named.namespace == object.namespace && named.name == object.name
     };
-    let flagging = chapter.all_findings().into_iter().filter(|finding| names(finding).any(is_it));
+    let flagging = chapter.all_findings().into_iter().filter(|finding| names(finding).any(is_match));
     flagging.map(|finding| finding.code.clone()).collect()
 }
 
@@ -161,8 +161,8 @@ fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
                 request.url, request.answer
             ));
         }
-        let said = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
-        table.row([request.url.clone(), request.answer.status.to_string(), said]);
+        let codes = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
+        table.row([request.url.clone(), request.answer.status.to_string(), codes]);
     }
     table
 }

@@ -66,7 +66,8 @@ fn memory_leak(shop: &Shop) -> Defect {
     Defect {
         name: "memory-leak",
         description: format!(
-            "{name} 1.1.0 leaks memory: its container is OOMKilled every few minutes and is Running in between"
+            "{name} 1.1.0 leaks memory: its container is OOMKilled every few minutes and is Running in \
+             between"
         ),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_OOM_KILLED, shop, name)],
         actions: vec![
@@ -167,12 +168,12 @@ fn crash_loop(shop: &Shop) -> Defect {
 
 fn request_too_large(shop: &Shop) -> Defect {
     let name = shop.recommender;
-    let asks = container(name, "1.1.0").with(&["resources", "requests", "cpu"], "64");
+    let oversized = container(name, "1.1.0").with(&["resources", "requests", "cpu"], "64");
     Defect {
         name: "request-too-large",
         description: format!("{name} 1.1.0 requests 64 CPUs, which no node has"),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
-        actions: vec![ScheduledAction::at(RELEASES + minutes(6), release(shop.namespace, name, asks))],
+        actions: vec![ScheduledAction::at(RELEASES + minutes(6), release(shop.namespace, name, oversized))],
     }
 }
 

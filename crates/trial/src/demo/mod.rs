@@ -57,10 +57,10 @@ impl ExpectedFinding {
 
     /// Returns whether a finding matches this expectation.
     pub fn is(&self, finding: &Finding) -> bool {
-        let is_it = |object: &ObjectRef| {
+        let is_match = |object: &ObjectRef| {
             object.kind == self.kind && object.namespace == self.namespace && object.name == self.name
         };
-        finding.code == self.code && names(finding).any(is_it)
+        finding.code == self.code && names(finding).any(is_match)
     }
 }
 
@@ -115,6 +115,7 @@ impl Shop {
         let namespace = draw.pick("namespace", &["shop", "store", "market", "bazaar"]);
         let database_replicas = draw.number("database-replicas", 2, 4);
         let general_nodes = draw.number("general-nodes", 3, 5);
+
         let mut shop = Self {
             namespace,
             host: format!("{namespace}.example.com"),
@@ -152,9 +153,10 @@ impl Shop {
             defects: Vec::new(),
             lookalikes: Vec::new(),
         };
-        let some =
+
+        let optional =
             defects::SOMETIMES.iter().map(|make| make(&shop)).filter(|defect| draw.coin_flip(defect.name));
-        shop.defects = defects::ALWAYS.iter().map(|make| make(&shop)).chain(some).collect();
+        shop.defects = defects::ALWAYS.iter().map(|make| make(&shop)).chain(optional).collect();
         shop.lookalikes = lookalikes::ALL.iter().map(|make| make(&shop)).collect();
         shop
     }

@@ -87,14 +87,14 @@ pub fn run_demo(seed: u64, without: &BTreeSet<String>) -> Result<DemoCluster, De
     };
     stage.play(&shop)?;
     let cluster = &stage.cluster;
-    let ask = |(path, service): (String, String)| RouteResponse {
+    let request = |(path, service): (String, String)| RouteResponse {
         url: format!("{}{path}", shop.host),
         service,
         answer: cluster.get(&shop.host, &path),
     };
     Ok(DemoCluster {
         view: View::new(cluster.world.snapshot(), stage.now()).with_kubernetes_version(PATCH_RELEASE),
-        responses: shop.routes().into_iter().map(ask).collect(),
+        responses: shop.routes().into_iter().map(request).collect(),
         virtual_time: cluster.sim.now().elapsed(),
         trace_hash: cluster.sim.control().trace_hash(),
         defects: shop.defects,

@@ -49,6 +49,7 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
     let namespace = finding.object.namespace.as_str();
     let is_custom = |object: &&Value| is_custom_version(object.api_version());
     let has_operator = manifests.iter().any(|object| object.kind() == CRD);
+
     let limitation = match code {
         _ if STATUS_MISSING.contains(&code) => NO_CONTROLLER,
         _ if OBJECT_MISSING.contains(&code) => {
@@ -83,6 +84,7 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
         }
         _ => return None,
     };
+
     Some(limitation.to_owned())
 }
 

@@ -86,8 +86,8 @@ impl Installation {
                 Disposition::Unserved { message, remedy } => {
                     installation.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(&object));
                 }
-                Disposition::NotTried(why) => {
-                    installation.unverified.entry(why).or_default().insert(ObjectRef::of(&object));
+                Disposition::NotTried(reason) => {
+                    installation.unverified.entry(reason).or_default().insert(ObjectRef::of(&object));
                 }
             }
         }
@@ -130,50 +130,45 @@ impl Installation {
         let manifests: Vec<Value> = self.sent.iter().map(|(_, object)| object.clone()).collect();
         let state = simulation::initial_state(view, seed)?.prepared_for(&manifests);
         let changed = self.apply(&state, seed)?;
+        // The same time passes without the manifests, so that findings that appear anyway are not blamed on
+        // them.
         let control = simulation::run_idle(&state, changed.now().since(state.now()), seed)?.view();
+
         let known: BTreeSet<String> =
             simulation::findings(&control, parameters).into_iter().map(|finding| finding.identity).collect();
         let after = changed.view();
         let names: BTreeSet<ObjectRef> = manifests.iter().map(ObjectRef::of).collect();
+
         // The workloads whose missing pods already have an explanation.
         let mut explained: BTreeSet<ObjectRef> = self.rejected.values().flatten().cloned().collect();
         for mut finding in simulation::findings(&after, parameters) {
             let objects = affected_objects(&after, &finding);
-            let is_theirs = !objects.is_disjoint(&names);
-            if is_theirs && finding.outcome == Outcome::Fail {
+            let is_about_manifests = !objects.is_disjoint(&names);
+            if is_about_manifests && finding.outcome == Outcome::Fail {
                 explained.extend(objects.iter().cloned());
             }
+
             // A warning about another object may only have become visible.
             if known.contains(&finding.identity)
-                || !is_theirs && finding.outcome != Outcome::Fail
+                || !is_about_manifests && finding.outcome != Outcome::Fail
                 || simulation::is_about_assumed(&changed, &finding)
                 || self.follows_from_rejection(&finding)
             {
                 continue;
             }
-            if let Some(why) = limitations::limitation(&finding, &manifests, changed.made_nodes() == 0) {
+            if let Some(reason) = limitations::limitation(&finding, &manifests, changed.made_nodes() == 0) {
                 let subject = finding.owner.unwrap_or(finding.object);
-                self.unverified.entry(why).or_default().insert(subject);
+                self.unverified.entry(reason).or_default().insert(subject);
                 continue;
             }
-            if let Some(role) = limitations::role_that_may_create(&finding, &manifests) {
-                finding.outcome = Outcome::Warn;
-                let role = ObjectRef::of(role);
-                finding.remedy.insert(
-                    0,
-                    format!(
-                        "no action is needed if a controller or Job creates the Secret, which {role} allows"
-                    ),
-                );
-            } else if finding.code == Code::ACCOUNT_MISSING {
-                // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
-                finding.outcome = Outcome::Fail;
-            }
+
+            adjust_outcome(&mut finding, &manifests);
             match self.findings.iter_mut().find(|known| limitations::miss_the_same_object(known, &finding)) {
                 Some(known) => known.affected.push(finding.owner.unwrap_or(finding.object)),
                 None => self.findings.push(finding),
             }
         }
+
         let mut comparison = RuleComparison::new(parameters, [control]);
         for finding in comparison.caused(|| after.clone(), "new-manifests", "with the new manifests") {
             if limitations::needs_operator(&finding) {
@@ -186,6 +181,7 @@ impl Installation {
             }
         }
         chapter.errors.extend(comparison.take_errors());
+
         self.count_pods(chapter, &after, &explained);
         simulation::describe_stand_ins(chapter, &state);
         Ok(())
@@ -205,6 +201,7 @@ impl Installation {
         let first =
             self.sent.iter().take_while(|(_, object)| matches!(object.kind(), "Namespace" | CRD)).count();
         steps.insert(first, Step::new("wait for CRDs", Action::Sleep(ESTABLISH)).at(BEGIN));
+
         // Each request is retried while a webhook is unavailable.
         let length = BEGIN + OBSERVE + 2 * Step::PATIENCE * steps.len().min(10_000) as u32;
         let scenario =
@@ -212,6 +209,7 @@ impl Installation {
         let record = RecordOptions { after_steps: Some(OBSERVE), ..RecordOptions::default() };
         let mut run = simulation::run_scenario(state, scenario, &Settings::default(), seed, &record)?;
         run.steps.remove(first);
+
         let mut rejected_groups = BTreeSet::new();
         for ((resource, object), step) in self.sent.iter().zip(&run.steps) {
             let Some(message) =
@@ -219,6 +217,7 @@ impl Installation {
             else {
                 continue;
             };
+
             if object.kind() == CRD {
                 rejected_groups.insert(object.name());
             }
@@ -233,6 +232,7 @@ impl Installation {
                 self.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(object));
             }
         }
+
         Ok(state.after(&run))
     }
 
@@ -265,11 +265,13 @@ impl Installation {
             format!("Workloads after {} simulated minutes", OBSERVE.as_secs() / 60),
             ["workload", "state"],
         );
+
         for (resource, object) in self.sent.iter().filter(|(_, object)| WITH_PODS.contains(&object.kind())) {
             let name = ObjectRef::of(object);
             let Some(stored) = after.get(&resource.group_resource(), &name.namespace, &name.name) else {
                 continue;
             };
+
             let (ready, all) = pods.get(&name).copied().unwrap_or_default();
             let desired = match object.kind() {
                 "DaemonSet" => stored["status"]["desiredNumberScheduled"].int(),
@@ -277,16 +279,29 @@ impl Installation {
                 _ => stored["spec"]["replicas"].int(),
             };
             let desired = all.max(desired.unsigned_abs() as usize);
+
             let state = format!("{ready} of {} ready", plural(desired, "pod"));
             if ready < desired && !explained.contains(&name) {
                 self.findings.push(
-                    Finding::new(Code::ARRIVAL_NOT_READY, Outcome::Fail, name.clone(), format!("would have {state}"))
-                        .because("the workload did not become ready in a simulated copy of this cluster, so its rollout would not complete")
-                        .remedy("to inspect the pods with kubectl, serve a dump of the cluster with `seaworthy up -f DUMP` and apply the manifests there"),
+                    Finding::new(
+                        Code::ARRIVAL_NOT_READY,
+                        Outcome::Fail,
+                        name.clone(),
+                        format!("would have {state}"),
+                    )
+                    .because(
+                        "the workload did not become ready in a simulated copy of this cluster, so its \
+                         rollout would not complete",
+                    )
+                    .remedy(
+                        "to inspect the pods with kubectl, serve a dump of the cluster with `seaworthy up \
+                         -f DUMP` and apply the manifests there",
+                    ),
                 );
             }
             table.row([name.to_string(), state]);
         }
+
         if !table.rows.is_empty() {
             chapter.tables.push(table);
         }
@@ -301,7 +316,10 @@ impl Installation {
                 objects[0].clone(),
                 format!("would be rejected: {message}"),
             )
-            .because("kubectl apply or helm install would fail at this object and leave the installation incomplete")
+            .because(
+                "kubectl apply or helm install would fail at this object and leave the installation \
+                 incomplete",
+            )
             .remedy(remedy);
             if objects.len() > 1 {
                 finding = finding.affecting(objects);
@@ -309,15 +327,31 @@ impl Installation {
             chapter.findings.push(finding);
         }
         let mut table = Table::new("Not tested or not verified", ["objects", "reason"]);
-        for (why, objects) in self.unverified {
+        for (reason, objects) in self.unverified {
             chapter.gaps.extend(
-                objects.iter().map(|object| Gap::new(GapKind::NotSimulated, object.to_string(), &why)),
+                objects.iter().map(|object| Gap::new(GapKind::NotSimulated, object.to_string(), &reason)),
             );
-            table.row([abbreviate(objects.iter()), why]);
+            table.row([abbreviate(objects.iter()), reason]);
         }
         if !table.rows.is_empty() {
             chapter.tables.push(table);
         }
+    }
+}
+
+/// Corrects the outcome of a finding where a real cluster may behave differently from the simulated one.
+fn adjust_outcome(finding: &mut Finding, manifests: &[Value]) {
+    if let Some(role) = limitations::role_that_may_create(finding, manifests) {
+        finding.outcome = Outcome::Warn;
+        let role = ObjectRef::of(role);
+        finding.remedy.insert(
+            0,
+            format!("no action is needed if a controller or Job creates the Secret, which {role} allows"),
+        );
+    } else if finding.code == Code::ACCOUNT_MISSING {
+        // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one
+        // does not.
+        finding.outcome = Outcome::Fail;
     }
 }
 
@@ -332,7 +366,8 @@ fn missing_namespace(namespace: &Value, users: &[&Value]) -> Finding {
     let outcome = if is_chart { Outcome::Warn } else { Outcome::Fail };
     let finding = Finding::new(Code::ARRIVAL_REFUSED, outcome, ObjectRef::of(namespace), title)
         .because(
-            "the API server rejects objects in a namespace that does not exist; the simulation created the namespace to test them",
+            "the API server rejects objects in a namespace that does not exist; the simulation created the \
+             namespace to test them",
         )
         .remedy(format!("kubectl create namespace {}", redact::name_argument(name)));
     if is_chart { finding.remedy("or install the chart with helm --create-namespace") } else { finding }

@@ -62,6 +62,7 @@ impl<'a> Kinds<'a> {
             let message = format!("no matches for kind {kind:?} in version {:?}", object.api_version());
             Disposition::Unserved { message, remedy }
         };
+
         if let Some(resource) = self.schema.resource_for_kind(group, version, kind) {
             if self.schema.served_by_default(group, version) {
                 return Ok(resource.clone());
@@ -76,6 +77,7 @@ impl<'a> Kinds<'a> {
                 ));
             }
         }
+
         let defines = |crd: &&&Value| crd["spec"]["group"] == group && crd["spec"]["names"]["kind"] == kind;
         if let Some(crd) = self.definitions.iter().find(defines) {
             let served = steps::crd_resources(crd);
@@ -87,23 +89,26 @@ impl<'a> Kinds<'a> {
             );
             return served.into_iter().find(|of| &*of.version == version).ok_or_else(|| unserved(remedy));
         }
+
         // The group of a CRD has a dot.
         let built_in = self.schema.resources_by_default().find(|resource| &*resource.kind == kind);
         let is_built_in_group =
             !group.contains('.') || self.schema.group_versions().any(|(of, ..)| of == group);
-        let is_misspelt = built_in.is_some_and(|meant| document::nearest(group, &[&meant.group]).is_some());
+        let is_misspelt =
+            built_in.is_some_and(|intended| document::nearest(group, &[&intended.group]).is_some());
         if is_built_in_group || is_misspelt {
             let release = self.schema.version();
             return Err(match built_in {
                 _ if self.is_older => Disposition::NotTried(format!(
                     "the cluster may serve this API, but the simulated version {release} does not"
                 )),
-                Some(meant) => unserved(format!("set apiVersion to {}", meant.api_version())),
+                Some(intended) => unserved(format!("set apiVersion to {}", intended.api_version())),
                 None => unserved(format!(
                     "Kubernetes {release} does not serve this kind; remove or replace the object"
                 )),
             });
         }
+
         let service =
             self.cluster.get("apiservices.apiregistration.k8s.io", "", &format!("{version}.{group}"));
         Err(if service.is_some_and(|service| !service["spec"]["service"].is_null()) {

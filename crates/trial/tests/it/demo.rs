@@ -16,8 +16,8 @@ fn run(seed: u64, without: &[&str]) -> (DemoCluster, Chapter) {
 
 /// Returns the findings by identity.
 fn findings(chapter: &Chapter) -> BTreeMap<String, String> {
-    let told = chapter.all_findings().into_iter();
-    told.map(|finding| (finding.identity.clone(), format!("{} {}", finding.code, finding.subject))).collect()
+    let all = chapter.all_findings().into_iter();
+    all.map(|finding| (finding.identity.clone(), format!("{} {}", finding.code, finding.subject))).collect()
 }
 
 /// Asserts that exactly the expected findings were reported, and that every check ran.
@@ -119,7 +119,7 @@ fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
 }
 
 #[test]
-fn what_is_missed_and_what_is_wrongly_flagged_fail_the_trial() {
+fn missed_problems_and_false_positives_fail_the_trial() {
     let (mut demo, _) = run(1, &["memory-leak"]);
     let (whole, _) = run(1, &[]);
     // The plan expects a leak that was not injected.
@@ -176,13 +176,13 @@ fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
 }
 
 #[test]
-fn a_budget_that_nobody_planted_counts() {
+fn a_blocking_pdb_that_was_not_injected_counts() {
     let mut unhealthy = run_demo(2, &BTreeSet::new()).unwrap();
     let view = &unhealthy.view;
-    let is_well = |of: &&Value| {
+    let is_healthy = |of: &&Value| {
         of["spec"]["replicas"].int() > 1 && of["status"]["readyReplicas"] == of["spec"]["replicas"]
     };
-    let deployment = view.list("deployments.apps").find(is_well).expect("a shop has one").clone();
+    let deployment = view.list("deployments.apps").find(is_healthy).expect("a shop has one").clone();
     let budget = value!({
         "apiVersion": "policy/v1", "kind": "PodDisruptionBudget",
         "metadata": {"namespace": deployment.namespace(), "name": "all", "uid": "all"},

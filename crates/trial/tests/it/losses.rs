@@ -40,7 +40,7 @@ fn lose(manifests: &str, late: &str) -> Chapter {
     chapter
 }
 
-fn said(chapter: &Chapter) -> Vec<(&str, &str)> {
+fn findings(chapter: &Chapter) -> Vec<(&str, &str)> {
     let losses = chapter.findings.iter().filter(|finding| finding.code == "LOSS_NOT_SURVIVED");
     losses.map(|finding| (finding.object.name.as_str(), finding.title.as_str())).collect()
 }
@@ -68,18 +68,18 @@ fn deployment(namespace: &str, name: &str, replicas: u32, container: &str) -> St
 }
 
 #[test]
-fn what_finds_no_room_elsewhere_does_not_come_back() {
-    assert_eq!(said(&lose(&cluster(8), "")), [], "there is room for all");
+fn pods_do_not_recover_without_spare_capacity() {
+    assert_eq!(findings(&lose(&cluster(8), "")), [], "there is room for all");
     let small = lose(&cluster(1), "");
-    let said = said(&small);
-    let objects: Vec<&str> = said.iter().map(|(object, _)| *object).collect();
-    assert_eq!(objects.len(), 2, "{said:?}");
-    assert!(said[0].1.contains("do not recover: 1 pod of Deployment shop/web"), "{said:?}");
-    assert!(said[1].1.contains("do not recover: 2 pods of Deployment shop/web"), "{said:?}");
+    let findings = findings(&small);
+    let objects: Vec<&str> = findings.iter().map(|(object, _)| *object).collect();
+    assert_eq!(objects.len(), 2, "{findings:?}");
+    assert!(findings[0].1.contains("do not recover: 1 pod of Deployment shop/web"), "{findings:?}");
+    assert!(findings[1].1.contains("do not recover: 2 pods of Deployment shop/web"), "{findings:?}");
 }
 
 #[test]
-fn a_webhook_that_guards_itself_does_not_come_back() {
+fn a_webhook_that_intercepts_its_own_pods_does_not_recover() {
     let guarded = cluster(8)
         + "---\n"
         + &deployment("guard", "gate", 2, "ports: [{containerPort: 8443}]")
@@ -103,11 +103,11 @@ webhooks:
 ";
     let locked = lose(&guarded, gate);
     assert!(
-        said(&locked)[0].1.ends_with("do not recover: 2 pods of Deployment guard/gate"),
+        findings(&locked)[0].1.ends_with("do not recover: 2 pods of Deployment guard/gate"),
         "{:?}",
-        said(&locked)
+        findings(&locked)
     );
     let others = "  namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: \
                   [guard]}]}\n";
-    assert_eq!(said(&lose(&guarded, &(gate.to_owned() + others))), []);
+    assert_eq!(findings(&lose(&guarded, &(gate.to_owned() + others))), []);
 }

@@ -60,7 +60,7 @@ fn check(new_manifests: &str, became: &str, codes: &[&str]) {
 }
 
 #[test]
-fn what_fits_is_well() {
+fn a_deployment_that_fits_has_no_findings() {
     check(&deployment(2, "500m", ""), "2 of 2 pods ready", &[]);
 }
 
@@ -73,7 +73,7 @@ fn a_daemon_runs_on_each_node() {
 }
 
 #[test]
-fn only_who_may_create_a_secret_excuses_that_it_is_missing() {
+fn a_missing_secret_is_excused_only_by_a_role_that_may_create_it() {
     let volume = "{name: cert, secret: {secretName: cert}}";
     let role = |namespace: &str| {
         format!(
@@ -97,7 +97,7 @@ rules: [{{apiGroups: [''], resources: [secrets], verbs: [create]}}]
 }
 
 #[test]
-fn a_quota_a_node_and_a_class_refuse_each_in_their_way() {
+fn quota_capacity_and_class_problems_have_their_own_findings() {
     check(&deployment(5, "500m", ""), "3 of 5 pods ready", &["WORKLOAD_OVER_QUOTA"]);
     check(&deployment(1, "8", ""), "0 of 1 pod ready", &["POD_UNSCHEDULABLE"]);
     let claim = "\
@@ -112,7 +112,7 @@ spec: {accessModes: [ReadWriteOnce], storageClassName: none, resources: {request
 }
 
 #[test]
-fn what_the_server_refuses_is_told_in_its_words() {
+fn a_rejection_quotes_the_api_servers_message() {
     let invalid = deployment(1, "1", "").replace("matchLabels: {app: web}", "matchLabels: {app: other}");
     assert_one_failure(&invalid, "`selector` does not match template `labels`");
     assert_one_failure(
@@ -121,11 +121,11 @@ fn what_the_server_refuses_is_told_in_its_words() {
     );
 }
 
-fn assert_one_failure(new_manifests: &str, says: &str) {
+fn assert_one_failure(new_manifests: &str, expected: &str) {
     let chapter = try_manifests(&view(CLUSTER), &objects(new_manifests), &rules::Parameters::default(), 1);
     let [finding] = chapter.findings.as_slice() else { panic!("{:?}", chapter.findings) };
     assert_eq!((finding.code.as_str(), finding.outcome), ("ARRIVAL_REFUSED", Outcome::Fail));
-    assert!(finding.title.contains(says), "{}", finding.title);
+    assert!(finding.title.contains(expected), "{}", finding.title);
 }
 
 #[test]
@@ -141,8 +141,8 @@ fn a_missing_namespace_is_one_finding_and_its_objects_are_still_tried() {
 #[test]
 fn a_removed_or_misspelt_api_version_is_rejected() {
     for wrong in ["extensions/v1beta1", "app/v1", "apps/v2"] {
-        let says = format!("no matches for kind \"Deployment\" in version \"{wrong}\"");
-        assert_one_failure(&deployment(1, "1", "").replace("apps/v1", wrong), &says);
+        let expected = format!("no matches for kind \"Deployment\" in version \"{wrong}\"");
+        assert_one_failure(&deployment(1, "1", "").replace("apps/v1", wrong), &expected);
     }
 }
 
