@@ -50,6 +50,8 @@ pub async fn compare(subject: &Subject<'_>, profile: &Profile) -> Result<Chapter
     let mut cluster = Cluster::start(subject).await?;
     cluster.fill(PODS.0, PODS.1).await?;
     let pod_bytes = cluster.pod_bytes;
+
+    // A light simulated load shows what a request costs, and so which rate would use all cores.
     let mut steps = Vec::new();
     for workload in &WORKLOADS {
         let load = workloads::simulate(subject, profile, pod_bytes, &[Step { workload, rate: PROBE_RATE }])?;
@@ -64,16 +66,19 @@ pub async fn compare(subject: &Subject<'_>, profile: &Profile) -> Result<Chapter
             MULTIPLES.map(|multiple| Step { workload, rate: (multiple * full).round().clamp(1.0, RATE_MAX) }),
         );
     }
+
     let mut real = Vec::new();
     for step in &steps {
         (subject.progress)(&format!("sending {} at {} requests per second", step.workload.name, step.rate));
         real.push((step.rate, workloads::send(&cluster, *step).await?));
     }
     drop(cluster);
+
     (subject.progress)("simulating the same workloads");
     let load = workloads::simulate(subject, profile, pod_bytes, &steps)?;
     let simulated =
         steps.iter().enumerate().map(|(at, step)| (step.rate, workloads::simulated_counts(&load, at, step)));
+
     let curves =
         |all: Vec<_>| all.chunks(MULTIPLES.len()).map(|steps| Curve(steps.to_vec())).collect::<Vec<_>>();
     Ok(chapter(WORKLOADS.iter().zip(curves(real)).zip(curves(simulated.collect()))))
@@ -84,75 +89,93 @@ fn chapter<'a>(results: impl Iterator<Item = ((&'a Workload, Curve), Curve)>) ->
     let mut table = Table::new("Results", ["workload", "measurement", "real", "simulated", "error"]);
     let mut saturation_errors = Vec::new();
     let mut rejection_errors = Vec::new();
+
     for ((workload, real), simulated) in results {
         let name = workload.name;
-        let both = [("real", &real), ("simulated", &simulated)];
+        let curves = [("real", &real), ("simulated", &simulated)];
         chapter.prose.push(format!("Workload {name}: {}.", workload.description));
-        let mut row = |what: String, unit: &str, values: [Option<f64>; 2], floor: f64| {
-            let error = values[0]
-                .zip(values[1])
-                .map(|(real, simulated)| (100.0 * (simulated - real) / real.max(floor)).round());
-            let text = |value: Option<f64>, unit| {
-                value.map_or("unknown".to_owned(), |value| quantity(value.round(), unit))
-            };
-            table.row([
-                name.to_owned(),
-                what,
-                text(values[0], unit),
-                text(values[1], unit),
-                text(error, "%"),
-            ]);
-            error.map(f64::abs)
-        };
-        saturation_errors.push(row(
-            "saturation, requests per second".to_owned(),
-            "",
-            both.map(|it| it.1.saturation()),
-            1.0,
-        ));
-        let chart = |title: &str, unit: &str| {
-            Chart::new(format!("{title}: {name}"), ChartKind::Line, "requests per second", unit)
-        };
-        let mut served = chart("Served requests", "served per second");
-        let mut rejected = chart("Status 429", "percent");
-        for (server, curve) in both {
-            served = served
-                .series(server, curve.served_shares().map(|(rate, share)| (rate, (rate * share).round())));
+
+        let measurement = "saturation, requests per second".to_owned();
+        let rates = curves.map(|(_, curve)| curve.saturation());
+        saturation_errors.push(add_row(&mut table, name, measurement, "", rates, 1.0));
+
+        for (index, part) in workload.parts.iter().enumerate() {
+            let measurement = format!("429s of {} at the highest rate", part.priority_level);
+            let shares = curves.map(|(_, curve)| curve.rejected(index).last().map(|(_, share)| share));
+            rejection_errors.push(add_row(&mut table, name, measurement, "%", shares, SHARE_MIN));
         }
-        for (at, level) in workload.parts.iter().map(|part| part.priority_level).enumerate() {
-            let shares = both.map(|(_, curve)| curve.rejected(at).last().map(|(_, share)| share));
-            rejection_errors.push(row(
-                format!("429s of {level} at the highest rate"),
-                "%",
-                shares,
-                SHARE_MIN,
-            ));
-            for (server, curve) in both {
-                rejected = rejected.series(format!("{level}, {server}"), curve.rejected(at));
-            }
-        }
-        chapter.charts.extend([served, rejected]);
+
+        chapter.charts.extend(charts(workload, curves));
     }
-    let all = || saturation_errors.iter().chain(&rejection_errors);
-    let within = all().flatten().filter(|error| **error <= ERROR_GOAL).count();
-    chapter.headline =
-        format!("{within} of {} simulated values are within {ERROR_GOAL}% of the real ones", all().count());
-    if all().any(Option::is_none) {
-        chapter
-            .errors
-            .push("a saturation point is outside the tested rates, so its error is unknown".to_owned());
-    }
-    for (name, errors) in
-        [("largestSaturationError", &saturation_errors), ("largestRejectionError", &rejection_errors)]
-    {
-        let largest = errors.iter().try_fold(0.0, |largest, error| error.map(|error| error.max(largest)));
-        chapter
-            .figures
-            .extend(largest.map(|error| Figure::new(name, error, "%").goal(Goal::AtMost(ERROR_GOAL))));
-    }
+
+    summarize(&mut chapter, &saturation_errors, &rejection_errors);
     chapter.tables.push(table);
     chapter.judge();
     chapter
+}
+
+/// Adds a row with a real and a simulated value, and returns the size of the error in percent. The error is
+/// relative to the real value, or to `floor` if that is larger.
+fn add_row(
+    table: &mut Table,
+    workload: &str,
+    measurement: String,
+    unit: &str,
+    [real, simulated]: [Option<f64>; 2],
+    floor: f64,
+) -> Option<f64> {
+    let error =
+        real.zip(simulated).map(|(real, simulated)| (100.0 * (simulated - real) / real.max(floor)).round());
+
+    let text =
+        |value: Option<f64>, unit| value.map_or("unknown".to_owned(), |value| quantity(value.round(), unit));
+    table.row([workload.to_owned(), measurement, text(real, unit), text(simulated, unit), text(error, "%")]);
+
+    error.map(f64::abs)
+}
+
+/// Returns the charts of the served and the rejected requests of a workload.
+fn charts(workload: &Workload, curves: [(&str, &Curve); 2]) -> [Chart; 2] {
+    let chart = |title: &str, unit: &str| {
+        Chart::new(format!("{title}: {}", workload.name), ChartKind::Line, "requests per second", unit)
+    };
+
+    let mut served = chart("Served requests", "served per second");
+    for (server, curve) in curves {
+        let points = curve.served_shares().map(|(rate, share)| (rate, (rate * share).round()));
+        served = served.series(server, points);
+    }
+
+    let mut rejected = chart("Status 429", "percent");
+    for (index, part) in workload.parts.iter().enumerate() {
+        for (server, curve) in curves {
+            rejected = rejected.series(format!("{}, {server}", part.priority_level), curve.rejected(index));
+        }
+    }
+
+    [served, rejected]
+}
+
+/// Sets the headline and the figures from the errors of all rows.
+fn summarize(chapter: &mut Chapter, saturation_errors: &[Option<f64>], rejection_errors: &[Option<f64>]) {
+    let all = || saturation_errors.iter().chain(rejection_errors);
+    let within = all().flatten().filter(|error| **error <= ERROR_GOAL).count();
+    chapter.headline =
+        format!("{within} of {} simulated values are within {ERROR_GOAL}% of the real ones", all().count());
+
+    if all().any(Option::is_none) {
+        let message = "a saturation point is outside the tested rates, so its error is unknown";
+        chapter.errors.push(message.to_owned());
+    }
+
+    for (name, errors) in
+        [("largestSaturationError", saturation_errors), ("largestRejectionError", rejection_errors)]
+    {
+        // One unknown error makes the largest unknown.
+        let largest = errors.iter().try_fold(0.0, |largest, error| error.map(|error| error.max(largest)));
+        let figure = largest.map(|error| Figure::new(name, error, "%").goal(Goal::AtMost(ERROR_GOAL)));
+        chapter.figures.extend(figure);
+    }
 }
 
 #[cfg(test)]

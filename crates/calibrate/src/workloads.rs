@@ -173,7 +173,13 @@ pub(crate) fn simulate(
     let mut clients = Vec::new();
     let mut from = STEP_TIME;
     for (index, Step { workload, rate }) in steps.iter().enumerate() {
-        let timed = |name: String, verb: &str| value!({"name": name, "verb": verb, "namespace": NAMESPACE, "from": span(from), "until": span(from + STEP_TIME)});
+        let timed = |name: String, verb: &str| {
+            value!({
+                "name": name, "verb": verb, "namespace": NAMESPACE,
+                "from": span(from), "until": span(from + STEP_TIME),
+            })
+        };
+
         if workload.watchers > 0 {
             // The real watches start at a revision. These select no pod, so their initial list is as cheap.
             let watchers =
@@ -184,6 +190,7 @@ pub(crate) fn simulate(
                     .with(&["from"], span(from.saturating_sub(PAUSE / 2))),
             );
         }
+
         for part in &workload.parts {
             let name = client_name(index, part);
             let client = match part.request {
@@ -196,8 +203,10 @@ pub(crate) fn simulate(
             let client = client.with(&["timeout"], format!("{}s", cluster::TIMEOUT_S)).with(&["retries"], 0);
             clients.push(client.with(&["perSecond"], rate * part.share));
         }
+
         from += STEP_TIME + PAUSE;
     }
+
     let costs = profile
         .costs()
         .with(&["cores"], subject.cores)
@@ -209,12 +218,14 @@ pub(crate) fn simulate(
         "controllerManagers": 0, "schedulers": 0, "kubelets": false, "provisioner": false,
         "costs": costs, "clients": Value::from(clients),
     });
+
     let namespace = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}});
     let objects = [namespace].into_iter().chain((0..PODS.0).map(|number| cluster::pod(number, 0))).collect();
     let builder = ScenarioBuilder::new("calibration", "")
         .version(subject.version)
         .section("topology", topology)
         .objects(objects);
+
     let failed = |error: &dyn std::fmt::Display| CalibrationError::Simulation(error.to_string());
     let file = builder.run_length(from).build().map_err(|error| failed(&error))?;
     let result = scenario::run(&file, &Settings::default(), 1, &RecordOptions::default())
