@@ -38,7 +38,7 @@ pub(crate) fn run_on_clusters(
 
 /// To nextest, a test that skips itself has passed.
 fn check_some_passed(summary: &Summary) -> Result<(), Failure> {
-    if summary.counts().starts_with("0 passed") {
+    if summary.passed() == 0 {
         return Err(Failure::new("all tests were skipped", "provide what the reasons above ask for"));
     }
     Ok(())

@@ -59,6 +59,18 @@ fn after_a_restore_the_real_endpointslice_controller_stalls_with_some_seeds() {
     }
 }
 
+#[test]
+fn the_bugs_found_in_kubernetes_replay_with_their_keys() {
+    let found = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/search/found");
+    let bugs: Vec<_> = std::fs::read_dir(found).expect("a directory").flatten().collect();
+    assert!(!bugs.is_empty());
+
+    for bug in bugs {
+        let ran = with_programs().run(["replay", &bug.path().to_string_lossy()]);
+        assert!(ran.exits(1).contains("matches the key"), "{}", ran.transcript());
+    }
+}
+
 /// Scenarios in which the results legitimately differ.
 const DIFFER: &[&str] = &[
     // Which writes an etcd restore loses depends on the other writers, and real controllers write a little

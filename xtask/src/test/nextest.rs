@@ -4,7 +4,6 @@ use super::{Summary, tools};
 use crate::{Failure, root, steps};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::process::Command;
 
 pub(crate) struct Nextest {
     program: PathBuf,

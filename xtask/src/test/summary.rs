@@ -78,6 +78,10 @@ impl Summary {
         self.skipped.entry(reason.to_owned()).or_default().push(test);
     }
 
+    pub(crate) fn passed(&self) -> usize {
+        self.passed
+    }
+
     /// Returns `N passed, N failed, N skipped`.
     pub(crate) fn counts(&self) -> String {
         let skipped: usize = self.skipped.values().map(Vec::len).sum();

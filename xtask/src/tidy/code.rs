@@ -102,6 +102,22 @@ fn tests_without_assertion(files: &[(&str, &str)]) -> Vec<Finding> {
         .collect()
 }
 
+/// Checks that `cargo test` runs none of the tests that install tools and start servers.
+pub(super) fn external_tests_are_ignored(repo: &Repo) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    for (path, file) in repo.under("crates/cli/tests/external/", ".rs") {
+        for function in functions(file.code()) {
+            if function.attributes.contains("#[test]") && !function.attributes.contains("#[ignore") {
+                let place = format!("{path}:{}", line_of(file.code(), function.at));
+                let message = format!("mark the test {} with #[ignore = \"needs TOOL\"]", function.name);
+                findings.push(Finding::error(place, message));
+            }
+        }
+    }
+    findings
+}
+
 fn is_test(attributes: &str) -> bool {
     attributes.contains("#[test]") && !attributes.contains("#[should_panic")
 }
@@ -174,5 +190,16 @@ mod tests {
         ] {
             assert_eq!(count(tests_assert, "crates/store/src/a.rs", text), findings, "{text}");
         }
+    }
+
+    #[test]
+    fn tests_with_external_tools_must_be_ignored() {
+        let external = "crates/cli/tests/external/a.rs";
+        let plain = "#[test]\nfn a() {}";
+        let ignored = "#[test]\n#[ignore = \"needs kubectl\"]\nfn a() {}";
+
+        assert_eq!(count(external_tests_are_ignored, external, plain), 1);
+        assert_eq!(count(external_tests_are_ignored, external, ignored), 0);
+        assert_eq!(count(external_tests_are_ignored, "crates/cli/tests/it/a.rs", plain), 0);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of the `seaworthy` binary against real servers, clients and tools.
 //!
-//! `cargo xtask test --quick` skips this binary. [`tools`] finds or installs what a test needs.
+//! They are all marked `#[ignore]`, so only `cargo xtask test` runs them. [`tools`] finds or installs what a test needs.
 
 #![cfg(unix)]
 

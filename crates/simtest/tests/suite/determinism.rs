@@ -36,7 +36,7 @@ fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
     let fresh = || {
         let name = "determinism::the_same_seeds_give_the_same_requests_in_fresh_processes";
         let binary = std::env::current_exe().expect("this test is a program");
-        let run = Command::new(binary).args(["--exact", name, "--nocapture"]).env(ASKED, "1").output();
+        let run = Command::new(binary).args(["--exact", name, "--include-ignored", "--nocapture"]).env(ASKED, "1").output();
         let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
         let line = text.split("histories: ").nth(1).unwrap_or_else(|| panic!("no histories in {text}"));
         line.lines().next().unwrap_or_default().to_owned()

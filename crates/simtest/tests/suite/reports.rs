@@ -120,7 +120,7 @@ fn a_report_warns_when_a_failure_may_not_be_reproducible() {
     assert!(!fails().contains("may not be reproducible"));
     let binary = std::env::current_exe().expect("this test is a program");
     let name = "reports::a_report_warns_when_a_failure_may_not_be_reproducible";
-    let run = Command::new(binary).args(["--exact", name, "--nocapture"]).env(ASKED, "1").output();
+    let run = Command::new(binary).args(["--exact", name, "--include-ignored", "--nocapture"]).env(ASKED, "1").output();
     let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
     assert!(
         text.contains(

@@ -278,6 +278,31 @@ fn released_keys_give_the_same_trace() {
     }
 }
 
+/// Replaying these needs the real controllers, so `cargo xtask guests` does that.
+#[test]
+fn the_keys_of_the_bugs_found_in_kubernetes_belong_to_their_scenarios() {
+    for bug in [
+        "claim-stays-unused",
+        "daemonset-without-pods",
+        "endpointslice-stays-empty",
+        "job-complete-and-suspended",
+        "job-index-runs-again",
+        "revision-number-twice",
+        "statefulset-stays-short",
+    ] {
+        let directory = format!("../../../scenarios/search/found/{bug}");
+
+        testkit::each_text(env!("CARGO_MANIFEST_DIR"), &directory, "yaml", |name, text| {
+            let file = ScenarioFile::parse(name, text, &scenario::no_files).unwrap();
+
+            testkit::each_text(env!("CARGO_MANIFEST_DIR"), &directory, "key", |_, key| {
+                let key = Key::parse(key.trim()).unwrap();
+                assert!(key.digest.is_some() && key.is_of(&file), "{bug}: {key}");
+            });
+        });
+    }
+}
+
 #[test]
 fn unknown_names_are_rejected() {
     let refuse = |file: &ScenarioFile, settings: Settings, expected: &str| match scenario::run(

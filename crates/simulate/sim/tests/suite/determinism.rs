@@ -48,7 +48,7 @@ fn the_same_seed_gives_the_same_hash_in_fresh_processes() {
         let binary = env::current_exe().expect("this test is a program");
         let name = "determinism::the_same_seed_gives_the_same_hash_in_fresh_processes";
         let output = Command::new(binary)
-            .args(["--exact", name, "--nocapture"])
+            .args(["--exact", name, "--include-ignored", "--nocapture"])
             .env(ASKED, "1")
             .output()
             .expect("runs");
