@@ -72,12 +72,14 @@ fn orphans(context: &mut CheckContext<'_>) {
                 if owner.uid == found {
                     continue;
                 }
+
                 let Some(of_owner) = workload::resource_of(owner.kind) else { continue };
                 // Other API groups have a kind `Job` too.
                 let group = of_owner.split_once('.').map_or("", |(_, group)| group);
                 if owner.api_version.split_once('/').map_or("", |(group, _)| group) != group {
                     continue;
                 }
+
                 let existing = view.get(of_owner, object.namespace(), owner.name);
                 let is_gone =
                     existing.is_none_or(|existing| !existing.uid().is_empty() && existing.uid() != owner.uid);
@@ -89,6 +91,7 @@ fn orphans(context: &mut CheckContext<'_>) {
             }
         }
     }
+
     for ((_, kind, name), objects) in missing {
         let names: Vec<&str> = objects.iter().map(|object| object.name()).collect();
         let title = format!("owner {kind} {name:?} not found; orphaned: {}", listed(&names));
