@@ -298,6 +298,7 @@ fn an_unreadable_resource_is_an_error_and_never_a_pass() {
                 "volume-attachment",
                 "route-health",
                 "node-health",
+                "capacity-health",
                 "workload-health",
                 "service-health",
                 "device-health",
@@ -331,9 +332,7 @@ fn an_unreadable_resource_is_an_error_and_never_a_pass() {
         };
         let with_errors: Vec<&str> =
             results.iter().filter(reports_error).map(|result| result.name.as_str()).collect();
-        if with_errors != expected_errors {
-            eprintln!("XX {resource} {with_errors:?}");
-        }
+        assert_eq!(with_errors, expected_errors, "{resource}");
 
         let planted = PLANTED.map(str::to_owned).into();
         let unexpected: Vec<String> = found(&view).difference(&planted).cloned().collect();
