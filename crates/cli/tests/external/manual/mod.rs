@@ -11,6 +11,7 @@ mod shell;
 use crate::common::cli;
 use crate::tools::{conda_program, kubectls};
 use page::Step;
+use shell::Transcript;
 use std::path::{Path, PathBuf};
 use testkit::{Cli, Unavailable, with_tools};
 
@@ -95,17 +96,18 @@ fn run_page(text: &str, programs: &[(&str, PathBuf)]) -> PageResult {
 
     let mut stale = Vec::new();
     for (example, transcript) in examples.iter().zip(&transcripts) {
-        let output = &transcript.output;
-        if transcript.exit_codes != example.exit_codes {
-            let actual = transcript.exit_codes.join(" ");
+        let Transcript { exit_codes, stdout, stderr } = transcript;
+        if *exit_codes != example.exit_codes {
+            let actual = exit_codes.join(" ");
             let expected = example.exit_codes.join(" ");
-            errors.push(format!("line {}: exit {actual}, expected {expected}\n{output}", example.line));
+            errors
+                .push(format!("line {}: exit {actual}, expected {expected}\n{stdout}{stderr}", example.line));
         }
 
         for block in &example.outputs {
-            if let Err(error) = block.expected.check(output) {
-                errors.push(format!("line {}: {error}\n{output}", block.lines.start));
-                stale.push((block.lines.clone(), output));
+            if let Err(error) = block.expected.check(stdout) {
+                errors.push(format!("line {}: {error}\n{stdout}", block.lines.start));
+                stale.push((block.lines.clone(), stdout));
             }
         }
     }
@@ -182,13 +184,14 @@ fn every_output_block_is_compared_or_says_why_not() {
 
 #[test]
 fn a_changed_output_or_exit_code_is_reported() {
-    let page = |output: &str| format!("```sh\necho PASS\nfalse\n```\n\n```text\n{output}\n```\n");
+    let page =
+        |output: &str| format!("```sh\necho PASS\necho progress >&2; false\n```\n\n```text\n{output}\n```\n");
 
     let result = run_page(&page("FAIL\n..."), &[]);
     assert_eq!(
         result.errors,
         [
-            "line 1: exit 0 1, expected 0 0\nPASS\n",
+            "line 1: exit 0 1, expected 0 0\nPASS\nprogress\n",
             "line 6: the output does not have \"FAIL\" at this place\nPASS\n"
         ]
     );

@@ -18,8 +18,9 @@ const DEFAULT_CLUSTER: [&str; 4] = ["-f", "crates/cli/tests/fixtures/manual-shop
 pub struct Transcript {
     /// One for each command.
     pub exit_codes: Vec<String>,
-    /// Standard output and standard error, interleaved as in a terminal.
-    pub output: String,
+    pub stdout: String,
+    /// Not compared, because a slow machine prints more progress messages.
+    pub stderr: String,
 }
 
 /// The running clusters of a page, and the kubeconfig that `seaworthy up` wrote for each context.
@@ -99,8 +100,11 @@ pub fn run(steps: &[Step], programs: &[(&str, PathBuf)]) -> Vec<Transcript> {
             }
             Step::Run(example) => {
                 for command in &example.commands {
-                    writeln!(script, "{{ {command}\n}} >> ../{index}.out 2>&1; echo $? >> ../{index}.exit")
-                        .unwrap();
+                    writeln!(
+                        script,
+                        "{{ {command}\n}} >> ../{index}.out 2>> ../{index}.err; echo $? >> ../{index}.exit"
+                    )
+                    .unwrap();
                 }
                 examples.push(index);
             }
@@ -111,7 +115,8 @@ pub fn run(steps: &[Step], programs: &[(&str, PathBuf)]) -> Vec<Transcript> {
 
     let transcript = |index: usize| Transcript {
         exit_codes: shell.read(&format!("../{index}.exit")).lines().map(str::to_owned).collect(),
-        output: shell.read(&format!("../{index}.out")),
+        stdout: shell.read(&format!("../{index}.out")),
+        stderr: shell.read(&format!("../{index}.err")),
     };
     examples.into_iter().map(transcript).collect()
 }
