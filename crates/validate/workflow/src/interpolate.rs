@@ -33,10 +33,12 @@ fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Res
         };
         value.entries().map(entry).collect::<Result<Value, FieldError>>()
     };
+
     let in_list = |apply: &dyn Fn(&Value) -> Result<Value, FieldError>| {
         let items = value.items().iter().enumerate();
         items.map(|(at, item)| apply(item).map_err(|error| error.in_item(at))).collect()
     };
+
     match field_type {
         FieldType::Plain | FieldType::Opaque | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),
         FieldType::Text | FieldType::Scalar | FieldType::Duration | FieldType::OneOf(_) => {

@@ -154,6 +154,7 @@ impl Library {
             // Files may contain other Kubernetes objects.
             _ => return,
         };
+
         let parameters = value["spec"]["config"].entries().map(|(name, _)| name.as_str()).collect();
         let is_template = value.kind() == "TestWorkflowTemplate";
         let is_trigger = object_type.is(&TRIGGER);
@@ -167,6 +168,7 @@ impl Library {
             lint_errors: &mut self.lint_errors,
             warnings: &mut self.warnings,
         };
+
         if value.api_version() != api_version {
             validator.errors.push(
                 document.error(&format!("{pointer}/apiVersion"), format!("apiVersion must be {api_version}")),
@@ -179,6 +181,7 @@ impl Library {
             validator.errors.push(document.error(pointer, "spec is missing"));
         }
         validator.check_object(value, pointer, object_type);
+
         let errors = validator.errors;
         let all = if is_trigger { &mut self.lint_errors } else { &mut self.errors };
         all.extend(errors);

@@ -226,53 +226,18 @@ impl StepBuilder {
         if let Some(directory) = text("workingDir") {
             container.set(&["workingDir"], directory);
         }
+
         // Relative content is stored in /data, so the commands must start there and not in the image's directory.
         let is_relative = |file: &Value| !file["path"].str().starts_with(['/', '{']);
         if container["workingDir"].is_null() && step["content"]["files"].items().iter().any(is_relative) {
             container.set(&["workingDir"], "/data");
         }
+
         if !step["testCases"].is_null() {
             return Err(PlanError::TestCasesUnsupported);
         }
-        let mut actions = Vec::new();
-        actions.extend(text("delay").map(Action::Delay));
-        let mut add = |name: &str, make: fn(Value) -> Action| {
-            if !step[name].is_empty() {
-                actions.push(make(step[name].clone()));
-            }
-        };
-        add("content", Action::Content);
-        add("services", Action::Services);
-        if let Some(Action::Content(content)) =
-            actions.iter_mut().find(|action| matches!(action, Action::Content(_)))
-        {
-            content.set(&["container"], container.clone());
-        }
-        let setup = self.steps(&step["setup"], &container)?;
-        actions.extend((!setup.is_empty()).then_some(Action::Steps(setup)));
-        if step["run"].as_map().is_some() {
-            actions.push(Action::Run(merge(&container, &step["run"])));
-        }
-        if let Some(script) = text("shell") {
-            actions.push(Action::Run(merge(&container, &value!({"shell": script}))));
-        }
-        if step["execute"].as_map().is_some() {
-            actions.push(Action::Execute(step["execute"].clone()));
-        }
-        if step["parallel"].as_map().is_some() {
-            let mut parallel = step["parallel"].clone();
-            parallel.set(&["container"], merge(&container, &parallel["container"]));
-            actions.push(Action::Parallel(parallel));
-        }
-        let steps = self.steps(&step["steps"], &container)?;
-        actions.extend((!steps.is_empty()).then_some(Action::Steps(steps)));
-        if step["artifacts"].as_map().is_some() {
-            let mut artifacts = step["artifacts"].clone();
-            if artifacts["workingDir"].is_null() {
-                artifacts.set(&["workingDir"], container["workingDir"].clone());
-            }
-            actions.push(Action::Artifacts(artifacts));
-        }
+
+        let actions = self.actions(step, &container)?;
         let only_saves_artifacts = matches!(actions.as_slice(), [Action::Artifacts(_)]);
         let retry = &step["retry"];
         let name = text("name").unwrap_or_else(|| title(&actions));
@@ -291,6 +256,54 @@ impl StepBuilder {
             container,
             actions,
         })
+    }
+
+    /// Returns the actions of a step in execution order, which does not depend on the order of its fields.
+    fn actions(&mut self, step: &Value, container: &Value) -> Result<Vec<Action>, PlanError> {
+        let text = |name: &str| step[name].as_str().map(str::to_owned);
+        let mut actions = Vec::new();
+        actions.extend(text("delay").map(Action::Delay));
+        let mut add = |name: &str, make: fn(Value) -> Action| {
+            if !step[name].is_empty() {
+                actions.push(make(step[name].clone()));
+            }
+        };
+        add("content", Action::Content);
+        add("services", Action::Services);
+        if let Some(Action::Content(content)) =
+            actions.iter_mut().find(|action| matches!(action, Action::Content(_)))
+        {
+            content.set(&["container"], container.clone());
+        }
+
+        let setup = self.steps(&step["setup"], container)?;
+        actions.extend((!setup.is_empty()).then_some(Action::Steps(setup)));
+        if step["run"].as_map().is_some() {
+            actions.push(Action::Run(merge(container, &step["run"])));
+        }
+        if let Some(script) = text("shell") {
+            actions.push(Action::Run(merge(container, &value!({"shell": script}))));
+        }
+        if step["execute"].as_map().is_some() {
+            actions.push(Action::Execute(step["execute"].clone()));
+        }
+        if step["parallel"].as_map().is_some() {
+            let mut parallel = step["parallel"].clone();
+            parallel.set(&["container"], merge(container, &parallel["container"]));
+            actions.push(Action::Parallel(parallel));
+        }
+
+        let steps = self.steps(&step["steps"], container)?;
+        actions.extend((!steps.is_empty()).then_some(Action::Steps(steps)));
+        if step["artifacts"].as_map().is_some() {
+            let mut artifacts = step["artifacts"].clone();
+            if artifacts["workingDir"].is_null() {
+                artifacts.set(&["workingDir"], container["workingDir"].clone());
+            }
+            actions.push(Action::Artifacts(artifacts));
+        }
+
+        Ok(actions)
     }
 
     fn id(&mut self, own: Option<String>, name: &str) -> String {

@@ -87,7 +87,7 @@ impl Validator<'_> {
         };
         for (key, value) in map.iter() {
             let name = key.as_str();
-            let below = format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
+            let below = child_pointer(pointer, name);
             let field_type = object_type.field_type(name);
             if self.is_template && TEMPLATE_REFERENCES.contains(&name) && !value.is_null() {
                 self.errors.push(
@@ -161,12 +161,14 @@ impl Validator<'_> {
             }
             is_valid
         };
+
         match field_type {
             FieldType::Text => {
                 if expect(value.as_str().is_some(), "a string (quote it if it looks like a number)") {
                     self.check_template(value.str(), pointer);
                 }
             }
+
             FieldType::Plain if name == "id" => {
                 let is_id = |id: &str| {
                     let mut characters = id.bytes();
@@ -178,6 +180,7 @@ impl Validator<'_> {
                 expect(value.as_str().is_some_and(is_id), "lowercase letters, digits and underscores");
             }
             FieldType::Plain => drop(expect(value.as_str().is_some(), "a string")),
+
             FieldType::Expression => {
                 if expect(value.as_str().is_some(), "an expression, in quotes") {
                     self.check_expression(value.str(), pointer);
@@ -189,6 +192,7 @@ impl Validator<'_> {
                     self.check_expression(value.str(), pointer);
                 }
             }
+
             FieldType::Scalar => {
                 if expect(value.as_map().is_none() && value.as_list().is_none(), "a single value") {
                     self.check_template(value.str(), pointer);
@@ -218,11 +222,8 @@ impl Validator<'_> {
                     self.report(pointer, unknown(&name, text, words));
                 }
             }
-            FieldType::Texts | FieldType::Items
-                if value.as_str().is_some() && matches!(field_type, FieldType::Items) =>
-            {
-                self.check_expression(value.str(), pointer)
-            }
+
+            FieldType::Items if value.as_str().is_some() => self.check_expression(value.str(), pointer),
             FieldType::Texts | FieldType::Items => {
                 if expect(value.as_list().is_some(), "a list") {
                     for (at, item) in value.items().iter().enumerate() {
@@ -235,6 +236,7 @@ impl Validator<'_> {
                     }
                 }
             }
+
             FieldType::Opaque => {}
             FieldType::Any => match value {
                 Value::Str(text) => self.check_template(text, pointer),
@@ -242,6 +244,7 @@ impl Validator<'_> {
                     self.check_value(item, below, FieldType::Any)
                 }),
             },
+
             FieldType::Api(name) => self.check_kubernetes_type(value, pointer, type_of(name)),
             FieldType::One(object_type) => self.check_object(value, pointer, object_type),
             FieldType::Scalars | FieldType::ItemsByName | FieldType::ApisByName(_) | FieldType::ByName(_) => {
@@ -256,6 +259,7 @@ impl Validator<'_> {
                     for_each_child(value, pointer, |item, below| self.check_value(item, below, field_type));
                 }
             }
+
             // Testkube's documentation writes a single template without the enclosing list.
             FieldType::Many(object_type) if object_type.is(&TEMPLATE) && value.as_map().is_some() => {
                 self.check_object(value, pointer, object_type)
@@ -280,7 +284,7 @@ impl Validator<'_> {
             (_, Value::Str(text)) if text.contains("{{") => self.check_template(text, pointer),
             (Form::Object, Value::Map(map)) => {
                 for (key, value) in map.iter() {
-                    let below = format!("{pointer}/{}", key.as_str().replace('~', "~0").replace('/', "~1"));
+                    let below = child_pointer(pointer, key.as_str());
                     if let Some(field) = ty.field(key.as_str()) {
                         self.check_kubernetes_type(value, &below, field.ty());
                     } else if !ty.keeps_unknown_fields() {
@@ -367,12 +371,17 @@ fn type_of(name: &str) -> TypeRef<'static> {
     ty.unwrap_or_else(|| panic!("the table of fields names {name}, which Kubernetes has"))
 }
 
+/// Appends a key to a JSON pointer.
+fn child_pointer(pointer: &str, key: &str) -> String {
+    format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"))
+}
+
 fn for_each_child(value: &Value, pointer: &str, mut visit: impl FnMut(&Value, &str)) {
     for (at, item) in value.items().iter().enumerate() {
         visit(item, &format!("{pointer}/{at}"));
     }
     for (key, item) in value.entries() {
-        visit(item, &format!("{pointer}/{}", key.as_str().replace('~', "~0").replace('/', "~1")));
+        visit(item, &child_pointer(pointer, key.as_str()));
     }
 }
 

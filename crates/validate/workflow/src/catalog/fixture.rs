@@ -204,6 +204,7 @@ impl Fixture {
         }
         let text: String = objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect();
         let tokens = "token-of-admin,admin,1,\"system:masters\"\ntoken-of-entry,entry,2\n";
+
         let mut up = Command::new(verifier.program);
         up.args(["up", "--listen", "127.0.0.1:0", "--kubeconfig"]).arg(directory.join("admin.yaml"));
         up.arg("--manifests").arg(directory.write("objects.yaml", &text)?);
@@ -218,6 +219,7 @@ impl Fixture {
         if self.spec["privileged"].bool() {
             up.arg("--allow-privileged");
         }
+
         if self.spec["cluster"].is_null() {
             // The Nodes of a fixture do not set its version, as those of a dump would.
             up.args(["--kubernetes-version", "1.36"]);
@@ -225,6 +227,7 @@ impl Fixture {
             let scenario = (verifier.scenario)(&self.spec["cluster"]);
             up.arg("--scenario").arg(directory.write("scenario.yaml", &scenario)?);
         }
+
         let mut running = spawn(&mut up, &directory.join("up.log"))?;
         let started = Instant::now();
         while !directory.join("admin.yaml").exists() {
@@ -234,6 +237,7 @@ impl Fixture {
             }
             std::thread::sleep(POLL);
         }
+
         Ok(running)
     }
 }

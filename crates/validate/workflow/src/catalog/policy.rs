@@ -141,8 +141,10 @@ impl PolicyChecker<'_> {
                 ("template", Value::Map(_)) => self.template(child, &field_path),
                 _ => {}
             }
+
             self.visit(child, &field_path);
         }
+
         for (index, child) in value.items().iter().enumerate() {
             self.visit(child, &format!("{at}[{index}]"));
         }

@@ -86,6 +86,7 @@ impl Expression {
                 let arguments =
                     arguments.iter().map(|(argument, is_spread)| Ok((argument.resolve(scope)?, *is_spread)));
                 let arguments = arguments.collect::<Result<Vec<_>, EvalError>>()?;
+
                 match argument_values(&arguments)
                     .and_then(|argument_values| scope.call(name, &argument_values))
                 {
@@ -194,6 +195,7 @@ fn apply_operator(
     if let (Some(value), "&&" | "||") = (left.value(), operator) {
         return if is_truthy(value) == (operator == "&&") { right() } else { Ok(left) };
     }
+
     let right = right()?;
     // Whichever boolean is on the left, `&& false` and `|| true` decide the result.
     if let (Expression::Call(name, _), Some(Value::Bool(decides)), "&&" | "||") =
@@ -203,9 +205,11 @@ fn apply_operator(
     {
         return Ok(right);
     }
+
     let (Some(a), Some(b)) = (left.value(), right.value()) else {
         return Ok(Expression::Binary(operator, Box::new(left), Box::new(right)));
     };
+
     let value = match operator {
         "=" | "==" => Value::Bool(text(a) == text(b)),
         "!=" | "<>" => Value::Bool(text(a) != text(b)),

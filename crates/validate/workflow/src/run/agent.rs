@@ -63,9 +63,11 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
         json::parse(std::env::var(MOUNTS_VARIABLE).unwrap_or_default().as_bytes()).unwrap_or_default();
     let mounts = mounts.items().iter().map(|path| path.str().to_owned()).collect();
     let directories = SharedDirectories::in_pod(Path::new(VOLUMES).join(FILES_VOLUME), mounts);
+
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let mut input = std::io::stdin().lock();
     let mut output = std::io::stdout().lock();
+
     match &args[..] {
         ["prepare"] => prepare()?,
         ["release"] => fs::write(RELEASE_FILE, "")?,
@@ -123,6 +125,7 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
         }
         _ => return Err(AgentError::UnknownCommand),
     }
+
     record_content(&directories.all())?;
     Ok(output.flush()?)
 }
@@ -152,7 +155,7 @@ fn prepare() -> Result<(), AgentError> {
 fn wait_until(mut is_done: impl FnMut() -> bool) -> Result<(), AgentError> {
     while !is_done() {
         let last = fs::metadata(HEARTBEAT_FILE)?.modified()?;
-        if SystemTime::now().duration_since(last).is_ok_and(|silence| silence > HEARTBEAT_TIMEOUT) {
+        if SystemTime::now().duration_since(last).is_ok_and(|age| age > HEARTBEAT_TIMEOUT) {
             return Err(AgentError::Abandoned);
         }
         std::thread::sleep(POLL);

@@ -33,15 +33,18 @@ impl Executor<'_> {
             .iter()
             .map(|path| render(&text(path), &self.scope))
             .collect::<Result<Vec<_>, _>>()?;
+
         let packed = self.run.artifacts.join(format!(".{}.tar", self.scope.text("execution.id")));
         let io_error = |source| StepError::SaveArtifacts { directory: self.run.artifacts.clone(), source };
         fs::create_dir_all(&self.run.artifacts).map_err(io_error)?;
         self.sandbox.files().get(&directory, &patterns, &mut fs::File::create(&packed).map_err(io_error)?)?;
+
         let is_empty = fs::metadata(&packed).map_err(io_error)?.len() <= EMPTY_TAR.len() as u64;
-        let to = self.run.artifacts.join(&self.directory);
+        let destination = self.run.artifacts.join(&self.directory);
         if !is_empty {
-            fs::create_dir_all(&to).map_err(io_error)?;
+            fs::create_dir_all(&destination).map_err(io_error)?;
         }
+
         let mut files = Vec::new();
         if let Some(name) = artifacts["compress"]["name"].as_str().filter(|_| !is_empty) {
             let name = render(name, &self.scope)?;
@@ -49,8 +52,10 @@ impl Executor<'_> {
             if name.contains('/') || name.starts_with('.') {
                 return Err(StepError::InvalidArchiveName { name });
             }
-            let mut out =
-                GzEncoder::new(fs::File::create(to.join(&name)).map_err(io_error)?, Compression::default());
+            let mut out = GzEncoder::new(
+                fs::File::create(destination.join(&name)).map_err(io_error)?,
+                Compression::default(),
+            );
             std::io::copy(&mut fs::File::open(&packed).map_err(io_error)?, &mut out).map_err(io_error)?;
             out.finish().and_then(|mut file| file.flush()).map_err(io_error)?;
             files.push(name);
@@ -59,24 +64,26 @@ impl Executor<'_> {
             for entry in archive.entries().map_err(io_error)? {
                 let mut entry = entry.map_err(io_error)?;
                 files.push(entry.path().map_err(io_error)?.display().to_string());
-                entry.unpack_in(&to).map_err(io_error)?;
+                entry.unpack_in(&destination).map_err(io_error)?;
             }
         }
         fs::remove_file(&packed).map_err(io_error)?;
+
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = saved.reports.len();
+        let earlier_reports = saved.reports.len();
         for name in files {
-            let whole = format!("{}/{name}", self.directory);
-            let path = to.join(&name);
-            let is_small = |about: fs::Metadata| about.is_file() && about.len() <= REPORT_BYTES_MAX;
+            let relative_path = format!("{}/{name}", self.directory);
+            let path = destination.join(&name);
+            let is_small = |metadata: fs::Metadata| metadata.is_file() && metadata.len() <= REPORT_BYTES_MAX;
             let is_small = fs::symlink_metadata(&path).is_ok_and(is_small);
             if path.extension().is_some_and(|extension| extension == "xml") && is_small {
                 saved.reports.extend(
-                    fs::read_to_string(&path).ok().and_then(|text| JunitSummary::read(&whole, &text)),
+                    fs::read_to_string(&path).ok().and_then(|text| JunitSummary::read(&relative_path, &text)),
                 );
             }
-            saved.files.push(whole);
+            saved.files.push(relative_path);
         }
-        Ok(saved.reports[known..].iter().flat_map(JunitSummary::failures).collect())
+
+        Ok(saved.reports[earlier_reports..].iter().flat_map(JunitSummary::failures).collect())
     }
 }

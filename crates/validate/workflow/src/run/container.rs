@@ -123,6 +123,7 @@ impl ContainerSandbox {
         let container = &task.container;
         let mut command = Command::new(&self.engine);
         command.args(["run", "--rm", "--name", name, "--network", "host", "--security-opt", "label=disable"]);
+
         for (path, at) in self.directories.all() {
             command.arg("--volume").arg(format!("{}:{path}", at.display()));
         }
@@ -132,6 +133,7 @@ impl ContainerSandbox {
         if !task.directory.is_empty() {
             command.args(["--workdir", &task.directory]);
         }
+
         // Values are passed in the environment, because other users of this machine can read command lines.
         for (name, value) in self.host_env.iter().chain(&task.env) {
             if ENGINE_ENV.contains(&name.as_str()) {
@@ -140,6 +142,7 @@ impl ContainerSandbox {
                 command.args(["--env", name]).env(name, value);
             }
         }
+
         let context = &container["securityContext"];
         let text = |value: &Value| (!value.is_null()).then(|| crate::expression::text(value));
         if let Some(user) = text(&context["runAsUser"]) {
@@ -149,27 +152,31 @@ impl ContainerSandbox {
         if context["privileged"].bool() {
             command.arg("--privileged");
         }
+
         let limits = &container["resources"]["limits"];
         for (name, option) in [("memory", "--memory"), ("cpu", "--cpus")] {
             if let Ok(limit) = Quantity::of(&limits[name]) {
                 command.args([option, &limit.approximate().to_string()]);
             }
         }
+
         let pull = match container["imagePullPolicy"].str() {
             "Always" => "always",
             "Never" => "never",
             _ => "missing",
         };
         command.args(["--pull", pull]);
+
         let script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
         let words = script.as_ref().or(task.command.as_ref()).map_or(&[][..], Vec::as_slice);
         if let Some(first) = words.first() {
             command.args(["--entrypoint", first]);
         }
+
         let image = container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
         image.clone_into(&mut self.last.lock().unwrap_or_else(PoisonError::into_inner));
-        let given = task.args.iter().flatten().filter(|_| script.is_none());
-        command.arg(image).args(words.iter().skip(1)).args(given);
+        let args_of_task = task.args.iter().flatten().filter(|_| script.is_none());
+        command.arg(image).args(words.iter().skip(1)).args(args_of_task);
         command
     }
 

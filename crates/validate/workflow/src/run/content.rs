@@ -43,6 +43,8 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
     let directory = absolute_path(&directory, "/data");
     let path_of =
         |template: &Value| render(template.str(), &scope).map(|path| absolute_path(&path, &directory));
+
+    // The files are rendered first, because one of them may be the CA certificate for Git. They are written last.
     let mut files = Vec::new();
     for file in content["files"].items() {
         let path = path_of(&file["path"])?;
@@ -55,6 +57,7 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
         };
         files.push(File { path, body, mode: file["mode"].as_i64().map_or(0o644, |mode| mode as u32) });
     }
+
     let git = &content["git"];
     if git.as_map().is_some() {
         let mut fields = git_fields(executor, git, &scope, &env)?;
@@ -72,9 +75,11 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
             source: Box::new(source),
         })?;
     }
+
     for tarball in content["tarball"].items() {
         fetch_tarball(executor, &render(tarball["url"].str(), &scope)?, &path_of(&tarball["path"])?)?;
     }
+
     for file in files {
         executor.sandbox.files().write(&file.path, file.body.as_bytes(), file.mode)?;
     }
@@ -181,17 +186,20 @@ pub(crate) fn with_runtime_functions(
     let directory = if directory.is_empty() { "/data".to_owned() } else { directory };
     let sandbox = sandbox.clone();
     let config = config.clone();
+
     scope.set_runtime_functions(Arc::new(move |name, args| {
         let texts: Vec<String> = args.iter().map(text).collect();
         let first = texts.first().map_or("", String::as_str);
+
         let found = || {
-            let whole = texts.iter().map(|pattern| match pattern.strip_prefix('!') {
+            let patterns = texts.iter().map(|pattern| match pattern.strip_prefix('!') {
                 Some(pattern) => format!("!{}", absolute_path(pattern, &directory)),
                 None => absolute_path(pattern, &directory),
             });
-            read(sandbox.files(), &whole.collect::<Vec<_>>())
+            read(sandbox.files(), &patterns.collect::<Vec<_>>())
                 .map_err(|error| EvalError::ReadFiles(Box::new(error)))
         };
+
         Some(match name {
             "glob" => found().map(|found| found.into_iter().map(|(path, _)| Value::from(path)).collect()),
             "file" => found().and_then(|found| match found.into_iter().next() {

@@ -103,8 +103,8 @@ impl<'f> Executor<'f> {
             ("failed", has_failed),
             ("error", has_failed),
         ];
-        for (name, evaluate_condition) in words {
-            scope.set(name, evaluate_condition);
+        for (name, holds) in words {
+            scope.set(name, holds);
         }
         scope.set("status", if has_failed { "failed" } else { "passed" });
         if let Some(own) = own {
@@ -115,9 +115,9 @@ impl<'f> Executor<'f> {
                 ("failed", is_failure),
                 ("error", is_failure),
             ];
-            for (name, evaluate_condition) in words {
-                scope.set(name, evaluate_condition);
-                scope.set(format!("self.{name}"), evaluate_condition);
+            for (name, holds) in words {
+                scope.set(name, holds);
+                scope.set(format!("self.{name}"), holds);
             }
             scope.set("self.status", own.status.as_str());
         }
@@ -142,6 +142,7 @@ impl<'f> Executor<'f> {
         let name = render(&step.name, &self.scope).unwrap_or_else(|_| step.name.clone());
         let mut result =
             StepResult { name: name.clone(), is_optional: step.is_optional, ..StepResult::default() };
+
         let skip_reason = match &step.condition {
             None => self.group_has_failed.then(|| "an earlier step failed".to_owned()),
             Some(condition) => match self.evaluate_condition(step, condition, self.status_scope(None)) {
@@ -153,6 +154,7 @@ impl<'f> Executor<'f> {
                 }
             },
         };
+
         let canceled = || {
             self.cancel.reason().map(|_| "the workflow or a parent step timed out or was canceled".to_owned())
         };
@@ -161,6 +163,7 @@ impl<'f> Executor<'f> {
             self.report_skipped(step, &result);
             return result;
         }
+
         let path = [self.path.as_str(), &name]
             .into_iter()
             .filter(|part| !part.is_empty())
@@ -172,6 +175,7 @@ impl<'f> Executor<'f> {
             result.abort(error);
             return result;
         }
+
         let limit = match step.timeout.as_ref().map(|timeout| self.duration(timeout)).transpose() {
             Ok(limit) => limit,
             Err(error) => {
@@ -179,14 +183,17 @@ impl<'f> Executor<'f> {
                 return result;
             }
         };
+
         let has_own_actions = step.actions.iter().any(|action| !matches!(action, Action::Steps(_)));
         if has_own_actions && !name.is_empty() {
             (self.run.on_event)(RunEvent::Started(&path));
         }
+
         let outer_cancel = self.cancel.clone();
         let outer_path = std::mem::replace(&mut self.path, path);
         let had_failed = self.has_failed;
         let group_had_failed = self.group_has_failed;
+
         let attempts = step.retry.as_ref().map_or(0, |retry| retry.count) + 1;
         for attempt in 1..=attempts {
             // Each attempt has the whole timeout.
@@ -199,9 +206,11 @@ impl<'f> Executor<'f> {
                 ..StepResult::default()
             };
             self.actions(step, &step.actions, &mut result);
+
             if result.status == StepStatus::Skipped && result.steps.is_empty() {
                 result.status = StepStatus::Passed;
             }
+
             let until = step.retry.as_ref().map_or("always", |retry| retry.until.as_str());
             match self.evaluate_condition(step, until, self.status_scope(Some(&result))) {
                 Ok(false) if outer_cancel.reason().is_none() => {}
@@ -212,31 +221,40 @@ impl<'f> Executor<'f> {
                 }
             }
         }
+
         self.publish_status(step, &result);
         if step.is_negative {
-            // Its findings are expected.
-            result.causes = Causes::default();
-            match result.status {
-                StepStatus::Passed => result
-                    .escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail"),
-                StepStatus::Failed | StepStatus::TimedOut => {
-                    (result.status, result.reason) = (StepStatus::Passed, String::new());
-                    // Expected failures are not reported.
-                    result.steps.clear();
-                }
-                // A step that could not run is not an expected failure.
-                _ => {}
-            }
+            Self::negate(&mut result);
         }
+
         result.duration = started.elapsed();
         self.cancel = outer_cancel;
         (self.has_failed, self.group_has_failed) = (had_failed, group_had_failed);
         let path = std::mem::replace(&mut self.path, outer_path);
+
         tracing::debug!(step = path, status = result.status.as_str(), attempts = result.attempts, duration = ?result.duration, "step finished");
         if has_own_actions && !name.is_empty() {
             (self.run.on_event)(RunEvent::Ended(&path, &result));
         }
         result
+    }
+
+    /// Applies `negative: true`: a failure becomes a pass, and a pass a failure.
+    fn negate(result: &mut StepResult) {
+        // Its findings are expected.
+        result.causes = Causes::default();
+        match result.status {
+            StepStatus::Passed => {
+                result.escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail")
+            }
+            StepStatus::Failed | StepStatus::TimedOut => {
+                (result.status, result.reason) = (StepStatus::Passed, String::new());
+                // Expected failures are not reported.
+                result.steps.clear();
+            }
+            // A step that could not run is not an expected failure.
+            _ => {}
+        }
     }
 
     /// Renders and parses a timeout or delay.
@@ -322,9 +340,11 @@ impl<'f> Executor<'f> {
             scope.set("step.results", results.as_str());
             self.scope.set(format!("step.{}.results", step.id), results);
         }
+
         let mut task = self.prepare_task(container, &scope)?;
         task.env.push((STEP_OUTPUTS_VARIABLE.to_owned(), STEP_OUTPUTS_DIRECTORY.to_owned()));
-        let last = Mutex::new(VecDeque::new());
+
+        let last_lines = Mutex::new(VecDeque::new());
         let reported = Mutex::new(BTreeSet::new());
         let on_line = |line: &str| {
             if let Some(program) = missing_command(line) {
@@ -333,15 +353,17 @@ impl<'f> Executor<'f> {
                     reported.insert(program.to_owned());
                 }
             }
+
             (self.run.on_event)(RunEvent::Line(&self.path, &crate::colored_line(line)));
             let line = redact::text(line);
-            let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
-            if last.len() == LOG_LINES_MAX {
-                last.pop_front();
+            let mut last_lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
+            if last_lines.len() == LOG_LINES_MAX {
+                last_lines.pop_front();
             }
-            last.push_back(line);
+            last_lines.push_back(line);
         };
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
+
         // The message may be quoted from a log, so it counts only together with the exit code or the script.
         let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) =
             (reported.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter())
@@ -349,9 +371,43 @@ impl<'f> Executor<'f> {
         result.notes.extend(quoted.iter().map(|program| {
             format!("the output says that the command {program} was not found, but the step's script does not call it")
         }));
-        result.log = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
+        result.log = last_lines.into_inner().unwrap_or_else(PoisonError::into_inner).into();
+
         let outputs = self.sandbox.files().outputs();
-        for (key, value) in outputs.as_ref().map_or(&[][..], Vec::as_slice) {
+        self.read_outputs(step, outputs.as_deref().unwrap_or_default(), &mut missing, result);
+
+        // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
+        let is_seaworthy = task
+            .command
+            .as_ref()
+            .and_then(|words| words.first())
+            .is_some_and(|first| first.ends_with("seaworthy"));
+        let outcome = match outcome {
+            ExitOutcome::Exited(code @ 2..=4) if is_seaworthy => {
+                ExitOutcome::Error(format!("seaworthy could not complete its checks (exit code {code})"))
+            }
+            outcome => outcome,
+        };
+
+        // A missing command aborts the step even if the script ignored the error.
+        let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
+        result.end(if nothing_is_missing {
+            outcome
+        } else {
+            ExitOutcome::MissingPrograms(missing.into_iter().collect())
+        });
+        Ok(outputs.map(drop)?)
+    }
+
+    /// Turns the output files of a command into variables, findings and the names of missing programs.
+    fn read_outputs(
+        &mut self,
+        step: &Step,
+        outputs: &[(String, Vec<u8>)],
+        missing: &mut BTreeSet<String>,
+        result: &mut StepResult,
+    ) {
+        for (key, value) in outputs {
             let value = String::from_utf8_lossy(value);
             if key == shell::MISSING_PROGRAMS_OUTPUT {
                 missing.extend(value.lines().map(str::to_owned));
@@ -369,25 +425,5 @@ impl<'f> Executor<'f> {
                 self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
             }
         }
-        // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
-        let is_seaworthy = task
-            .command
-            .as_ref()
-            .and_then(|words| words.first())
-            .is_some_and(|first| first.ends_with("seaworthy"));
-        let outcome = match outcome {
-            ExitOutcome::Exited(code @ 2..=4) if is_seaworthy => {
-                ExitOutcome::Error(format!("seaworthy could not complete its checks (exit code {code})"))
-            }
-            outcome => outcome,
-        };
-        // A missing command aborts the step even if the script ignored the error.
-        let nothing_is_missing = missing.is_empty() || !matches!(outcome, ExitOutcome::Exited(_));
-        result.end(if nothing_is_missing {
-            outcome
-        } else {
-            ExitOutcome::MissingPrograms(missing.into_iter().collect())
-        });
-        Ok(outputs.map(drop)?)
     }
 }

@@ -202,12 +202,14 @@ impl Git<'_> {
         let repository = self.directory.join("repository");
         drop(fs::remove_dir_all(&repository));
         fs::create_dir(&repository)?;
+
         let env = self.environment(login)?;
         let run = |args: &[&str]| self.run(&env, args, None);
         let uri = self.fields["uri"].str();
         let revision = self.fields["revision"].str();
         let patterns = sparse_patterns(&self.fields["paths"], self.fields["cone"].bool());
         let filter: &[&str] = if patterns.is_empty() { &[] } else { filter };
+
         let download = |command: &[&str], operands: &[&str]| {
             let result = run(&[command, &["--quiet", "--depth=1"], filter, &["--"], operands].concat());
             // The dumb HTTP protocol has no shallow clones.
@@ -217,6 +219,7 @@ impl Git<'_> {
                 result
             }
         };
+
         let is_commit =
             revision.bytes().all(|byte| byte.is_ascii_hexdigit()) || revision.contains(['~', '^']);
         let mut target = "FETCH_HEAD";
@@ -235,6 +238,7 @@ impl Git<'_> {
                 result?;
             }
         }
+
         if !patterns.is_empty() {
             // `set` has these options only since Git 2.35.
             run(&[
@@ -244,6 +248,7 @@ impl Git<'_> {
             ])?;
             self.run(&env, &["sparse-checkout", "set", "--stdin"], Some(&patterns))?;
         }
+
         // As in Testkube, a branch is named after the revision.
         let branch: &[&str] = if is_commit || revision == "HEAD" { &[] } else { &["-B", revision] };
         run(&[&["checkout", "--quiet", "--force"], branch, &[target, "--"]].concat())
@@ -259,11 +264,13 @@ impl Git<'_> {
     /// Writes the credentials to files, and returns the variables that make git use them.
     fn environment(&self, login: Option<(&str, &str)>) -> io::Result<Vec<(String, String)>> {
         let field = |name: &str| Some(self.fields[name].str()).filter(|text| !text.is_empty());
+        // An empty `credential.helper` resets the helpers of the user's own Git configuration.
         let mut config = vec![
             ("credential.helper", String::new()),
             ("http.lowSpeedLimit", "1".to_owned()),
             ("http.lowSpeedTime", STALL_SECONDS.to_owned()),
         ];
+
         if let (Some((user, password)), Some((scheme, host, _))) =
             (login, split_http(self.fields["uri"].str()))
         {
@@ -276,6 +283,7 @@ impl Git<'_> {
         if let Some(token) = field("token").filter(|_| self.fields["authType"] == "header") {
             config.push(("http.extraHeader", format!("Authorization: Bearer {token}")));
         }
+
         let mut ssh = format!(
             "ssh -o BatchMode=yes -o LogLevel=ERROR -o ConnectTimeout={STALL_SECONDS} -o ServerAliveInterval=20"
         );
@@ -293,6 +301,7 @@ impl Git<'_> {
             }
             None => " -o StrictHostKeyChecking=accept-new".to_owned(),
         };
+
         let own = self.fields["env"]
             .entries()
             .map(|(name, text)| (name.as_str().to_owned(), text.str().to_owned()));

@@ -26,6 +26,7 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
     };
     let matrix = lists("matrix")?;
     let shards = lists("shards")?;
+
     let number = |field: &str| match &strategy[field] {
         Value::Null => Ok(None),
         given => number(given, scope)
@@ -38,11 +39,13 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
         (None, Some(max)) => max.min(shortest.unwrap_or(max)),
         (None, None) => shortest.unwrap_or(1),
     };
+
     let matrix_count = matrix.iter().map(|(_, items)| items.len()).fold(1, usize::saturating_mul);
     let total = matrix_count.saturating_mul(shard_count);
     if total > INSTANCES_MAX {
         return Err(MatrixError::TooLarge { count: total });
     }
+
     // `count: 0` switches a step off on purpose; an empty list usually comes from a pattern that matched nothing.
     if total == 0 && number("count")? != Some(0) {
         for (field, lists) in [("matrix", &matrix), ("shards", &shards)] {
@@ -51,7 +54,8 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
             }
         }
     }
-    let copy = |index: usize| {
+
+    let instance = |index: usize| {
         let matrix_index = index / shard_count;
         let shard_index = index % shard_count;
         let counters = [
@@ -66,23 +70,26 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
         for (name, value) in counters {
             scope.set(name, value);
         }
+
         // The last matrix key varies fastest.
         let mut rest = matrix_index;
         for (name, items) in matrix.iter().rev() {
             scope.set(format!("matrix.{name}"), items[rest % items.len()].clone());
             rest /= items.len();
         }
+
         for (name, items) in &shards {
             // The first shards take the remainder.
-            let each = items.len() / shard_count;
-            let more = items.len() % shard_count;
-            let from = shard_index * each + shard_index.min(more);
-            let to = from + each + usize::from(shard_index < more);
+            let per_shard = items.len() / shard_count;
+            let remainder = items.len() % shard_count;
+            let from = shard_index * per_shard + shard_index.min(remainder);
+            let to = from + per_shard + usize::from(shard_index < remainder);
             scope.set(format!("shard.{name}"), items[from..to].iter().cloned().collect::<Value>());
         }
         scope
     };
-    Ok((0..total).map(copy).collect())
+
+    Ok((0..total).map(instance).collect())
 }
 
 fn number(given: &Value, scope: &Scope) -> Result<usize, EvalError> {
@@ -129,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_copies_are_made_than_there_are_shards() {
+    fn max_count_is_limited_by_the_number_of_shards() {
         let strategy = value!({"maxCount": 5, "shards": {"file": "range(2)"}});
         assert_eq!(instances(&strategy, &Scope::default()).unwrap().len(), 2);
         assert_eq!(

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shells_name_what_they_miss() {
+    fn missing_commands_are_parsed_from_shell_errors() {
         let lines = ["sh: jq: not found", "/bin/sh: 1: jq: not found", "bash: line 2: jq: command not found"];
         assert_eq!(lines.map(missing_command), [Some("jq"); 3]);
         assert_eq!(["Error: page: not found", "sh: 1: jq"].map(missing_command), [None; 2]);

@@ -143,19 +143,11 @@ impl RunContext<'_> {
             artifacts: Vec::new(),
             tests: Vec::new(),
         };
+
         let id = random_hex::<12>();
         tracing::info!(workflow = workflow.name, execution, "workflow started");
-        let scope = Scope::default()
-            .with("execution.id", id.as_str())
-            .with("execution.name", execution.as_str())
-            .with("execution.number", number)
-            .with("execution.scheduledAt", host::clock::now().rfc3339())
-            .with("resource.id", id.as_str())
-            .with("resource.root", id.as_str())
-            .with("execution.disableWebhooks", false)
-            .with("execution.runningContext", object::value!({"actor": {}, "interface": {}}))
-            .with("namespace", self.namespace.as_str());
-        let scope = EMPTY_VARIABLES.into_iter().fold(scope, |scope, name| scope.with(name, ""));
+        let scope = self.execution_scope(&id, &execution, number);
+
         let planned = if depth > DEPTH_MAX {
             Err(StepError::TooDeep)
         } else {
@@ -168,6 +160,7 @@ impl RunContext<'_> {
                 .min();
             let limit = seconds.map(|seconds| Duration::from_secs(seconds as u64));
             let cancel = cancel.child(CancelReason::TimedOut, limit);
+
             let pod = SandboxSpec {
                 name: execution.clone(),
                 settings: plan.spec.clone(),
@@ -176,12 +169,14 @@ impl RunContext<'_> {
                 has_siblings: depth > 0,
                 ..SandboxSpec::default()
             };
+
             let queue = plan.spec["timeouts"]["queue"].as_str().filter(|limit| !limit.is_empty());
             let _slot = concurrency::wait(
                 &plan.spec["concurrency"],
                 queue.map(parse_duration).transpose()?,
                 &cancel,
             )?;
+
             let mut scope = scope.with("workflow.name", workflow.name.as_str());
             let sandbox = self.open_sandbox(pod, &plan.root, &mut scope)?;
             let saved = Mutex::default();
@@ -190,11 +185,13 @@ impl RunContext<'_> {
             let variables = plan.spec["container"]["env"].items().iter();
             executor.globals = variables.filter(|variable| variable["global"].bool()).cloned().collect();
             let steps = executor.steps(&plan.root);
+
             drop(executor);
             Artifacts { files: result.artifacts, reports: result.tests } =
                 saved.into_inner().unwrap_or_else(PoisonError::into_inner);
             Ok(steps)
         });
+
         match done {
             Ok(steps) => result.root = StepResult { name: String::new(), ..steps },
             Err(error) => result.root.abort(error),
@@ -202,5 +199,21 @@ impl RunContext<'_> {
         result.root.duration = started.elapsed();
         tracing::info!(execution, status = result.root.status.as_str(), duration = ?result.root.duration, "workflow finished");
         result
+    }
+
+    /// Returns the variables that are known before a workflow is planned.
+    fn execution_scope(&self, id: &str, execution: &str, number: usize) -> Scope {
+        let scope = Scope::default()
+            .with("execution.id", id)
+            .with("execution.name", execution)
+            .with("execution.number", number)
+            .with("execution.scheduledAt", host::clock::now().rfc3339())
+            .with("resource.id", id)
+            .with("resource.root", id)
+            .with("execution.disableWebhooks", false)
+            .with("execution.runningContext", object::value!({"actor": {}, "interface": {}}))
+            .with("namespace", self.namespace.as_str());
+
+        EMPTY_VARIABLES.into_iter().fold(scope, |scope, name| scope.with(name, ""))
     }
 }

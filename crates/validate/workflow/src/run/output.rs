@@ -37,6 +37,7 @@ pub(crate) fn run_streaming(
         }
         Err(error) => return ExitOutcome::Error(format!("{name}: {error}")),
     };
+
     let lines = lines(reader);
     let mut stopped = None;
     let mut is_open = true;
@@ -55,11 +56,13 @@ pub(crate) fn run_streaming(
         } else {
             std::thread::sleep(POLL);
         }
+
         match child.try_wait() {
             Ok(Some(status)) => break status,
             Ok(None) => {}
             Err(error) => return ExitOutcome::Error(error.to_string()),
         }
+
         if stopped.is_none() {
             stopped = cancel.reason();
             if stopped.is_some() {
@@ -68,9 +71,11 @@ pub(crate) fn run_streaming(
             }
         }
     };
+
     // As in a container, background processes are killed when the command exits.
     clean_up();
     child.kill();
+
     let started = Instant::now();
     while let Ok(line) = lines.recv_timeout(DRAIN_TIMEOUT.saturating_sub(started.elapsed())) {
         on_line(&line);

@@ -59,11 +59,13 @@ impl Executor<'_> {
         let scope =
             super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let instances = instances(parallel, &scope)?;
+
         let cancel = self.cancel.child(CancelReason::FailedFast, None);
         let fails_fast = parallel["failFast"].bool();
         let waits = parallel["paused"].bool()
             || object::json::to_string(&parallel["steps"]).contains("\"paused\":true");
         let barrier = waits.then(|| Arc::new(PauseBarrier { awaited: AtomicUsize::new(instances.len()) }));
+
         let executor = &*self;
         let workers = map_parallel(&instances, parallelism(parallel), |at, instance| {
             let name = render(parallel["description"].str(), instance).ok().filter(|name| !name.is_empty());
@@ -74,6 +76,7 @@ impl Executor<'_> {
                 reason: error.to_string(),
                 ..StepResult::default()
             });
+
             if let Some(barrier) = &barrier {
                 barrier.leave();
             }
@@ -83,6 +86,7 @@ impl Executor<'_> {
             worker.name = name;
             worker
         });
+
         for worker in &workers {
             let reason = if worker.status.is_failure() {
                 format!("{}: {}", worker.name, worker.reason)
@@ -160,7 +164,8 @@ impl Executor<'_> {
         if !execute["tests"].is_empty() {
             return Err(StepError::TestsUnsupported);
         }
-        let mut wanted = Vec::new();
+
+        let mut executions = Vec::new();
         for entry in execute["workflows"].items() {
             let scope =
                 super::content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
@@ -174,6 +179,7 @@ impl Executor<'_> {
             if !entry["tarball"].is_empty() {
                 return Err(StepError::TarballUnsupported);
             }
+
             for scope in instances(entry, &scope)? {
                 let overrides = entry["config"].entries().map(|(name, value)| {
                     Ok((name.as_str().to_owned(), Value::from(render(&text(value), &scope)?)))
@@ -181,19 +187,21 @@ impl Executor<'_> {
                 let overrides = overrides.collect::<Result<Vec<(String, Value)>, StepError>>()?;
                 let name = entry["executionName"].as_str().map(|name| render(name, &scope)).transpose()?;
                 for workflow in &workflows {
-                    let mut taken = overrides.clone();
-                    taken.retain(|(name, _)| workflow.takes_parameter(name));
-                    wanted.push((*workflow, taken, name.clone()));
+                    let mut accepted = overrides.clone();
+                    accepted.retain(|(name, _)| workflow.takes_parameter(name));
+                    executions.push((*workflow, accepted, name.clone()));
                 }
             }
         }
+
         let is_awaited = !execute["async"].bool();
         let run = self.run;
         let cancel = &self.cancel;
         let depth = self.depth + 1;
-        let done = map_parallel(&wanted, parallelism(execute), |_, (workflow, overrides, name)| {
+        let done = map_parallel(&executions, parallelism(execute), |_, (workflow, overrides, name)| {
             run.execute(workflow, overrides, name.clone(), cancel, depth)
         });
+
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
         for workflow in done {
             let name = workflow.execution;

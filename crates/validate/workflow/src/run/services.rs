@@ -56,6 +56,7 @@ impl Executor<'_> {
                 return self.actions(step, rest, result);
             }
         };
+
         let all: Vec<RunningService> = groups.into_iter().flatten().collect();
         let run = self.run;
         std::thread::scope(|threads| {
@@ -67,17 +68,19 @@ impl Executor<'_> {
                             (run.on_event)(RunEvent::Line(&service.name, line));
                         }
                     };
+
                     let outcome = loop {
                         let outcome = service.sandbox.run(&service.task, &on_line, &service.cancel);
-                        let again = service.spec["restartPolicy"] == "OnFailure"
+                        let restarts = service.spec["restartPolicy"] == "OnFailure"
                             && matches!(outcome, ExitOutcome::Exited(1..) | ExitOutcome::Killed(_));
-                        if !again || service.cancel.sleep(Duration::from_secs(1)).is_some() {
+                        if !restarts || service.cancel.sleep(Duration::from_secs(1)).is_some() {
                             break outcome;
                         }
                     };
                     *service.outcome.lock().unwrap_or_else(PoisonError::into_inner) = Some(outcome);
                 });
             }
+
             let ready = all.iter().try_for_each(|service| self.await_ready(service));
             match ready {
                 Ok(()) => self.actions(step, rest, result),
@@ -87,25 +90,32 @@ impl Executor<'_> {
                     self.actions(step, rest, result);
                 }
             }
+
             for service in &all {
                 service.cancel.cancel();
             }
         });
+
         for service in all {
-            let outcome = service.outcome.into_inner().unwrap_or_else(PoisonError::into_inner);
-            let (status, reason) = match outcome {
-                None | Some(ExitOutcome::Exited(0) | ExitOutcome::Stopped(_)) => continue,
-                Some(ExitOutcome::Exited(code)) => {
-                    (StepStatus::Failed, format!("the command exited with code {code}"))
-                }
-                Some(ExitOutcome::Killed(how)) => (StepStatus::Aborted, format!("the command was {how}")),
-                Some(ExitOutcome::MissingPrograms(programs)) => {
-                    (StepStatus::Aborted, format!("command not found: {}", programs.join(", ")))
-                }
-                Some(ExitOutcome::Error(reason)) => (StepStatus::Aborted, reason),
-            };
-            result.escalate(status, format!("service {}: {reason}", service.name));
+            Self::report_exit(service, result);
         }
+    }
+
+    /// Fails or aborts the step if a service ended with an error before it was stopped.
+    fn report_exit(service: RunningService, result: &mut StepResult) {
+        let outcome = service.outcome.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let (status, reason) = match outcome {
+            None | Some(ExitOutcome::Exited(0) | ExitOutcome::Stopped(_)) => return,
+            Some(ExitOutcome::Exited(code)) => {
+                (StepStatus::Failed, format!("the command exited with code {code}"))
+            }
+            Some(ExitOutcome::Killed(how)) => (StepStatus::Aborted, format!("the command was {how}")),
+            Some(ExitOutcome::MissingPrograms(programs)) => {
+                (StepStatus::Aborted, format!("command not found: {}", programs.join(", ")))
+            }
+            Some(ExitOutcome::Error(reason)) => (StepStatus::Aborted, reason),
+        };
+        result.escalate(status, format!("service {}: {reason}", service.name));
     }
 
     /// Creates a sandbox for each instance of a service, and defines the `services.NAME` variable.
@@ -113,6 +123,7 @@ impl Executor<'_> {
         let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let mut services = Vec::new();
         let mut addresses = Vec::new();
+
         for mut scope in instances(spec, &scope)? {
             // A service inherits only the environment variables that are marked `global`.
             let mut container = spec.clone();
@@ -121,6 +132,7 @@ impl Executor<'_> {
                 .iter()
                 .filter(|global| !spec["env"].items().iter().any(|own| own["name"] == global["name"]));
             container.set(&["env"], global.chain(spec["env"].items()).cloned().collect::<Value>());
+
             let label = if scope.text("count") == "1" {
                 name.to_owned()
             } else {
@@ -137,6 +149,7 @@ impl Executor<'_> {
             };
             let sandbox = self.run.open_sandbox(pod, &[], &mut scope)?;
             self.transfer(&spec["transfer"], &scope, self.sandbox.files(), sandbox.files())?;
+
             let mut inner = Executor::new(
                 self.run,
                 sandbox.clone(),
@@ -148,12 +161,14 @@ impl Executor<'_> {
             );
             let files = spec["content"].clone().with(&["container"], container.clone());
             content::fetch_content(&mut inner, &files)?;
+
             let task = inner.prepare_task(&container, &scope)?;
             let mut with_env = scope.clone();
             for (name, value) in &task.env {
                 with_env.set(format!("env.{name}"), value);
             }
             let probe = render_all(&interpolate_any(&spec["readinessProbe"], &with_env)?)?;
+
             addresses.push(value!({
                 "ip": sandbox.address(), "index": scope.text("index"), "description": render(spec["description"].str(), &scope)?,
             }));
@@ -168,6 +183,7 @@ impl Executor<'_> {
                 outcome: Mutex::default(),
             });
         }
+
         self.scope.set(format!("services.{name}"), addresses);
         Ok(services)
     }
@@ -181,6 +197,7 @@ impl Executor<'_> {
             && !has_ended()
             && self.cancel.sleep(Duration::from_millis(20)).is_none()
         {}
+
         let started = Instant::now();
         let probe = &service.probe;
         let seconds = |field: &str, default: i64| {
@@ -189,6 +206,7 @@ impl Executor<'_> {
         let delay = seconds("initialDelaySeconds", 0);
         let limit = self.duration(service.spec["timeout"].str()).unwrap_or(DEFAULT_TIMEOUT + delay);
         self.cancel.sleep(delay);
+
         loop {
             let outcome = service.outcome.lock().unwrap_or_else(PoisonError::into_inner).clone();
             match outcome {
@@ -207,12 +225,14 @@ impl Executor<'_> {
                 }
                 None => {}
             }
+
             if started.elapsed() > limit {
                 return Err(ReadinessError::TimedOut {
                     service: service.name.clone(),
                     seconds: started.elapsed().as_secs(),
                 });
             }
+
             let pause = if probe.is_null() {
                 Duration::from_millis(20)
             } else {

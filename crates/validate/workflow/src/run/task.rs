@@ -22,26 +22,29 @@ pub(crate) fn task(
     if scope.find(POD_VARIABLE).is_none_or(|pod| pod.is_null()) {
         scope.set(POD_VARIABLE, value!({"resources": container["resources"].clone()}));
     }
+
     let mut env = Vec::new();
     let mut set = |scope: &mut Scope, name: String, value: String| {
         scope.set(format!("env.{name}"), value.as_str());
         env.retain(|(known, _)| *known != name);
         env.push((name, value));
     };
+
     for source in container["envFrom"].items() {
         for (field, kind) in [("secretRef", "Secret"), ("configMapRef", "ConfigMap")] {
             let from = &source[field];
             if let Some(name) = from["name"].as_str() {
-                let whole = config.get_all(kind, name);
-                let whole = whole
+                let entries_of_source = config.get_all(kind, name);
+                let entries_of_source = entries_of_source
                     .or(from["optional"].bool().then(Value::map))
                     .ok_or_else(|| StepError::EnvSourceUnreadable { kind, name: name.to_owned() })?;
-                for (key, value) in whole.entries() {
+                for (key, value) in entries_of_source.entries() {
                     set(&mut scope, source["prefix"].str().to_owned() + key.as_str(), text(value));
                 }
             }
         }
     }
+
     for variable in container["env"].items() {
         let value = match &variable["valueFrom"] {
             Value::Null => render(variable["value"].str(), &scope)?,
@@ -51,6 +54,7 @@ pub(crate) fn task(
         redact::learn_variable(variable["name"].str(), &value);
         set(&mut scope, variable["name"].str().to_owned(), value);
     }
+
     scope.set("workingDir", container["workingDir"].str());
     let mut rest = Value::map();
     for (field, _) in CONTAINER.fields().filter(|(field, _)| !["env", "envFrom"].contains(field)) {
@@ -59,6 +63,7 @@ pub(crate) fn task(
     let shell = container["shell"].as_str();
     let variables = container["env"].items();
     let mut container = render_all(&interpolate(&rest, &CONTAINER, &scope)?)?;
+
     // The kubelet expands `subPathExpr`, so the pod needs the variables that it names.
     let mounts = container["volumeMounts"].to_string();
     for (name, value) in env.iter().filter(|(name, _)| mounts.contains(&format!("$({name})"))) {
@@ -70,6 +75,7 @@ pub(crate) fn task(
         };
         container.push(&["env"], variable);
     }
+
     let list = |name: &str| container[name].as_list().map(|list| list.iter().map(text).collect::<Vec<_>>());
     let shell = shell.map(|script| render(script, &scope)).transpose()?;
     let directory = working_directory(&container);

@@ -15,9 +15,9 @@ fn scope() -> Scope {
         .with("config.args", value!(["foo", "bar baz"]))
 }
 
-fn answer(case: &Case) -> String {
+fn evaluate_case(case: &Case) -> String {
     let given = case.input.trim_end_matches('\n');
-    let said = match &*case.command {
+    let result = match &*case.command {
         "expression" => Expression::parse(given)
             .map_err(|error| format!("at {}: {}", error.at, error.kind))
             .and_then(|expression| expression.resolve(&scope()).map_err(|error| error.to_string()))
@@ -32,10 +32,10 @@ fn answer(case: &Case) -> String {
             .map(|template| Value::from(&template).str().to_owned()),
         other => panic!("no command {other}"),
     };
-    said.unwrap_or_else(|error| format!("error: {error}")) + "\n"
+    result.unwrap_or_else(|error| format!("error: {error}")) + "\n"
 }
 
 #[test]
-fn expressions_mean_what_they_mean_in_testkube() {
-    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/data", |file| file.check(answer));
+fn expressions_evaluate_as_in_testkube() {
+    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/data", |file| file.check(evaluate_case));
 }

@@ -58,7 +58,7 @@ fn files(directory: &Path, found: &mut Vec<PathBuf>) {
 }
 
 #[test]
-fn plans_run_what_the_files_say_in_that_order() {
+fn plans_have_the_commands_of_their_files_in_order() {
     let Some(directory) = testkit::third_party_data("testkube") else { return };
     let mut paths = Vec::new();
     files(&directory, &mut paths);
@@ -72,7 +72,7 @@ fn plans_run_what_the_files_say_in_that_order() {
                 continue;
             }
             let plan = Plan::new(&library, workflow, &[], &Scope::default());
-            let plan = plan.unwrap_or_else(|why| panic!("{}: {}: {why}", path.display(), workflow.name));
+            let plan = plan.unwrap_or_else(|error| panic!("{}: {}: {error}", path.display(), workflow.name));
             let mut wanted = Vec::new();
             let mut found = Vec::new();
             written(&workflow.value["spec"], &mut wanted);

@@ -190,10 +190,12 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
     let settings = &sandbox.settings["pod"];
     let name = job_name(&sandbox.name, run);
     let (pod_context, context) = security_contexts(settings, &layout.common.security_context);
+
     let empty = |name: &str| value!({"name": name, "emptyDir": {}});
     let mut volumes: Vec<Value> = SHARED_MOUNTS.iter().map(|path| empty(&shared_volume(path))).collect();
     volumes.push(empty(FILES_VOLUME));
     volumes.extend(settings["volumes"].items().iter().cloned());
+
     let agent = agent_container(layout, &volumes, image, &context);
     let agent = |name: &str, command: &str| {
         agent
@@ -202,8 +204,10 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
             .with(&["command"], value!([PROGRAM, "workflow", "inside", command]))
     };
     volumes.extend([empty(TOOLS_VOLUME), limits_volume(layout)]);
+
     let steps = (0..layout.containers.len()).map(|at| step_container(layout, at, &name, &context));
     let containers: Value = [agent(AGENT_CONTAINER, "guard")].into_iter().chain(steps).collect();
+
     let (policy, restarts_max) =
         if restarts(sandbox, layout) { ("OnFailure", RESTARTS_MAX) } else { ("Never", 0) };
     let mut spec = value!({
@@ -213,7 +217,8 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
     });
     // The agent must see the entrypoint's processes in order to kill them.
     spec.set_or_omit(&["shareProcessNamespace"], has_entrypoint(layout) && !settings["hostPID"].bool());
-    let own = [
+
+    let handled_fields = [
         "labels",
         "annotations",
         "activeDeadlineSeconds",
@@ -223,10 +228,11 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
         "resources",
     ];
     for (field, _) in POD.fields() {
-        if !own.contains(field) && !settings[*field].is_null() {
+        if !handled_fields.contains(field) && !settings[*field].is_null() {
             spec.set(&[field], settings[*field].clone());
         }
     }
+
     let label = value!({LABEL: run});
     let seconds = sandbox
         .limit

@@ -110,15 +110,18 @@ impl Job {
         let started = Instant::now();
         let selector = escape(&format!("job-name={}", self.object.name()));
         let pods = format!("{}?labelSelector={selector}", api.path("pods", None));
+
         while interruption(cancel).is_none() {
             let namespace = api.namespace.clone();
             let waited = started.elapsed();
             let is_late = waited > timeout;
+
             if let Some(pod) = api.request("list pods", cancel, api.client.list(&pods))?.pop() {
                 let init = container_status(&pod, INIT_CONTAINER);
                 if !init["state"]["running"].is_null() && !pod["status"]["podIP"].is_null() {
                     return Ok(pod);
                 }
+
                 if let Some(status) = failure(init) {
                     // The init container has the workflow's mounts and security context, which may be at fault.
                     return Err(if init["state"]["waiting"]["reason"] == "CreateContainerConfigError" {
@@ -127,6 +130,7 @@ impl Job {
                         ClusterError::AgentUnavailable { namespace, status }
                     });
                 }
+
                 if pod.is_finished() || is_late {
                     let warning = api.warning(&pod, cancel).ok().flatten().unwrap_or_default();
                     let status = match (status_summary(&pod), warning["message"].as_str()) {
@@ -142,6 +146,7 @@ impl Job {
                     Ok(Some(event)) => {
                         let message =
                             event["message"].str().trim_start_matches("Error creating: ").to_owned();
+                        // A quota may have room again when other pods end, so that rejection gets a grace period.
                         if is_late || waited > quota_grace || !message.contains("exceeded quota") {
                             return Err(ClusterError::Rejected { namespace, message });
                         }
@@ -155,8 +160,10 @@ impl Job {
                     _ => {}
                 }
             }
+
             std::thread::sleep(POLL);
         }
+
         Err(ClusterError::Canceled)
     }
 }
