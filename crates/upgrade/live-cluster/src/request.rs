@@ -14,6 +14,7 @@ pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static st
     if !subresource.is_empty() {
         path.push_str(&format!("/{subresource}"));
     }
+
     let dry_run = options.dry_run.first().cloned().unwrap_or_default();
     let query = [
         ("dryRun", &dry_run),
@@ -27,6 +28,7 @@ pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static st
     for (at, (name, value)) in query.enumerate() {
         path.push_str(&format!("{}{name}={}", if at == 0 { '?' } else { '&' }, escape(value)));
     }
+
     let patch_type = match request.patch_type {
         Some(PatchType::Json) => JSON_PATCH,
         Some(PatchType::StrategicMerge) => STRATEGIC_MERGE_PATCH,
@@ -34,22 +36,23 @@ pub(crate) fn to_http(request: &Request) -> (Method, String, Option<(&'static st
         Some(PatchType::Merge) | None => MERGE_PATCH,
     };
     let body = |media_type| body.clone().map(|body| (media_type, body));
+
     match verb {
         Verb::Create => (Method::POST, path, body(JSON)),
         Verb::Update => (Method::PUT, path, body(JSON)),
         Verb::Patch => (Method::PATCH, path, body(patch_type)),
         Verb::Delete | Verb::DeleteCollection => {
-            let mut how = value!({"apiVersion": "v1", "kind": "DeleteOptions"});
+            let mut delete_options = value!({"apiVersion": "v1", "kind": "DeleteOptions"});
             if let Some(seconds) = options.grace_period_seconds {
-                how.set(&["gracePeriodSeconds"], seconds);
+                delete_options.set(&["gracePeriodSeconds"], seconds);
             }
             if let Some(policy) = &options.propagation_policy {
-                how.set(&["propagationPolicy"], &**policy);
+                delete_options.set(&["propagationPolicy"], &**policy);
             }
             if let Some(uid) = &options.preconditions.uid {
-                how.set(&["preconditions", "uid"], &**uid);
+                delete_options.set(&["preconditions", "uid"], &**uid);
             }
-            (Method::DELETE, path, Some((JSON, how)))
+            (Method::DELETE, path, Some((JSON, delete_options)))
         }
         _ => (Method::GET, path, None),
     }
@@ -72,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_written_as_the_api_takes_them() {
+    fn requests_are_converted_to_http() {
         let pods = GroupVersionResource::new("", "v1", "pods");
         let sets = GroupVersionResource::new("apps", "v1", "statefulsets");
         let eviction = value!({"kind": "Eviction", "metadata": {"namespace": "shop", "name": "cart-0"}});

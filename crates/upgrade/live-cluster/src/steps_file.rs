@@ -37,8 +37,11 @@ pub async fn run_steps(
     let custom_resources =
         discover_custom_resources(&client).await.map_err(|error| StartError::Discovery(Box::new(error)))?;
     let mut steps = file.read(&custom_resources)?;
+
     let cluster = LiveCluster::new(client, resources, Plan::COMMAND_TIMEOUT);
     record_initial_values(&cluster, &mut steps).await?;
+
+    // The callback that saves the record cannot return an error, so the error is picked up after the step.
     let save_error = Cell::new(None);
     let save =
         |record: &CreatedObjects| save_error.set(created.and_then(|path| write_created(path, record).err()));
@@ -46,22 +49,26 @@ pub async fn run_steps(
         Some(recorded) => TrackingClient::protecting_others(&cluster, recorded, &save),
         None => TrackingClient::new(&cluster),
     };
+
     let mut outcomes = Vec::new();
     for step in steps {
         if let Some(at) = step.at {
             cluster.sleep(at.saturating_sub(cluster.elapsed())).await;
         }
+
         let started = Instant::now();
         let failure = match tracking.step(&step).await {
             Ok(()) => save_error.take().map(|error| StepFailure::NotRecorded(error.into())),
             Err(error) if cluster.lacks_access.get() => Some(StepFailure::NoAccess(error)),
             Err(error) => Some(StepFailure::Failed(error)),
         };
+
         let failed = failure.is_some();
         let outcome = StepOutcome { name: step.name, duration: started.elapsed(), failure };
         tracing::debug!(step = outcome.name, failed, elapsed = ?outcome.duration, "step finished");
         on_step(&outcome);
         outcomes.push(outcome);
+
         if failed {
             break;
         }
