@@ -73,7 +73,8 @@ impl BinariesError {
     /// Returns the alternative ways to get what is missing: a sentence, and one shell command per further line.
     pub fn remedies(&self) -> Vec<String> {
         const CONDA: &str = "micromamba create --yes --channel conda-forge --prefix";
-        let word = |path: &Path| shell_word(&path.to_string_lossy());
+        let quoted = |path: &Path| shell_word(&path.to_string_lossy());
+
         match self {
             Self::MissingKubernetes { directory, versions } => {
                 let architecture = match std::env::consts::ARCH {
@@ -81,6 +82,7 @@ impl BinariesError {
                     "aarch64" => "arm64",
                     other => other,
                 };
+
                 let mut download = "download the official binaries for Linux:".to_owned();
                 let mut install = "or install them from conda-forge, if it has the version:".to_owned();
                 for version in versions {
@@ -90,24 +92,28 @@ impl BinariesError {
                         None => format!("$(curl -fsSL https://dl.k8s.io/release/stable-{version}.txt)"),
                     };
                     for name in Component::ALL.map(Component::name) {
-                        let file = word(&target.join(name));
+                        let file = quoted(&target.join(name));
                         download.push_str(&format!(
                             "\ncurl -fL --create-dirs -o {file} \"https://dl.k8s.io/release/{release}/bin/linux/{architecture}/{name}\" && chmod +x {file}"
                         ));
                     }
                     install
-                        .push_str(&format!("\n{CONDA} {} kubernetes-server={version} etcd", word(&target)));
+                        .push_str(&format!("\n{CONDA} {} kubernetes-server={version} etcd", quoted(&target)));
                 }
+
                 vec![download, install]
             }
             Self::MissingEtcd { directory } => vec![
                 "on Debian or Ubuntu, install etcd with:\nsudo apt-get install etcd-server".to_owned(),
-                format!("or install etcd from conda-forge:\n{CONDA} {} etcd", word(&directory.join("etcd"))),
+                format!(
+                    "or install etcd from conda-forge:\n{CONDA} {} etcd",
+                    quoted(&directory.join("etcd"))
+                ),
             ],
             Self::MissingRecentEtcd { directory } => {
                 vec![format!(
                     "download etcd from https://github.com/etcd-io/etcd/releases into {}",
-                    word(directory)
+                    quoted(directory)
                 )]
             }
             _ => Vec::new(),

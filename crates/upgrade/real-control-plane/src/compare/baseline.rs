@@ -76,6 +76,7 @@ impl Baseline<'_> {
     fn errors(&self, view: &View, loader: &mut Loader<'_>) -> Vec<String> {
         let version = self.version;
         let mut errors = Vec::new();
+
         let mut unserved: BTreeMap<String, usize> = BTreeMap::new();
         for object in std::mem::take(&mut loader.unserved) {
             let kind = Kind::of(&object);
@@ -88,6 +89,7 @@ impl Baseline<'_> {
             });
             let is_built_in =
                 !kind.group.contains('.') || self.settled.versions.keys().any(|it| it.group == kind.group);
+
             if is_aggregated {
                 loader.skip("aggregated API servers are not called", &object);
             } else if has_crd || is_built_in {
@@ -102,6 +104,7 @@ impl Baseline<'_> {
                 plural(count, "object")
             )
         }));
+
         errors.extend(
             loader
                 .rejected
@@ -113,14 +116,17 @@ impl Baseline<'_> {
             let others = examples(loader.rejected.keys().skip(REJECTIONS_MAX));
             errors.push(format!("not tested: {others} could not be loaded"));
         }
+
         errors.extend(self.settled.unreadable.iter().map(|(kind, message)| {
             format!("not tested: Kubernetes {version} cannot list the kind {}: {message}", kind.name)
         }));
+
         if loader.loaded.is_empty() {
             errors.push(
                 "no object of the input was loaded, so the upgrade was tested on an empty cluster".to_owned(),
             );
         }
+
         errors
     }
 }

@@ -97,9 +97,11 @@ impl Swap {
         if !refused.is_empty() {
             self.summary.push(format!("{} refused", plural(refused.len(), "flag")));
         }
+
         if error.is_some() {
             self.summary = vec![format!("the {} did not complete", self.direction.noun())];
         }
+
         match error {
             Some(ControlPlaneError::Exited { program, reason }) => {
                 let object = ObjectRef::new("", "Component", "", program);
@@ -119,6 +121,7 @@ impl Swap {
             Some(error) => self.chapter.errors.push(error.to_string()),
             None => {}
         }
+
         self.chapter.headline = self.summary.join(", ");
         self.chapter
     }

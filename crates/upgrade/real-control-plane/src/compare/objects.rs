@@ -47,6 +47,7 @@ impl Swap {
         let to = self.to;
         let mut written = ObjectChanges::default();
         let mut lost: BTreeMap<&Kind, Vec<ObjectRef>> = BTreeMap::new();
+
         for (key, old) in &before.objects {
             match after.objects.get(key) {
                 Some(new) if is_managed_by_api_server(new) && desired_state(old) != desired_state(new) => {
@@ -65,11 +66,14 @@ impl Swap {
         for key in after.objects.keys().filter(|key| !before.objects.contains_key(key)) {
             written.add(key, "created");
         }
+
+        // For a kind with lost objects, the finding below quotes the message.
         for (kind, message) in after.unreadable.iter().filter(|(kind, _)| !lost.contains_key(kind)) {
             self.chapter
                 .errors
                 .push(format!("Kubernetes {to} cannot list the kind {}: {message}", kind.name));
         }
+
         for (kind, objects) in lost {
             let reason = match after.unreadable.get(kind) {
                 Some(message) => message,
@@ -86,6 +90,7 @@ impl Swap {
                     "create these objects only when you no longer need a rollback",
                 ),
             };
+
             let noun = self.direction.noun();
             let count = plural(objects.len(), &format!("{} object", kind.name));
             let title = format!("after the {noun}, Kubernetes {to} cannot serve {count}: {reason}");
@@ -95,6 +100,7 @@ impl Swap {
                 .remedy(remedy);
             self.report(finding, &[&kind.name, &kind.group]);
         }
+
         if self.direction == Direction::Upgrade {
             self.add_table(written.table(format!("Written by kube-apiserver {to}")));
         }

@@ -108,6 +108,7 @@ impl Swap {
         let uids = uids(after);
         let now = workloads(after);
         let mut restarted = 0;
+
         for (key, workload) in workloads(before) {
             let now = now.get(&key);
             let revisions = workload.revision.zip(now.and_then(|it| it.revision));
@@ -119,6 +120,7 @@ impl Swap {
             if pods.is_empty() {
                 continue;
             }
+
             let title = format!(
                 "the {} to {} restarts {} of {}, although the spec is unchanged",
                 self.direction.noun(),
@@ -130,6 +132,7 @@ impl Swap {
             let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, self.direction.outcome(), object, title)
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .because("the pods restart as soon as the controller manager is replaced, without a rollout or a drain that you started");
+
             if let Some((old, new)) = revisions {
                 finding = finding.evidence(Evidence::new(new.kind(), new.name()).expected(old.name()));
                 finding.evidence.extend(template_changes(old, new));
@@ -141,14 +144,17 @@ impl Swap {
                     format!("waits for unready pods before it replaces {count}"),
                 ));
             }
+
             let newer = if self.direction == Direction::Upgrade { self.to } else { self.from };
             finding = finding
                 .remedy(format!("test a patch version other than {newer}, and upgrade to one that does not restart the pods"))
                 .remedy("or replace the control plane in a maintenance window");
             finding.impact = Some(Impact::Degraded);
+
             self.report(finding, &[&key.to_string()]);
             restarted += 1;
         }
+
         self.summary.insert(0, format!("{} restarted", counted(restarted, "workload")));
         self.list_writes(before, after);
     }
