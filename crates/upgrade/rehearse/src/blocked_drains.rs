@@ -26,25 +26,25 @@ impl BlockedDrains {
         let mut stuck = 0;
         for node in nodes {
             let step = drain_of(run, node);
-            let Some((step, why)) = step.and_then(|step| Some((step, step.failure.as_deref()?))) else {
+            let Some((step, failure)) = step.and_then(|step| Some((step, step.failure.as_deref()?))) else {
                 continue;
             };
             stuck += 1;
             // A platform may have deleted the blocking pods since.
-            self.record(why, &step.drain_blockers, [start, end], node);
+            self.record(failure, &step.drain_blockers, [start, end], node);
         }
         stuck
     }
 
-    /// Records one failed drain. `why` is its error message.
-    pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
-        self.record(why, blockers, [end, end], node);
+    /// Records one failed drain. `failure` is its error message.
+    pub(crate) fn add(&mut self, failure: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
+        self.record(failure, blockers, [end, end], node);
     }
 
-    fn record(&mut self, why: &str, blockers: &[DrainBlocker], [start, end]: [&View; 2], node: &str) {
+    fn record(&mut self, failure: &str, blockers: &[DrainBlocker], [start, end]: [&View; 2], node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
-        for (subject, why, pod) in blocking_workloads(why, blockers, [start, end], &node) {
-            let Blockage { nodes, budgets } = self.0.entry((subject, why.to_owned())).or_default();
+        for (subject, failure, pod) in blocking_workloads(failure, blockers, [start, end], &node) {
+            let Blockage { nodes, budgets } = self.0.entry((subject, failure.to_owned())).or_default();
             let selecting = pod.into_iter().flat_map(|pod| budgets_of(end, pod));
             budgets.extend(selecting.map(|budget| (budget.name().to_owned(), budget.clone())));
             if nodes.last() != Some(&node) {
@@ -54,20 +54,20 @@ impl BlockedDrains {
     }
 
     pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
-        self.0.into_iter().map(|((subject, why), blockage)| blocked(subject, &why, blockage))
+        self.0.into_iter().map(|((subject, failure), blockage)| blocked(subject, &failure, blockage))
     }
 }
 
 /// Returns the workloads that block a drain, each with the reason and its pod. Without blocking pods, returns the node
 /// itself.
 fn blocking_workloads<'a>(
-    why: &'a str,
+    failure: &'a str,
     blockers: &'a [DrainBlocker],
     views: [&'a View; 2],
     node: &ObjectRef,
 ) -> Vec<(ObjectRef, &'a str, Option<&'a Value>)> {
     if blockers.is_empty() {
-        return vec![(node.clone(), why, None)];
+        return vec![(node.clone(), failure, None)];
     }
     let of = |blocker: &'a DrainBlocker| {
         let DrainBlocker { namespace, name, .. } = blocker;
@@ -80,19 +80,19 @@ fn blocking_workloads<'a>(
     blockers.iter().map(of).collect()
 }
 
-fn blocked(subject: ObjectRef, why: &str, Blockage { nodes, budgets }: Blockage) -> Finding {
+fn blocked(subject: ObjectRef, failure: &str, Blockage { nodes, budgets }: Blockage) -> Finding {
     let title = match nodes.as_slice() {
-        [node] if *node == subject => format!("cannot be drained: {why}"),
-        [node] => format!("blocks the drain of node {}: {why}", node.name),
-        nodes => format!("blocks the drain of {} nodes: {why}", nodes.len()),
+        [node] if *node == subject => format!("cannot be drained: {failure}"),
+        [node] => format!("blocks the drain of node {}: {failure}", node.name),
+        nodes => format!("blocks the drain of {} nodes: {failure}", nodes.len()),
     };
     let list_budgets = format!("kubectl get pdb -n {}", shell_word(&subject.namespace));
     let named: String = budgets.keys().map(|name| format!(" {name}")).collect::<Vec<_>>().join(",");
     let remedy = if subject.kind == "Node" {
         vec![format!("kubectl describe node {}", redact::name_argument(&subject.name))]
-    } else if why.contains("more than one PodDisruptionBudget") {
+    } else if failure.contains("more than one PodDisruptionBudget") {
         vec![format!("change or delete the PDBs{named} until only one selects these pods"), list_budgets]
-    } else if why.contains("disruption budget") {
+    } else if failure.contains("disruption budget") {
         budgets.values().map(budget_remedy).chain([list_budgets]).collect()
     } else {
         let advice = "check the finalizers and terminationGracePeriodSeconds of the pods, or raise drainTimeout in the plan";

@@ -23,7 +23,7 @@ impl ControlBaseline {
         let broken = [UNDISTURBED].into_iter().chain(INVARIANTS).flat_map(|property| {
             violations(run, property).into_iter().map(move |of| format!("{property} {}", of.object))
         });
-        let silent = run.silences.iter().map(|silence| service(silence).to_string());
+        let silent = run.silences.iter().map(|outage| service(outage).to_string());
         let failed =
             run.result.findings.iter().map(|finding| format!("{:?} {}", finding.kind, finding.subject));
         Self(broken.chain(silent).chain(failed).collect())
@@ -47,14 +47,14 @@ impl ControlBaseline {
     }
 
     /// Returns the Service outages that the control run does not have.
-    pub(crate) fn new_silences(&self, silences: &[ServiceOutage]) -> Vec<ServiceOutage> {
+    pub(crate) fn new_outages(&self, outages: &[ServiceOutage]) -> Vec<ServiceOutage> {
         let is_new = |of: &&ServiceOutage| !self.0.contains(&service(of).to_string());
-        silences.iter().filter(is_new).cloned().collect()
+        outages.iter().filter(is_new).cloned().collect()
     }
 }
 
-pub(crate) fn service(silence: &ServiceOutage) -> ObjectRef {
-    ObjectRef::new("v1", "Service", &silence.namespace, &silence.service)
+pub(crate) fn service(outage: &ServiceOutage) -> ObjectRef {
+    ObjectRef::new("v1", "Service", &outage.namespace, &outage.service)
 }
 
 /// Returns the component crashes of a run.
@@ -349,12 +349,12 @@ fn of_field(lost: &LostField, code: Code, who_drops: &str) -> Finding {
 }
 
 /// Returns the finding for a failed step of the plan. Lines of `why` after the first become evidence.
-pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Finding {
+pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, message: &str) -> Finding {
     let object = match node {
         Some(node) => ObjectRef::new("v1", "Node", "", node),
         None => ObjectRef::new("", "Component", "", step.part.name()),
     };
-    let mut lines = why.lines();
+    let mut lines = message.lines();
     let title = format!("upgrade to {} failed: {}", step.to, lines.next().unwrap_or_default());
     let mut finding = Finding::new(Code::UPGRADE_STEP_FAILED, Outcome::Fail, object, title)
         .because("the cluster stays partly upgraded until this step succeeds or is rolled back")
@@ -366,9 +366,9 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
 }
 
 /// Returns the finding for add-ons whose `back` steps failed.
-pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
+pub(crate) fn undo_failed(addon: &PlanStep, step: &str, message: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.name());
-    let title = format!("rollback of the add-ons after step \"{step}\" failed: {why}");
+    let title = format!("rollback of the add-ons after step \"{step}\" failed: {message}");
     Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("after a rollback, the new add-ons would keep running on the old Kubernetes version")
         .remedy("correct the `back` steps of the addOns step in the plan, then rehearse again")

@@ -133,7 +133,7 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
         }
     }
 
-    let why = "a rollback does not restore what an eviction deleted";
+    let consequence = "a rollback does not restore what an eviction deleted";
     chapter.findings.extend(unmanaged.into_iter().map(|(workload, pods)| {
         // A pod that runs to completion, such as the one that exported the dump, may be gone before the upgrade.
         let mut objects = pods.iter().filter_map(|pod| view.get("pods", &pod.namespace, &pod.name));
@@ -146,13 +146,13 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
             workload,
             "has no controller, so it is not recreated after a drain",
         )
-        .because(why)
+        .because(consequence)
         .affecting(pods)
         .remedy("run the pod as a Deployment, or keep its manifest so that you can recreate it");
         finding.impact = keeps_running.then_some(Impact::AtRisk);
         finding
     }));
-    chapter.findings.extend(data_lost(with_data).map(|finding| finding.because(why)));
+    chapter.findings.extend(data_lost(with_data).map(|finding| finding.because(consequence)));
 
     let jobs: BTreeSet<ObjectRef> =
         drained_pods(view, steps).filter_map(|pod| job_without_retry(view, pod)).collect();

@@ -253,8 +253,7 @@ impl Plan {
             self.steps[..at].iter().rev().find(same).map_or(self.from, |step| step.to)
         };
         let undo = |at: usize| {
-            let PlanStep { steps, back, .. } = self.steps[at].clone();
-            let (steps, back) = (back, steps);
+            let PlanStep { steps: back, back: steps, .. } = self.steps[at].clone();
             PlanStep {
                 to: before(at),
                 emulate: None,
@@ -292,8 +291,8 @@ impl Plan {
         if !(1..=self.steps.len()).contains(&step) {
             return Err(PlanError::NoSuchStep { number: step, steps: self.steps.len() });
         }
-        let is_said = |step: &PlanStep| step.run.is_some() || step.part == ClusterPart::AddOns;
-        if let Some(at) = self.steps.iter().position(|step| !is_said(step)) {
+        let has_procedure = |step: &PlanStep| step.run.is_some() || step.part == ClusterPart::AddOns;
+        if let Some(at) = self.steps.iter().position(|step| !has_procedure(step)) {
             return Err(PlanError::MissingCommand(at + 1));
         }
         let apis = |steps: &[PlanStep]| {

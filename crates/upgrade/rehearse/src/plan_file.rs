@@ -65,6 +65,7 @@ impl Plan {
         let mut fields = document.root(&value).fields()?;
         fields.header(KIND)?;
         fields.get("metadata");
+
         let from = release(&fields.require("from")?)?;
         let platform = fields.maybe("platform", |node| {
             let known = UpgradeData::of(parameters.rules()).platforms();
@@ -75,6 +76,7 @@ impl Plan {
         if let Some(platform) = &platform {
             parameters.set(crate::PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
         }
+
         let soak = fields.or("soak", SOAK, span)?;
         let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
         let node_time = fields.maybe("nodeTime", span)?;
@@ -84,11 +86,13 @@ impl Plan {
             fields.or("unmanagedPods", false, |node| node.word(&[("evict", false), ("stop", true)]))?;
         let stops_for_empty_dir_data =
             fields.or("emptyDirData", false, |node| node.word(&[("delete", false), ("stop", true)]))?;
+
         let node = fields.require("steps")?;
         let steps = read_steps(&node, from, parameters.rules())?;
         if steps.is_empty() {
             return Err(node.error("the plan needs at least one step"));
         }
+
         let tests = fields.or("tests", Vec::new(), |node| {
             node.items()?
                 .iter()
@@ -97,6 +101,7 @@ impl Plan {
         })?;
         let logs = fields.maybe("logs", command)?;
         fields.finish()?;
+
         Ok(Self {
             from,
             platform,
@@ -117,42 +122,30 @@ impl Plan {
 
 /// Parses the steps, and checks their order against the Version Skew Policy (kubernetes.io).
 fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanStep>> {
+    // The versions after the steps read so far: of the API servers, of the APIs they serve, and of the controllers.
     let mut apis = from.minor;
     let mut served = from.minor;
     let mut controllers = from.minor;
+
     let read = |node: &Node<'_>| {
         let mut fields = node.fields()?;
         let what = fields.require("upgrade")?;
         let nodes = fields.maybe("nodes", |node| {
             node.items()?.iter().map(|node| node.text().map(str::to_owned)).collect::<Read<Vec<String>>>()
         })?;
-        let parts = [
-            ClusterPart::ApiServers,
-            ClusterPart::Apis,
-            ClusterPart::Controllers,
-            ClusterPart::AddOns,
-            ClusterPart::Nodes(Vec::new()),
-        ];
-        let words: Vec<(&str, usize)> = parts.iter().map(ClusterPart::name).zip(0..).collect();
-        let part = match (parts[what.word(&words)?].clone(), nodes) {
-            (ClusterPart::Nodes(_), Some(nodes)) if !nodes.is_empty() => ClusterPart::Nodes(nodes),
-            (ClusterPart::Nodes(_), _) => {
-                return Err(what.error("`upgrade: nodes` needs a list of nodes: `nodes: [NAME, …]`"));
-            }
-            (part, None) => part,
-            _ => return Err(what.error("`nodes` is only allowed with `upgrade: nodes`")),
-        };
+        let part = read_part(&what, nodes)?;
+
         let at = fields.require("to")?;
         let to = release(&at)?;
-        let may = match &part {
+        let is_allowed = match &part {
             ClusterPart::ApiServers => to.minor <= apis.next().unwrap_or(apis) && to.minor >= apis,
             ClusterPart::Controllers => to.minor <= apis && to.minor >= controllers,
             ClusterPart::Apis => to.minor == apis && served < apis,
             ClusterPart::Nodes(_) => to.minor <= apis,
             ClusterPart::AddOns => true,
         };
-        if !may {
-            let why = match &part {
+        if !is_allowed {
+            let message = match &part {
                 ClusterPart::ApiServers => {
                     format!("API servers on {apis} can only be upgraded by one minor version at a time")
                 }
@@ -170,13 +163,15 @@ fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanS
                     format!("kubelets cannot be newer than the API servers ({apis} at this step)")
                 }
             };
-            return Err(at.error(why));
+            return Err(at.error(message));
         }
+
         if part == ClusterPart::ApiServers && served < apis {
             return Err(what.error(format!(
                 "the API servers still emulate {served}; add a step `upgrade: apis` before this one"
             )));
         }
+
         let emulate = fields.maybe("emulate", |node| {
             let emulated = release(node)?.minor;
             if emulated < EMULATED_MIN {
@@ -191,12 +186,14 @@ fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanS
                 "`emulate` is only allowed with `upgrade: apiServers`, and must be {served} at this step"
             )))
         })?;
+
         match &part {
             ClusterPart::ApiServers => (apis, served) = (to.minor, emulate.unwrap_or(to.minor)),
             ClusterPart::Apis => served = to.minor,
             ClusterPart::Controllers => controllers = to.minor,
             ClusterPart::Nodes(_) | ClusterPart::AddOns => {}
         }
+
         let mut addon_steps = |field: &'static str| {
             let read = |node: &Node<'_>| match part {
                 ClusterPart::AddOns => {
@@ -208,17 +205,41 @@ fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanS
         };
         let steps = addon_steps("steps")?;
         let back = addon_steps("back")?;
+
         let faults = fields.get("faults");
         faults.as_ref().map_or(Ok(()), scenario::check_faults)?;
         let run = fields.maybe("run", command)?;
         fields.finish()?;
+
         if part == ClusterPart::AddOns && steps.is_empty() && run.is_none() {
             return Err(what.error("`upgrade: addOns` needs `steps: [STEP, …]` or `run: COMMAND`"));
         }
         let faults = faults.map_or(value!([]), |faults| faults.value.clone());
         Ok(PlanStep { part, to, emulate, steps, back, faults, run })
     };
+
     node.items()?.iter().map(read).collect()
+}
+
+/// Reads the field `upgrade` of a step. `nodes` is the value of its field `nodes`.
+fn read_part(what: &Node<'_>, nodes: Option<Vec<String>>) -> Read<ClusterPart> {
+    let parts = [
+        ClusterPart::ApiServers,
+        ClusterPart::Apis,
+        ClusterPart::Controllers,
+        ClusterPart::AddOns,
+        ClusterPart::Nodes(Vec::new()),
+    ];
+    let words: Vec<(&str, usize)> = parts.iter().map(ClusterPart::name).zip(0..).collect();
+
+    match (parts[what.word(&words)?].clone(), nodes) {
+        (ClusterPart::Nodes(_), Some(nodes)) if !nodes.is_empty() => Ok(ClusterPart::Nodes(nodes)),
+        (ClusterPart::Nodes(_), _) => {
+            Err(what.error("`upgrade: nodes` needs a list of nodes: `nodes: [NAME, …]`"))
+        }
+        (part, None) => Ok(part),
+        _ => Err(what.error("`nodes` is only allowed with `upgrade: nodes`")),
+    }
 }
 
 fn read_test(node: &Node<'_>, version: KubernetesVersion, rules: &RuleSet) -> Read<SmokeTest> {

@@ -196,6 +196,7 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let Some(chosen) = choice::deployment(view) else { return Vec::new() };
     let namespace = chosen.namespace();
     let name = chosen.name();
+
     let target = || value!({"kind": "Deployment", "namespace": namespace, "name": name});
     let reaches = |field: &str, count: i64| {
         let wait = target().with(&["field"], field).with(&["equals"], count);
@@ -205,6 +206,7 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let scale = |count: i64| value!({"scale": target().with(&["replicas"], count)});
     let restart =
         value!({"spec": {"template": {"metadata": {"annotations": {"seaworthy.dev/rolled-out": "again"}}}}});
+
     let (image, command) = choice::image_and_command(view, chosen);
     let container = value!({
         "name": "true", "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
@@ -224,23 +226,27 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     }
     let complete =
         value!({"kind": "Job", "namespace": namespace, "name": "seaworthy-test", "condition": "Complete"});
+
     let test =
         |name: String, steps: Vec<Value>| SmokeTest { name, steps: steps.into_iter().collect(), run: None };
-    let of = chosen.full_name();
-    let now = choice::replicas(chosen);
+    let full_name = chosen.full_name();
+    let replicas_now = choice::replicas(chosen);
     vec![
         test(
-            format!("Deployment {of} rolls out"),
+            format!("Deployment {full_name} rolls out"),
             vec![
                 value!({"patch": target().with(&["merge"], restart)}),
                 value!({"sleep": "30s"}),
                 // The old pods are ready too, so they must be gone first.
-                reaches("status.updatedReplicas", now),
-                reaches("status.replicas", now),
-                ready(now),
+                reaches("status.updatedReplicas", replicas_now),
+                reaches("status.replicas", replicas_now),
+                ready(replicas_now),
             ],
         ),
-        test(format!("Deployment {of} is scaled"), vec![scale(now + 1), ready(now + 1), scale(now)]),
+        test(
+            format!("Deployment {full_name} is scaled"),
+            vec![scale(replicas_now + 1), ready(replicas_now + 1), scale(replicas_now)],
+        ),
         test("a Job runs".to_owned(), vec![value!({"create": job}), value!({"waitFor": complete})]),
     ]
 }

@@ -19,15 +19,15 @@ const INTERVAL_PER_POD: Duration = Duration::from_millis(10);
 
 /// Polls the pods of a cluster.
 pub(super) struct AvailabilityMonitor {
-    answers: OutageTracker,
+    tracker: OutageTracker,
     pods: BTreeMap<Text, Value>,
-    silent_since: Option<Duration>,
+    unavailable_since: Option<Duration>,
     unavailable: Duration,
 }
 
 pub(super) struct Outages {
     /// The periods in which a Service had no ready pod.
-    pub(super) silences: Vec<ServiceOutage>,
+    pub(super) services: Vec<ServiceOutage>,
     /// The longest outage of the API server, if there was one.
     pub(super) unavailable: Option<Duration>,
 }
@@ -35,8 +35,8 @@ pub(super) struct Outages {
 impl AvailabilityMonitor {
     pub(super) fn begin(view: &View) -> Self {
         let pods = view.list("pods").map(|pod| (pod.uid().into(), pod.clone())).collect();
-        let answers = OutageTracker::begin(view.snapshot());
-        Self { answers, pods, silent_since: None, unavailable: Duration::ZERO }
+        let tracker = OutageTracker::begin(view.snapshot());
+        Self { tracker, pods, unavailable_since: None, unavailable: Duration::ZERO }
     }
 
     /// Polls the pods until `work` completes.
@@ -50,23 +50,25 @@ impl AvailabilityMonitor {
     async fn follow(&mut self, cluster: &impl Client) -> Infallible {
         let pods = GroupVersionResource::new("", "v1", "pods");
         loop {
-            let asked = cluster.elapsed();
+            let sent_at = cluster.elapsed();
             let list = api::Request::list(&pods, "").with(|options| options.resource_version = "0".into());
-            let answer = cluster.request(list).await;
+            let response = cluster.request(list).await;
             let now = cluster.elapsed();
-            match answer {
+            match response {
                 Ok(list) => {
                     self.note(&list, now);
-                    let silent =
-                        self.silent_since.take().map_or(Duration::ZERO, |since| now.saturating_sub(since));
-                    self.unavailable = self.unavailable.max(silent);
+                    let downtime = self
+                        .unavailable_since
+                        .take()
+                        .map_or(Duration::ZERO, |since| now.saturating_sub(since));
+                    self.unavailable = self.unavailable.max(downtime);
                 }
                 Err(_) => {
-                    self.silent_since.get_or_insert(asked);
+                    self.unavailable_since.get_or_insert(sent_at);
                 }
             }
             let longest = INTERVAL_PER_POD.saturating_mul(u32::try_from(self.pods.len()).unwrap_or(u32::MAX));
-            cluster.sleep(EVERY.max(longest.min(now.saturating_sub(asked) * SHARE))).await;
+            cluster.sleep(EVERY.max(longest.min(now.saturating_sub(sent_at) * SHARE))).await;
         }
     }
 
@@ -76,10 +78,10 @@ impl AvailabilityMonitor {
         let listed = listed.map(|pod| (pod.uid().into(), pod.clone()));
         let listed: BTreeMap<Text, Value> = listed.collect();
         for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
-            self.answers.note(Some(gone), None, now);
+            self.tracker.note(Some(gone), None, now);
         }
         for (uid, pod) in &listed {
-            self.answers.note(self.pods.get(uid), Some(pod), now);
+            self.tracker.note(self.pods.get(uid), Some(pod), now);
         }
         self.pods = listed;
     }
@@ -87,10 +89,10 @@ impl AvailabilityMonitor {
     pub(super) fn end(self, cluster: &impl Client) -> Outages {
         let now = cluster.elapsed();
         let unavailable = self
-            .silent_since
+            .unavailable_since
             .map_or(self.unavailable, |since| self.unavailable.max(now.saturating_sub(since)));
         Outages {
-            silences: self.answers.finish(now),
+            services: self.tracker.finish(now),
             unavailable: (unavailable > EVERY).then_some(unavailable),
         }
     }

@@ -114,15 +114,15 @@ async fn read<C: LiveClient>(
 
 /// Returns the kind of error in a log line, if any: its redacted message with each number replaced by `#`.
 fn kind_of(line: &str) -> Option<String> {
-    let said = klog_error(line).or_else(|| {
+    let message = klog_error(line).or_else(|| {
         const WORDS: [&str; 6] =
             ["level=error", "level=fatal", "\"level\":\"error\"", "panic: ", " ERROR ", " FATAL "];
         WORDS.iter().find_map(|word| line.find(word)).map(|at| &line[at..])
     })?;
     // In a structured log line the first quoted string is the message, and the others are its arguments.
-    let said = said.split('"').nth(1).filter(|_| said.starts_with('"')).unwrap_or(said);
+    let message = message.split('"').nth(1).filter(|_| message.starts_with('"')).unwrap_or(message);
     let mut kind = String::new();
-    for character in redact::text(said).chars().take(CHARACTERS_MAX) {
+    for character in redact::text(message).chars().take(CHARACTERS_MAX) {
         match character {
             '0'..='9' if kind.ends_with('#') => {}
             '0'..='9' => kind.push('#'),
@@ -134,13 +134,13 @@ fn kind_of(line: &str) -> Option<String> {
 
 /// Returns the message of an error in klog's format: `E0131 09:30:00.000000   1234 file.go:56] message`.
 fn klog_error(line: &str) -> Option<&str> {
-    let (header, said) = line.split_once("] ")?;
+    let (header, message) = line.split_once("] ")?;
     let mut words = header.split_whitespace();
     let is_error = |word: &str| {
         let digits = word.strip_prefix(['E', 'F']);
         digits.is_some_and(|digits| digits.len() == 4 && digits.bytes().all(|byte| byte.is_ascii_digit()))
     };
-    words.any(is_error).then_some(said)
+    words.any(is_error).then_some(message)
 }
 
 #[cfg(test)]
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_are_told_from_other_lines_and_known_again() {
+    fn error_lines_are_recognized_and_grouped_by_message() {
         let one = "E1221 21:00:03.104211    1234 pod_workers.go:1324] \"Error syncing pod\" err=\"x\" pod=\"shop/a-1\"";
         let other = "Dec 21 21:07:10 n kubelet[7]: E1221 21:07:10.000001    7 pod_workers.go:1301] \"Error syncing pod\" err=\"y\"";
         assert_eq!(kind_of(one).as_deref(), Some("Error syncing pod"));

@@ -65,7 +65,7 @@ struct PlanStepFailure {
 /// What happened during one step and its soak time.
 struct StepObservation {
     /// The summary for the table of steps.
-    said: String,
+    summary: String,
     /// Whether the step itself succeeded.
     is_done: bool,
     findings: Vec<Finding>,
@@ -83,7 +83,7 @@ struct LiveUpgrade<'a, C> {
     /// The latest snapshot.
     now: View,
     /// The Services that already had outages before the upgrade.
-    silent: BTreeSet<ObjectRef>,
+    known_outages: BTreeSet<ObjectRef>,
     /// The outages of all steps so far.
     outages: Vec<ServiceOutage>,
     logs: KnownLogErrors,
@@ -107,19 +107,21 @@ pub async fn upgrade<C: LiveClient>(
     review: Review<'_>,
     progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, UpgradeError> {
-    let whole = plan;
+    let full_plan = plan;
     let is_rollback = matches!(direction, Direction::Back { .. });
     // The steps keep the numbers that they have in the plan, so that either direction can be resumed.
     let (plan, skipped, numbers): (&Plan, usize, Vec<usize>) = match direction {
-        Direction::Forward { from } => (whole, from - 1, (from..=whole.steps.len()).collect()),
-        Direction::Back { from } => (&whole.back(from), 0, (1..=from).rev().collect()),
+        Direction::Forward { from } => (full_plan, from - 1, (from..=full_plan.steps.len()).collect()),
+        Direction::Back { from } => (&full_plan.back(from), 0, (1..=from).rev().collect()),
     };
+
     let last = plan.steps.last().map_or(plan.from, |step| step.to);
-    let way = if is_rollback { "Rollback" } else { "Upgrade" };
-    let mut chapter = Chapter::new("upgrade", &format!("{way} of the live cluster"));
+    let noun = if is_rollback { "Rollback" } else { "Upgrade" };
+    let mut chapter = Chapter::new("upgrade", &format!("{noun} of the live cluster"));
+
     progress("reading the cluster before the first step");
     let start = cluster.snapshot().await?;
-    let lossy = whole.lossy_evictions(&start, direction);
+    let lossy = full_plan.lossy_evictions(&start, direction);
     chapter.findings.extend(lossy.iter().filter_map(|eviction| eviction.refused(plan)));
     if !chapter.findings.is_empty() {
         "nothing was changed: the plan forbids an eviction that a drain would need"
@@ -127,6 +129,7 @@ pub async fn upgrade<C: LiveClient>(
         chapter.judge();
         return Ok(UpgradeResult { chapter, stopped: numbers.first().copied() });
     }
+
     let user_rules = plan.parameters.rules();
     chapter.checks = rules::run_all(&start, None, &plan.parameters, &[rules::USER_RULES]);
     // A chapter whose only checks are skipped would count as skipped.
@@ -138,11 +141,14 @@ pub async fn upgrade<C: LiveClient>(
         chapter.judge();
         return Ok(UpgradeResult { chapter, stopped: numbers.first().copied() });
     }
+
+    // Services that have an outage even without an upgrade are not reported later.
     let mut monitor = AvailabilityMonitor::begin(&start);
     let before = monitor
         .during(cluster, smoke_tests::run_live(cluster, &plan.tests, plan.from.minor, user_rules))
         .await;
-    let silent = monitor.end(cluster).silences.iter().map(findings::service).collect();
+    let known_outages = monitor.end(cluster).services.iter().map(findings::service).collect();
+
     let logs = KnownLogErrors::begin(cluster, plan).await?;
     let now = start.clone();
     let reported = BTreeSet::new();
@@ -150,39 +156,46 @@ pub async fn upgrade<C: LiveClient>(
     let rules = RuleComparison::new(&plan.parameters, start.clone());
     let outages = Vec::new();
     let mut upgrade =
-        LiveUpgrade { cluster, plan, is_rollback, start, now, silent, outages, logs, rules, reported };
+        LiveUpgrade { cluster, plan, is_rollback, start, now, known_outages, outages, logs, rules, reported };
+
     let mut table = Table::new("Steps", ["step", "duration", "result"]);
     let mut stopped = None;
     for (number, step) in numbers.into_iter().zip(&plan.steps[skipped..]) {
         let name = format!("{number}. {}", step_name(step, false));
         progress(&name);
         let began = cluster.elapsed();
-        let StepObservation { said, is_done, findings, unread } = upgrade.run_step(step, number).await;
+        let StepObservation { summary, is_done, findings, unread } = upgrade.run_step(step, number).await;
+
         let mut reviewed = Chapter::new(&chapter.id, &chapter.title);
         reviewed.findings.clone_from(&findings);
         review(&mut reviewed, &upgrade.now);
         let failed =
             reviewed.findings.iter().any(|finding| finding.counts() && finding.outcome == Outcome::Fail);
+
         // The findings about outages cover all steps so far.
         chapter.findings.retain(|finding| finding.code != Code::UPGRADE_SERVICE_SILENT);
         chapter.findings.extend(findings);
-        chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
-        table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), said]);
+        chapter.errors.extend(unread.iter().map(|error| format!("{name}: {error}")));
+        table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), summary]);
+
+        // A rollback continues despite findings, and stops only if a step itself fails.
         if !is_done || !is_rollback && (failed || !unread.is_empty()) {
             stopped = Some(number);
             break;
         }
     }
     chapter.tables.push(table);
+
     // Smoke tests are pointless if the cluster cannot be read.
     if chapter.errors.is_empty() {
         progress("running smoke tests");
         let after = smoke_tests::run_live(cluster, &plan.tests, last.minor, user_rules).await;
         smoke_tests::report_results(&mut chapter, &plan.tests, &[], &before, &after);
     }
+
     chapter.judge();
     chapter.headline = match (stopped, format::findings(&chapter)) {
-        (Some(step), _) => format!("stopped at step {step} of {}", whole.steps.len()),
+        (Some(step), _) => format!("stopped at step {step} of {}", full_plan.steps.len()),
         (None, Some(found)) => format!("all steps completed, with {found}"),
         (None, None) if chapter.errors.is_empty() => "all steps completed without problems".to_owned(),
         (None, None) => "all steps completed, but some results could not be checked".to_owned(),
@@ -199,19 +212,21 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         let of_drains = RefCell::new(Vec::new());
         let work = async {
             let failures = apply_step(cluster, plan, step, &of_drains).await;
-            let amid = self.logs.read(cluster, plan, step).await;
+            let during_step = self.logs.read(cluster, plan, step).await;
             cluster.sleep(plan.soak).await;
-            (failures, amid)
+            (failures, during_step)
         };
-        let (failures, amid) = monitor.during(cluster, work).await;
-        let seen = monitor.end(cluster);
+        let (failures, during_step) = monitor.during(cluster, work).await;
+        let observed = monitor.end(cluster);
+
         let mut unread = Vec::new();
         // Report the step even if the API server no longer responds.
         let after = retry(cluster, async || Ok(cluster.snapshot().await?)).await;
-        let after = after.unwrap_or_else(|why| {
-            unread.push(why.to_string());
+        let after = after.unwrap_or_else(|error| {
+            unread.push(error.to_string());
             self.now.clone()
         });
+
         let mut found = of_drains.into_inner();
         let is_done = failures.is_empty();
         let mut blocked = BlockedDrains::default();
@@ -224,17 +239,20 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
             }
         }
         found.extend(blocked.findings());
+
         let nodes: &[String] = if let ClusterPart::Nodes(nodes) = &step.part { nodes } else { &[] };
         let restarted = findings::replaced(&self.now, &after, nodes, step.to);
-        let what = format::restarted(restarted.len());
+        let restarts = format::restarted(restarted.len());
         found.extend(restarted);
         if self.is_rollback {
             found.extend(inaccessible::findings(cluster, &self.now, &after, step.to).await);
         }
-        let mut silences = seen.silences;
-        silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
-        let longest = silences.iter().map(|silence| silence.lasted).max();
-        self.outages.extend(silences);
+
+        let mut outages = observed.services;
+        outages.retain(|outage| !self.known_outages.contains(&findings::service(outage)));
+        let longest = outages.iter().map(|outage| outage.lasted).max();
+        self.outages.extend(outages);
+
         // A problem from before the upgrade may have outlasted its grace period since.
         let [one, other] = &self.start;
         let aged = other.clone().at(after.now());
@@ -244,23 +262,26 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         self.rules.take_errors();
         found.extend(self.rules.caused(|| after.clone(), "upgrade", &format!("after step {number}")));
         unread.extend(self.rules.take_errors());
-        let logged = match amid {
-            Ok(amid) => self.logs.new_errors(cluster, plan, step, amid).await,
-            Err(why) => Err(why),
+
+        let logged = match during_step {
+            Ok(during_step) => self.logs.new_errors(cluster, plan, step, during_step).await,
+            Err(error) => Err(error),
         };
-        found.extend(logged.unwrap_or_else(|why| {
-            unread.push(why.to_string());
+        found.extend(logged.unwrap_or_else(|error| {
+            unread.push(error.to_string());
             None
         }));
+
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
         found.extend(findings::silent(findings::measured_downtimes(&self.outages, &after)));
         self.now = after;
-        let silence = longest.map(format::outage);
-        let unavailable = seen.unavailable.map(|unavailable| {
+
+        let outage = longest.map(format::outage);
+        let unavailable = observed.unavailable.map(|unavailable| {
             format!("the API server was unavailable for {}", duration::rounded_up(unavailable))
         });
-        let said: Vec<String> = [Some(what), silence, unavailable].into_iter().flatten().collect();
-        StepObservation { said: said.join("; "), is_done, findings: found, unread }
+        let summary: Vec<String> = [Some(restarts), outage, unavailable].into_iter().flatten().collect();
+        StepObservation { summary: summary.join("; "), is_done, findings: found, unread }
     }
 }
 
@@ -301,22 +322,22 @@ async fn apply_step<C: LiveClient>(
 
 async fn retry<T>(
     cluster: &impl Client,
-    ask: impl AsyncFn() -> Result<T, UpgradeError>,
+    attempt: impl AsyncFn() -> Result<T, UpgradeError>,
 ) -> Result<T, UpgradeError> {
-    retry_for(cluster, RETRY_TIMEOUT, ask).await
+    retry_for(cluster, RETRY_TIMEOUT, attempt).await
 }
 
 /// Retries after any error, until the timeout.
 async fn retry_for<T>(
     cluster: &impl Client,
-    patience: Duration,
-    ask: impl AsyncFn() -> Result<T, UpgradeError>,
+    timeout: Duration,
+    attempt: impl AsyncFn() -> Result<T, UpgradeError>,
 ) -> Result<T, UpgradeError> {
-    let end = cluster.elapsed() + patience;
+    let end = cluster.elapsed() + timeout;
     loop {
-        match ask().await {
+        match attempt().await {
             Err(_) if cluster.elapsed() < end => cluster.sleep(POLL).await,
-            answer => return answer,
+            result => return result,
         }
     }
 }

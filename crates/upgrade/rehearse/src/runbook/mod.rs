@@ -102,6 +102,7 @@ impl Writer<'_> {
         let mut values = self.values.with_versions(stage.from, to);
         let nodes: Vec<&Value> = stage.nodes.iter().chain(&stage.unplanned).copied().collect();
         let is_first_version = earlier.iter().all(|other| other.to == to);
+
         let (commands, procedure) = match stage.target {
             Target::ControlPlane => {
                 step.title = format!("Upgrade the control plane to {to}");
@@ -133,23 +134,26 @@ impl Writer<'_> {
                 (commands, Some(&commands.nodes))
             }
         };
-        let mut of_pools = Step::default();
+
+        let mut pool_step = Step::default();
         if stage.target == Target::ControlPlane {
-            self.hold_pools(&mut of_pools, stage, &values);
+            self.hold_pools(&mut pool_step, stage, &values);
         }
-        step.actions.append(&mut of_pools.actions);
+        step.actions.append(&mut pool_step.actions);
         if let Some(procedure) = procedure {
             values.fill(&mut step, procedure, &mut self.variables);
             self.sources.extend(commands.sources.iter().cloned());
         }
-        step.rollback.append(&mut of_pools.rollback);
+        step.rollback.append(&mut pool_step.rollback);
         values.fill(&mut step, &COMMANDS.every_step, &mut self.variables);
+
         if let Some(emulated) = stage.plan_steps.iter().find_map(|step| step.emulate) {
             step.warnings.push(format!(
                 "The rehearsal assumed that the new API servers run with --emulated-version={emulated}. These commands do not set that \
                  flag; configure it first, if your platform allows it."
             ));
         }
+
         add_forecast(&mut step, stage);
         self.add_node_risks(&mut step, stage, &nodes, is_first_version);
         step
@@ -170,6 +174,7 @@ impl Writer<'_> {
     fn add_node_risks(&self, step: &mut Step, stage: &Stage<'_>, nodes: &[&Value], names_pods: bool) {
         let Cluster { view, platforms, .. } = self.cluster;
         let Some(platform) = nodes.first().and_then(|node| platforms.of(node.name())) else { return };
+
         if platform.facts.nodes == NodeUpgrade::PerPod {
             step.warnings.push("The restarts were not simulated.".to_owned());
         } else if !stage.unplanned.is_empty() {
@@ -180,6 +185,7 @@ impl Writer<'_> {
                 named(&names)
             ));
         }
+
         if stage.forecasts.iter().any(|forecast| forecast.is_blocked) {
             let is_here = |object: &ObjectRef| {
                 object.kind == "Node" && nodes.iter().any(|node| node.name() == object.name)
@@ -203,10 +209,12 @@ impl Writer<'_> {
                 ));
             }
         }
+
         if matches!(platform.facts.nodes, NodeUpgrade::Replaced | NodeUpgrade::Reimaged) {
             step.irreversible
                 .push("The disks of the nodes are deleted, with all local and hostPath data.".to_owned());
         }
+
         let pods = nodes.iter().filter(|_| names_pods).flat_map(|node| view.pods_on_node(node.name()));
         let lossy = pods.filter(|pod| LossyEviction::of(pod).is_some() && !is_per_node_pod(pod));
         let (unmanaged, with_data): (Vec<&Value>, Vec<&Value>) =

@@ -34,6 +34,7 @@ impl Runner<'_> {
     pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[ServiceOutage]) -> StepForecast {
         let before = done.began_on.state.view();
         let after = done.ended_on.state.view();
+
         let mut nodes = &[][..];
         let mut node_time = DurationRange::default();
         let duration = if let ClusterPart::Nodes(wave) = &done.step.part {
@@ -57,12 +58,14 @@ impl Runner<'_> {
                 _ => restarts + DurationRange { shortest: Duration::ZERO, longest: OVERHEAD },
             }
         };
+
         let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> = BTreeMap::new();
         for outage in outages {
             let selector = before.get("services", &outage.namespace, &outage.service);
             let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));
             let pods = before.pods_matching(&outage.namespace, &selector);
             let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
+
             let mut duration = DurationRange::exactly(outage.lasted.max(Duration::from_secs(1)))
                 + extra.fold(DurationRange::default(), DurationRange::later);
             let mut now =
@@ -72,12 +75,14 @@ impl Runner<'_> {
             if recovers && now.all(|pod| nodes.iter().any(|node| node == pod.node_name())) {
                 duration = duration + node_time;
             }
+
             let downtime = ServiceDowntime { service: service(outage), duration, recovers };
             downtimes
                 .entry(service(outage))
                 .and_modify(|known| known.duration = known.duration.later(duration))
                 .or_insert(downtime);
         }
+
         let is_blocked =
             nodes.iter().any(|node| drain_of(&done.run, node).is_some_and(|drain| drain.failure.is_some()));
         StepForecast {

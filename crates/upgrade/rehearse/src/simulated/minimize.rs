@@ -18,7 +18,7 @@ impl Runner<'_> {
     /// Returns the objects that are needed to reproduce a crash. Empty if it does not recur within
     /// [`LENGTH`].
     pub(crate) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
-        let why = exit_reason(failure);
+        let reason = exit_reason(failure);
         let objects = copy.state.objects().filter(|object| !ALWAYS.contains(&object.kind()));
         let objects: Vec<ObjectRef> = objects.map(ObjectRef::of).collect();
         let fails = |needed: &[ObjectRef], others: &[ObjectRef]| {
@@ -26,7 +26,7 @@ impl Runner<'_> {
             let state =
                 copy.state.only(|of| ALWAYS.contains(&of.kind()) || kept.contains(&ObjectRef::of(of)));
             let run = self.start(&ClusterCopy { state, ..*copy }).run(&value!([]), &value!([]), LENGTH);
-            run.is_ok_and(|run| failures(&run).any(|other| exit_reason(other) == why))
+            run.is_ok_and(|run| failures(&run).any(|other| exit_reason(other) == reason))
         };
         let mut needed = Vec::new();
         // If it crashes with the first `enough` objects and not with fewer, the last of them is needed.
@@ -37,8 +37,8 @@ impl Runner<'_> {
             }
             let mut too_few = 0;
             while enough - too_few > 1 {
-                let half = too_few.midpoint(enough);
-                if fails(&needed, &objects[..half]) { enough = half } else { too_few = half }
+                let middle = too_few.midpoint(enough);
+                if fails(&needed, &objects[..middle]) { enough = middle } else { too_few = middle }
             }
             enough -= 1;
             needed.push(objects[enough].clone());

@@ -110,11 +110,13 @@ impl<'a> MinorUpgrade<'a> {
                 let old = self.copy.apis.minor;
                 let (next, unread) = self.copy.served_by(step.to, self.copy.components);
                 self.findings.extend(findings::lost(&unread));
+
                 // During the rolling replacement, both versions serve requests.
                 began_on = next.clone();
                 if old != step.to.minor {
                     began_on.state = began_on.state.amid(&[step.to.minor, old], next.components.minor);
                 }
+
                 *simulation = self.runner.start(&began_on);
                 let run = simulation.soak(&step.faults)?;
                 *simulation = self.runner.start(&ClusterCopy { state: next.state.after(&run), ..next });
@@ -128,7 +130,7 @@ impl<'a> MinorUpgrade<'a> {
             }
             ClusterPart::AddOns => {
                 let (run, failed) = simulation.run_steps(&step.steps, &step.faults)?;
-                self.findings.extend(failed.iter().map(|why| findings::step_failed(step, None, why)));
+                self.findings.extend(failed.iter().map(|error| findings::step_failed(step, None, error)));
                 self.addons.push(step.clone());
                 run
             }
@@ -139,6 +141,7 @@ impl<'a> MinorUpgrade<'a> {
                 run
             }
         };
+
         self.copy = simulation.copy();
         Ok(SimulatedStep { step, name, run, began_on, ended_on: self.copy.clone() })
     }
@@ -162,9 +165,9 @@ impl<'a> MinorUpgrade<'a> {
             }
             _ => self.judge_control_plane(done, baseline),
         };
-        let silences = baseline.new_silences(&run.silences);
-        let longest = silences.iter().map(|silence| silence.lasted).max();
-        self.forecasts.push(self.runner.estimate(done, &silences));
+        let outages = baseline.new_outages(&run.silences);
+        let longest = outages.iter().map(|outage| outage.lasted).max();
+        self.forecasts.push(self.runner.estimate(done, &outages));
         match longest {
             Some(longest) => format!("{seen}; {}", format::outage(longest)),
             None => seen,
@@ -201,11 +204,11 @@ impl<'a> MinorUpgrade<'a> {
         }
         let silent =
             findings::silent(forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total));
-        let why = after_blocked_drain(&self.runner.platforms.main().facts);
+        let consequence = after_blocked_drain(&self.runner.platforms.main().facts);
         let findings = self
             .findings
             .into_iter()
-            .chain(self.blocked.findings().map(|finding| finding.because(&why)))
+            .chain(self.blocked.findings().map(|finding| finding.because(&consequence)))
             .chain(silent)
             .chain(new);
         (findings.collect(), self.forecasts)

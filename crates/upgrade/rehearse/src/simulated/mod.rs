@@ -97,18 +97,20 @@ pub fn rehearse_copy(
 ) -> Result<RehearsalResult, PlanError> {
     let copy = match simulation::start_workloads(imported.clone(), seeds.start) {
         Ok(copy) => copy,
-        Err(why) => {
+        Err(error) => {
             let mut chapter = Chapter::new("rehearse", "Upgrade");
-            chapter.errors.push(why.to_string());
+            chapter.errors.push(error.to_string());
             chapter.judge();
             return Ok(RehearsalResult { chapters: vec![chapter], forecast: Forecast::default() });
         }
     };
     plan.check(&copy.view())?;
+
     let releases = plan.steps.iter().filter(|step| step.part == ClusterPart::Controllers).map(|step| step.to);
     let releases: BTreeSet<Release> = releases.chain([plan.from]).collect();
     let managers: BTreeMap<Release, RealControllerManager> =
         releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect();
+
     let waves = plan.steps.iter().filter_map(|step| match &step.part {
         ClusterPart::Nodes(nodes) => Some(nodes.as_slice()),
         _ => None,
@@ -122,18 +124,21 @@ pub fn rehearse_copy(
         }
         Some((platform.facts.pool_of(node).to_owned(), labels))
     };
+
     let times = &WorkloadTimes::of_cluster(view);
     let copy = copy
         .with_surge_nodes(&waves.collect::<Vec<_>>(), surge_pool)
         .with_start_times(times.shortest_starts());
     let (state, _) = copy.at(plan.from.minor);
     let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
+
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::SETTLE + times.slowest_start();
     let progress = &ProgressCounter::new(
         progress,
         seeds.len() * upgrade::parts(plan, platforms.main().facts.restores_etcd),
     );
+
     let runs = scenario::for_each(&seeds, |seed| {
         let runner = Runner {
             plan,
@@ -147,10 +152,12 @@ pub fn rehearse_copy(
         };
         Rehearsal::new(view, runner, progress).run(copy.clone())
     });
+
     let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
     let mut chapters = merge(chapters);
     let forecast = forecasts.into_iter().reduce(Forecast::merge).unwrap_or_default();
     add_forecast(&mut chapters, plan, &forecast);
+
     if let Some(first) = chapters.first_mut() {
         simulation::describe_stand_ins(first, &copy.state);
         first.gaps.extend(left_out(imported));
@@ -160,6 +167,7 @@ pub fn rehearse_copy(
             first.headline = upgrade::upgrade_headline(first);
         }
     }
+
     Ok(RehearsalResult { chapters, forecast })
 }
 
@@ -219,11 +227,13 @@ fn add_forecast(chapters: &mut [Chapter], plan: &Plan, forecast: &Forecast) {
 fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
     let count = rehearsals.len();
     let mut merged: Vec<Chapter> = Vec::new();
-    let mut often: BTreeMap<String, usize> = BTreeMap::new();
+    let mut occurrences: BTreeMap<String, usize> = BTreeMap::new();
+
     for chapter in rehearsals.into_iter().flatten() {
         for finding in &chapter.findings {
-            *often.entry(finding.identity.clone()).or_default() += 1;
+            *occurrences.entry(finding.identity.clone()).or_default() += 1;
         }
+
         let Some(known) = merged.iter_mut().find(|known| known.id == chapter.id) else {
             merged.push(chapter);
             continue;
@@ -239,26 +249,30 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
         known.errors.sort_unstable();
         known.errors.dedup();
     }
+
     if count < 2 {
         return merged;
     }
+
     for chapter in &mut merged {
         for finding in &mut chapter.findings {
-            let seen = format!("{} of {count} rehearsals", often[&finding.identity]);
+            let seen = format!("{} of {count} rehearsals", occurrences[&finding.identity]);
             finding.evidence.push(Evidence::new("seeds", seen));
         }
         chapter
             .prose
             .push(format!("The upgrade was rehearsed {count} times, each time with a different seed."));
+
         chapter.judge();
         chapter.headline = match format::findings(chapter) {
             _ if !chapter.errors.is_empty() => "some rehearsals could not be completed".to_owned(),
             None => chapter.skipped.as_ref().map_or_else(
                 || format!("no problems found in {count} rehearsals"),
-                |why| format!("not verified: {why}"),
+                |reason| format!("not verified: {reason}"),
             ),
             Some(found) => format!("found {found} in {count} rehearsals"),
         };
     }
+
     merged
 }

@@ -51,36 +51,41 @@ impl Runner<'_> {
     /// Rolls back a step and all earlier ones, monitors the cluster, and upgrades it again.
     pub(crate) fn roll_back(&self, point: &RollbackPoint) -> Result<RollbackResult, SimulationError> {
         let RollbackPoint { step, copy, waves, addons, to } = point;
-        let mut present = self.start(copy);
+        let mut simulation = self.start(copy);
         let mut drained = Duration::ZERO;
         let mut is_blocked = false;
-        for (at, (nodes, there)) in waves.iter().enumerate() {
+        for (at, (nodes, upgrade_time)) in waves.iter().enumerate() {
             // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.
             if at == 0 {
-                let run = present.drain(nodes, &value!([]))?;
+                let run = simulation.drain(nodes, &value!([]))?;
                 is_blocked =
                     nodes.iter().filter_map(|node| drain_of(&run, node)).any(|drain| drain.failure.is_some());
                 drained += took(&run);
             } else {
-                drained += *there;
+                drained += *upgrade_time;
             }
-            present.set_kubelets(*to, nodes);
+            simulation.set_kubelets(*to, nodes);
         }
+
         let mut findings = Vec::new();
         // Add-ons are rolled back while the new API servers still serve all their fields.
         for addon in addons.iter().rev().filter(|addon| !addon.back.is_empty()) {
-            let (_, failed) = present.run_steps(&addon.back, &value!([]))?;
-            findings.extend(failed.iter().map(|why| undo_failed(addon, step, why)));
+            let (_, failed) = simulation.run_steps(&addon.back, &value!([]))?;
+            findings.extend(failed.iter().map(|error| undo_failed(addon, step, error)));
         }
-        let (old, unread) = present.copy().served_by(*to, *to);
+
+        let (old, unread) = simulation.copy().served_by(*to, *to);
         findings.extend(rollback_losses(&unread, step));
-        present = self.start_after_rollback(&old, Some(copy.components));
-        let back = present.soak(&value!([]))?;
-        let ended_on = present.copy();
+        simulation = self.start_after_rollback(&old, Some(copy.components));
+        let back = simulation.soak(&value!([]))?;
+        let ended_on = simulation.copy();
+
+        // Upgrade again, to see which pods a second attempt would restart.
         let (again, _) = ended_on.served_by(copy.apis, copy.components);
         let steps: Value = addons.iter().flat_map(|addon| addon.steps.items()).cloned().collect();
-        present = self.start(&again);
-        let (forward, _) = present.run_steps(&steps, &value!([]))?;
+        simulation = self.start(&again);
+        let (forward, _) = simulation.run_steps(&steps, &value!([]))?;
+
         Ok(RollbackResult {
             step: step.clone(),
             drained: (!waves.is_empty()).then_some(drained),

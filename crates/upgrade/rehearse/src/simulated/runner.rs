@@ -182,7 +182,7 @@ impl Simulation<'_> {
         let steps: Value = steps.cloned().collect();
         let run = self.run(&steps, faults, self.runner.plan.soak)?;
         let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
-            (Some(why), _) => Some(why.clone()),
+            (Some(reason), _) => Some(reason.clone()),
             (None, None) => Some(format!(
                 "step \"{}\" did not finish within {}",
                 step.name,

@@ -58,10 +58,12 @@ impl<'a> Rehearsal<'a> {
     pub(crate) fn run(mut self, mut copy: ClusterCopy) -> (Vec<Chapter>, Forecast) {
         let mut chapters = Vec::new();
         let mut forecast = Forecast { steps: Vec::new(), assumptions: self.runner.assumptions() };
+
         for steps in by_minor(self.runner.plan) {
             let from = copy.apis;
             let to = steps.iter().map(|step| step.to).max().unwrap_or(copy.apis);
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
+
             let title = match from.minor == to.minor {
                 true if is_idle => format!("Kubernetes {from} without an upgrade"),
                 true => format!("Upgrade from {from} to {to}"),
@@ -70,6 +72,7 @@ impl<'a> Rehearsal<'a> {
             let mut forward = Chapter::new(&format!("rehearse-{}", to.minor), &title);
             let title = format!("Rollback from {} to {}", to.minor, from.minor);
             let mut back = Chapter::new(&format!("back-from-{}", to.minor), &title);
+
             if !is_idle {
                 self.preflight(&mut forward, &copy, to);
             }
@@ -84,19 +87,22 @@ impl<'a> Rehearsal<'a> {
             if !is_idle && !steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
                 forward.checks.push(skipped_drain(self.view));
             }
-            let went = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
+
+            let upgraded = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
             lossy::predict(&mut forward, self.view, steps);
             let has_losses =
                 forward.all_findings().iter().any(|finding| LOSSES.iter().any(|code| finding.code == *code));
             let is_drain_blocked = forward.findings.iter().any(|finding| {
                 finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.outcome == Outcome::Fail
             });
+
             for chapter in [&mut forward, &mut back] {
                 chapter.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
             }
-            if let Err(why) = &went {
-                forward.errors.push(why.to_string());
+            if let Err(error) = &upgraded {
+                forward.errors.push(error.to_string());
             }
+
             forward.judge();
             forward.headline = if is_idle && forward.outcome == Outcome::Pass {
                 "the version does not change, and no problems were found".to_owned()
@@ -108,34 +114,44 @@ impl<'a> Rehearsal<'a> {
                 upgrade_headline(&forward)
             };
             chapters.push(forward);
-            let Ok((after, estimates)) = went else { break };
+
+            let Ok((after, estimates)) = upgraded else { break };
             copy = after;
             forecast.steps.extend(estimates);
+
             if !back.tables.is_empty() {
                 back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
-                let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
-                back.prose.extend(offered.filter(|text| !text.is_empty()));
-                if is_drain_blocked {
-                    block_rollback(&mut back);
-                }
-                back.judge();
-                back.headline = rollback_headline(&back, &self.runner.platforms.main().facts, has_losses);
-                if !self.runner.platforms.main().facts.rolls_back_control_plane {
-                    let reason = "the platform does not offer it";
-                    back.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of the control plane", reason));
-                    back.skipped
-                        .get_or_insert_with(|| "the platform cannot roll back its control plane".to_owned());
-                    back.judge();
-                }
+                self.conclude_rollback(&mut back, is_drain_blocked, has_losses);
                 chapters.push(back);
             }
         }
+
         // An upgrade over several versions would repeat the same notes in every chapter.
-        let mut said = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         for chapter in &mut chapters {
-            chapter.prose.retain(|paragraph| said.insert(paragraph.clone()));
+            chapter.prose.retain(|paragraph| seen.insert(paragraph.clone()));
         }
+
         (chapters, forecast)
+    }
+
+    /// Adds what the platforms offer to the chapter of a rollback, and sets its outcome and headline.
+    fn conclude_rollback(&self, back: &mut Chapter, is_drain_blocked: bool, has_losses: bool) {
+        let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
+        back.prose.extend(offered.filter(|text| !text.is_empty()));
+        if is_drain_blocked {
+            block_rollback(back);
+        }
+
+        back.judge();
+        back.headline = rollback_headline(back, &self.runner.platforms.main().facts, has_losses);
+
+        if !self.runner.platforms.main().facts.rolls_back_control_plane {
+            let reason = "the platform does not offer it";
+            back.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of the control plane", reason));
+            back.skipped.get_or_insert_with(|| "the platform cannot roll back its control plane".to_owned());
+            back.judge();
+        }
     }
 
     /// Simulates the steps of one minor version, and returns the resulting copy and the estimates of the steps.
@@ -150,6 +166,7 @@ impl<'a> Rehearsal<'a> {
         let begin = || MinorUpgrade::begin(&self.runner, copy);
         let (mut minor, mut simulation) =
             self.progress.count(&format!("starting a simulated copy on {from}"), begin)?;
+
         let mut done = Vec::new();
         let mut rollback_points = Vec::new();
         for (step, is_rolled_back) in steps.iter().zip(rolled_back(from, steps)) {
@@ -162,51 +179,53 @@ impl<'a> Rehearsal<'a> {
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
+
         let tests = &self.runner.plan.tests;
         let tests_after =
             self.progress.count("running smoke tests", || smoke_tests::run_simulated(simulation, tests));
+
+        // The control run has no upgrade. What goes wrong in it too is not reported.
         let SideRuns { control, rollbacks, restore } = self.side_runs(&minor, &rollback_points);
         let control = control?;
         let unchanged = [&minor.before, &control.copy].into_iter().map(|copy| copy.state.view());
         let mut comparison = RuleComparison::new(&self.runner.plan.parameters, unchanged);
+
         let states =
             done.iter().map(|done| (format!("after upgrade step \"{}\"", done.name), &done.ended_on));
         user_rules::report(forward, &mut comparison, "upgrade", states);
+
         let mut table = Table::new("Steps", ["step", "duration", "result"]);
         for done in done {
-            let seen = minor.judge(&done, &control.baseline);
+            let summary = minor.judge(&done, &control.baseline);
             let is_drain = matches!(done.step.part, ClusterPart::Nodes(_));
             let time = if is_drain { took(&done.run) } else { self.runner.plan.soak };
-            table.row([done.name, duration::rounded_up(time), seen]);
+            table.row([done.name, duration::rounded_up(time), summary]);
         }
         forward.tables.push(table);
         forward.prose.extend(self.controller_notes(from, steps));
+
         if !minor.waves.is_empty() {
-            let drained: Duration = minor.waves.iter().map(|(_, took)| *took).sum();
-            let minutes = (drained.as_secs_f64() / 6.0).round() / 10.0;
-            let what = "total time spent on drains";
-            forward.figures.push(Figure::new(what, minutes, "min"));
-            forward.findings.extend(findings::last_replicas(self.view));
-            if self.view.readable("poddisruptionbudgets.policy").is_err() {
-                let note = "The input does not list all PodDisruptionBudgets; one that is missing may block a drain.";
-                forward.prose.push(note.to_owned());
-            }
+            self.report_drains(forward, minor.waves.iter().map(|(_, took)| *took).sum());
         }
-        let mut returns = rollbacks?;
-        if returns.iter().any(|result| result.is_blocked) {
+
+        let mut rollback_results = rollbacks?;
+        if rollback_results.iter().any(|result| result.is_blocked) {
             block_rollback(back);
         }
-        for (result, point) in returns.iter_mut().zip(&rollback_points) {
+        for (result, point) in rollback_results.iter_mut().zip(&rollback_points) {
             result.restarted.retain(|of| control.baseline.is_new(UNDISTURBED, of));
             back.findings.extend(
                 result.restarted.iter().map(|of| findings::restarted_by_rollback(of, point.copy.apis)),
             );
         }
-        let states =
-            returns.iter().map(|of| (format!("after a rollback from step \"{}\"", of.step), &of.ended_on));
+
+        let states = rollback_results
+            .iter()
+            .map(|of| (format!("after a rollback from step \"{}\"", of.step), &of.ended_on));
         user_rules::report(back, &mut comparison, "rollback", states);
-        if let Some((restored, silences)) = restore.transpose()? {
-            report_restore(back, &minor, &control, &restored, &silences);
+
+        if let Some((restored, outages)) = restore.transpose()? {
+            report_restore(back, &minor, &control, &restored, &outages);
             user_rules::report(
                 back,
                 &mut comparison,
@@ -214,14 +233,17 @@ impl<'a> Rehearsal<'a> {
                 [("after an etcd restore".to_owned(), &restored)],
             );
         }
-        if !returns.is_empty() {
-            back.tables.push(rollback_table(&returns));
-            back.findings.extend(returns.into_iter().flat_map(|of| of.findings));
+
+        if !rollback_results.is_empty() {
+            back.tables.push(rollback_table(&rollback_results));
+            back.findings.extend(rollback_results.into_iter().flat_map(|of| of.findings));
         }
+
         let after = minor.copy.clone();
         forward.errors.append(&mut minor.errors);
         let (findings, estimates) = minor.finish(&control);
         forward.findings.extend(findings);
+
         smoke_tests::report_results(
             forward,
             tests,
@@ -230,6 +252,20 @@ impl<'a> Rehearsal<'a> {
             &tests_after?,
         );
         Ok((after, estimates))
+    }
+
+    /// Reports the total time of the drains, and the risks that any drain has.
+    fn report_drains(&self, forward: &mut Chapter, drained: Duration) {
+        let minutes = (drained.as_secs_f64() / 6.0).round() / 10.0;
+        let what = "total time spent on drains";
+        forward.figures.push(Figure::new(what, minutes, "min"));
+
+        forward.findings.extend(findings::last_replicas(self.view));
+        if self.view.readable("poddisruptionbudgets.policy").is_err() {
+            let note =
+                "The input does not list all PodDisruptionBudgets; one that is missing may block a drain.";
+            forward.prose.push(note.to_owned());
+        }
     }
 
     /// Runs the control run, the rollbacks and the etcd restore.
@@ -335,14 +371,14 @@ fn report_restore(
     minor: &MinorUpgrade<'_>,
     control: &ControlRun,
     after: &ClusterCopy,
-    silences: &[ServiceOutage],
+    outages: &[ServiceOutage],
 ) {
-    let silences = control.baseline.new_silences(silences);
-    let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
+    let outages = control.baseline.new_outages(outages);
+    let longest = outages.iter().max_by_key(|outage| outage.lasted).map(|outage| {
         format!(
             "{} had no ready endpoints for {}",
-            findings::service(silence),
-            duration::rounded_up(silence.lasted)
+            findings::service(outage),
+            duration::rounded_up(outage.lasted)
         )
     });
     back.prose.push(format!(
@@ -361,12 +397,12 @@ fn report_restore(
 /// Returns the entry for drains that were not rehearsed, with the reason.
 pub fn skipped_drain(view: &View) -> CheckResult {
     let is_drainable = |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
-    let why = match view.list("nodes").filter(is_drainable).count() {
+    let reason = match view.list("nodes").filter(is_drainable).count() {
         _ if view.count("nodes") == 0 => "the input has no Nodes",
         0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods have no other node",
         _ => "the plan upgrades no node",
     };
-    simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(why)
+    simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(reason)
 }
 
 pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
@@ -415,7 +451,7 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
     };
     let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
     match drain.and_then(|check| check.skipped.as_ref()) {
-        Some(why) => format!("{result}; node upgrade not rehearsed: {why}"),
+        Some(reason) => format!("{result}; node upgrade not rehearsed: {reason}"),
         None => result,
     }
 }

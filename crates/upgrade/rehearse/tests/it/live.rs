@@ -136,10 +136,12 @@ fn upgrade_after(
     let steps =
         steps::read_plain_steps(&document.root(&steps), KubernetesVersion::V1_36, plan.parameters.rules())
             .expect("steps");
+
     let mut config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     config.nodes = ["n1", "n2", "n3"].iter().map(|name| NodeConfig::new(name, "v1.35.2")).collect();
     let epoch = Time::from_nanos(config.sim.epoch_unix_ns);
     let mut cluster = Cluster::new(config).expect("a cluster");
+
     let labels = value!({"app": "shop"});
     let objects = [
         (
@@ -164,12 +166,14 @@ fn upgrade_after(
         ),
     ];
     let create = steps::Action::Create(objects.to_vec());
+
     let result = Rc::new(RefCell::new(None));
     let commands = Rc::new(RefCell::new(Vec::new()));
     let plan = Rc::new(plan.clone());
     let world = cluster.world.clone();
     let at_end = result.clone();
     let done = commands.clone();
+
     cluster.user("team", move |ctx, client| {
         let plan = plan.clone();
         let world = world.clone();
@@ -187,6 +191,7 @@ fn upgrade_after(
             *at_end.borrow_mut() = Some(upgrade(&team, &plan, direction, &|_, _| {}, &|_| {}).await);
         }
     });
+
     let end = sim::Instant::START + Duration::from_secs(3600);
     assert_eq!(cluster.sim.run_until(end), sim::Outcome::TimeReached);
     let upgraded = result.take().expect("the upgrade ends").expect("the cluster can be looked at");
@@ -203,7 +208,7 @@ fn cordoned(view: &View) -> Vec<&str> {
 }
 
 #[test]
-fn a_plan_is_carried_out_step_by_step_and_back() {
+fn a_plan_is_applied_step_by_step_and_rolled_back() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     plan.check_live(1, "v1.35.2").expect("each step has a command");
     let (upgraded, commands, after) = upgrade_one(&plan, false, "", "");
@@ -252,7 +257,7 @@ fn add_ons_are_upgraded_by_steps_and_by_commands() {
 }
 
 #[test]
-fn it_stops_where_pods_go_that_nobody_changed() {
+fn the_upgrade_stops_when_unchanged_pods_restart() {
     let restarts = PLAN.replace(
         "{upgrade: apiServers, to: 1.36, run: replace}",
         "{upgrade: apiServers, to: 1.36, run: restart}",
@@ -265,7 +270,7 @@ fn it_stops_where_pods_go_that_nobody_changed() {
 }
 
 #[test]
-fn it_stops_where_a_node_cannot_be_emptied_and_opens_it_again() {
+fn a_blocked_drain_stops_the_upgrade_and_uncordons_the_node() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     let (upgraded, commands, after) = upgrade_one(&plan, true, "", "");
     assert!(codes(&upgraded.chapter).contains(&"UPGRADE_DRAIN_BLOCKED"), "{:?}", upgraded.chapter.findings);
@@ -276,7 +281,7 @@ fn it_stops_where_a_node_cannot_be_emptied_and_opens_it_again() {
 }
 
 #[test]
-fn a_command_that_fails_stops_it_and_new_errors_in_logs_are_told() {
+fn a_failed_command_stops_the_upgrade_and_new_log_errors_are_reported() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     let (upgraded, commands, after) = upgrade_one(&plan, false, "n1", "");
     assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (Some(2), vec!["UPGRADE_STEP_FAILED"]));
@@ -305,7 +310,7 @@ fn a_command_that_fails_stops_it_and_new_errors_in_logs_are_told() {
 }
 
 #[test]
-fn a_plan_for_a_real_cluster_says_how_each_part_is_upgraded() {
+fn a_live_plan_needs_a_command_for_each_part() {
     let without = PLAN.replace("nodes: [n1], run: replace", "nodes: [n1]");
     let plan = Plan::parse("plan.yaml", &without).expect("a plan");
     let refused =
@@ -356,7 +361,7 @@ fn lossy_evictions_are_reported_or_stop_the_run() {
 }
 
 #[test]
-fn what_was_there_before_the_upgrade_stays_and_does_not_stop_it() {
+fn preexisting_conditions_remain_and_do_not_stop_the_upgrade() {
     let steps = "
 - cordon: n2
 - patch: {kind: Node, name: n3, merge: {metadata: {annotations: {seaworthy.dev/cordoned-by: rehearse}}, spec: {unschedulable: true}}}

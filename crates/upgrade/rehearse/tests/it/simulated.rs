@@ -23,6 +23,7 @@ pub(crate) fn cluster() -> Vec<Value> {
             "securityContext": {}, "schedulerName": "default-scheduler",
         },
     });
+
     let mut objects = yaml::parse_all(
         "\
 apiVersion: v1
@@ -32,16 +33,18 @@ status: {phase: Active}
 ",
     )
     .unwrap();
+
     for name in ["n1", "n2"] {
-        let room = value!({"cpu": "4", "memory": "16Gi", "pods": "110"});
+        let resources = value!({"cpu": "4", "memory": "16Gi", "pods": "110"});
         objects.push(value!({
             "apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "uid": name},
             "status": {
-                "allocatable": &room, "capacity": &room, "conditions": [{"type": "Ready", "status": "True"}],
+                "allocatable": &resources, "capacity": &resources, "conditions": [{"type": "Ready", "status": "True"}],
                 "nodeInfo": {"kubeletVersion": "v1.33.1"},
             },
         }));
     }
+
     objects.push(value!({
         "apiVersion": "apps/v1", "kind": "StatefulSet",
         "metadata": {"name": "db", "namespace": "shop", "uid": "db", "generation": 1},
@@ -55,11 +58,12 @@ status: {phase: Active}
             "availableReplicas": 2, "currentRevision": "db-1", "updateRevision": "db-1", "collisionCount": 0,
         },
     }));
+
     let owner = value!([{
         "apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "db", "controller": true,
         "blockOwnerDeletion": true,
     }]);
-    let kept =
+    let revision_template =
         template.clone().with(&["$patch"], "replace").with(&["metadata", "creationTimestamp"], Value::Null);
     objects.push(value!({
         "apiVersion": "apps/v1", "kind": "ControllerRevision",
@@ -67,8 +71,9 @@ status: {phase: Active}
             "name": "db-1", "namespace": "shop", "uid": "db-1", "ownerReferences": &owner,
             "labels": {"app": "db", "controller.kubernetes.io/hash": "1"},
         },
-        "revision": 1, "data": {"spec": {"template": kept}},
+        "revision": 1, "data": {"spec": {"template": revision_template}},
     }));
+
     for (name, node) in [("db-0", "n1"), ("db-1", "n2")] {
         let condition = |kind: &str| value!({"type": kind, "status": "True"});
         let mut pod = value!({
@@ -91,11 +96,13 @@ status: {phase: Active}
                 }],
             },
         });
+
         pod.set(&["spec", "nodeName"], node);
         pod.set(&["spec", "hostname"], name);
         pod.set(&["spec", "subdomain"], "db");
         objects.push(pod);
     }
+
     objects
 }
 
@@ -118,7 +125,7 @@ pub(crate) fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome)
 }
 
 #[test]
-fn the_release_that_restarts_every_statefulset_is_told_from_the_next_one() {
+fn only_the_affected_patch_version_restarts_statefulsets() {
     let restarted = ("UPGRADE_RESTARTS_PODS".to_owned(), "StatefulSet shop/db".to_owned());
     let failures = |from, to| found(cluster(), from, to, Outcome::Fail);
     assert_eq!(failures("1.33", "1.34.0"), [restarted]);
@@ -157,7 +164,7 @@ impl controlplane::Program for CrashingManager {
 }
 
 #[test]
-fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
+fn a_component_that_crashes_on_stored_objects_is_reported_with_its_log() {
     let managers = |release: Release| {
         let is_next = release.to_string() == "1.36.1";
         is_next.then(|| RealControllerManager {
@@ -235,7 +242,7 @@ fn the_progress_counts_every_part_of_every_seed() {
 }
 
 #[test]
-fn a_budget_that_lets_nothing_go_holds_up_the_nodes() {
+fn a_pdb_that_allows_no_disruption_blocks_the_drain() {
     let mut objects = cluster();
     objects.push(value!({
         "apiVersion": "policy/v1", "kind": "PodDisruptionBudget",
@@ -258,7 +265,7 @@ fn a_budget_that_lets_nothing_go_holds_up_the_nodes() {
 }
 
 #[test]
-fn a_service_whose_only_pod_moves_does_not_answer() {
+fn evicting_the_only_pod_of_a_service_causes_an_outage() {
     let mut objects = cluster();
     let selector = |name: &str| value!({"statefulset.kubernetes.io/pod-name": name});
     for (name, selector) in [("one", selector("db-0")), ("both", value!({"app": "db"}))] {
@@ -280,7 +287,7 @@ fn a_service_whose_only_pod_moves_does_not_answer() {
 }
 
 #[test]
-fn an_upgrade_leads_forward_one_minor_at_a_time() {
+fn an_upgrade_advances_one_minor_version_at_a_time() {
     let titles = |from: &str, to: &str| -> Vec<String> {
         play(cluster(), from, to).unwrap().into_iter().map(|chapter| chapter.title).collect()
     };
@@ -304,7 +311,7 @@ fn follow(objects: Vec<Value>, steps: &str) -> Vec<Finding> {
 }
 
 #[test]
-fn what_only_the_new_release_knows_is_lost_on_the_way_back_unless_it_is_undone_before() {
+fn a_rollback_loses_new_fields_unless_they_are_undone_first() {
     let policy = "{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicy, metadata: {name: new}, spec: {\
         reinvocationPolicy: Never, mutations: [{patchType: JSONPatch, jsonPatch: {expression: '[]'}}], \
         matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], resources: [pods], operations: [CREATE]}]}}}";
@@ -332,7 +339,7 @@ fn what_only_the_new_release_knows_is_lost_on_the_way_back_unless_it_is_undone_b
 }
 
 #[test]
-fn a_step_of_an_add_on_that_fails_is_told() {
+fn a_failed_add_on_step_is_reported() {
     let scale = "{scale: {kind: Deployment, namespace: shop, name: nowhere, replicas: 2}}";
     let found = follow(cluster(), &format!("- {{upgrade: addOns, to: 1.35, steps: [{scale}]}}\n"));
     let [failed] = &found[..] else { panic!("{found:?}") };
@@ -341,7 +348,7 @@ fn a_step_of_an_add_on_that_fails_is_told() {
 }
 
 #[test]
-fn two_pods_of_one_name_break_a_rule() {
+fn two_pods_with_one_name_violate_an_invariant() {
     // The node of db-0 is partitioned, and a user forces the pod to be recreated elsewhere.
     let step = "- upgrade: addOns
   to: 1.35
@@ -359,7 +366,7 @@ fn two_pods_of_one_name_break_a_rule() {
 }
 
 #[test]
-fn the_apis_of_the_old_release_may_be_served_up_to_the_last_step() {
+fn the_old_apis_can_be_emulated_until_the_last_step() {
     let view = view(cluster());
     let plan = Plan::new(&view, Some("1.34"), "1.36").unwrap().emulating();
     assert_eq!(Plan::parse("plan.yaml", &plan.to_yaml()).as_ref(), Ok(&plan));
@@ -376,16 +383,16 @@ fn the_apis_of_the_old_release_may_be_served_up_to_the_last_step() {
     assert_eq!(steps, [of("1.34", "1.35"), of("1.35", "1.36")].concat());
     let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
     assert_eq!(chapters.iter().map(|chapter| chapter.all_findings().len()).sum::<usize>(), 0, "{chapters:?}");
-    let restored = chapters[1].prose.iter().find(|said| said.contains("etcd was restored"));
+    let restored = chapters[1].prose.iter().find(|paragraph| paragraph.contains("etcd was restored"));
     assert!(
-        restored.is_some_and(|said| said.contains("every Service kept its ready endpoints")),
+        restored.is_some_and(|paragraph| paragraph.contains("every Service kept its ready endpoints")),
         "{:?}",
         chapters[1].prose
     );
 }
 
 #[test]
-fn an_add_on_with_the_release_of_the_cluster_is_upgraded_with_it() {
+fn an_add_on_with_the_version_of_the_cluster_is_upgraded_with_it() {
     let mut objects = cluster();
     let daemons = |name: &str, image: &str| {
         let labels = value!({"app": name});
@@ -412,7 +419,7 @@ fn an_add_on_with_the_release_of_the_cluster_is_upgraded_with_it() {
 }
 
 #[test]
-fn what_went_wrong_with_some_seeds_is_told_with_how_often() {
+fn findings_count_the_seeds_that_produced_them() {
     let view = view(cluster());
     let mut plan = Plan::new(&view, Some("1.33"), "1.34.0").unwrap();
     plan.tests.clear();
@@ -464,7 +471,7 @@ fn a_plan_is_printed_edited_and_read_again() {
 }
 
 #[test]
-fn objects_that_the_next_release_cannot_read_are_told_from_those_in_a_version_that_goes() {
+fn unreadable_objects_are_distinguished_from_those_in_a_removed_api_version() {
     let mut objects = cluster();
     for (api_version, kind) in [
         ("storage.k8s.io/v1beta1", "VolumeAttributesClass"),
@@ -480,7 +487,7 @@ fn objects_that_the_next_release_cannot_read_are_told_from_those_in_a_version_th
 }
 
 #[test]
-fn a_fault_that_never_mattered_is_said() {
+fn a_fault_without_effect_is_reported() {
     let view = view(cluster());
     let mut plan = Plan::new(&view, Some("1.35"), "1.36").unwrap();
     plan.tests.clear();
