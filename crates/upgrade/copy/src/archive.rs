@@ -64,6 +64,7 @@ fn pack_archive<'a>(
 ) -> io::Result<(Vec<u8>, usize, ResourceList)> {
     let mut count = 0;
     let mut listed = ResourceList::new();
+
     let time = record.taken().map_or(0, |taken| taken.as_nanos() / 1_000_000_000);
     let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let mut add = |path: &str, text: &str| {
@@ -73,11 +74,13 @@ fn pack_archive<'a>(
         header.set_mtime(u64::try_from(time).unwrap_or_default());
         archive.append_data(&mut header, path, text.as_bytes())
     };
+
     // The record comes first, so that it can be read without decompressing the rest.
     add(RECORD_PATH, &serde_json::to_string(record)?)?;
     add("metadata/version", &format!("{FORMAT}\n"))?;
+
     for (resource, object) in objects {
-        let place = match object.namespace() {
+        let scope = match object.namespace() {
             "" => "cluster".to_owned(),
             namespace => format!("namespaces/{namespace}"),
         };
@@ -86,16 +89,20 @@ fn pack_archive<'a>(
         let version = api_version.rsplit('/').next().unwrap_or_default();
         let mut text = json::to_string(object);
         count += 1;
+
         if WITHHELD.contains(&resource.to_string().as_str()) {
             add(&format!("withheld/{resource}/{name}.json"), &text)?;
             let Some(placeholder) = placeholder(object) else { continue };
             text = json::to_string(&placeholder);
         }
-        add(&format!("resources/{resource}/{place}/{name}.json"), &text)?;
-        add(&format!("resources/{resource}/{version}-preferredversion/{place}/{name}.json"), &text)?;
+
+        // Velero's layout has each object twice: with and without its API version.
+        add(&format!("resources/{resource}/{scope}/{name}.json"), &text)?;
+        add(&format!("resources/{resource}/{version}-preferredversion/{scope}/{name}.json"), &text)?;
         let kind = format!("{api_version}/{}", object.kind());
         listed.entry(kind).or_default().push(object.full_name());
     }
+
     Ok((archive.into_inner()?.finish()?, count, listed))
 }
 

@@ -143,17 +143,17 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
             continue;
         }
         let title = differences([(one.0, &here), (other.0, &there)]);
-        let why = format!("a rehearsal on {} does not test {}", other.0, aspect.not_covered);
+        let consequence = format!("a rehearsal on {} does not test {}", other.0, aspect.not_covered);
         let object = ObjectRef::new("", aspect.name, "", "");
         let finding = Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title);
-        chapter.findings.push(finding.shown_as(aspect.label()).because(why));
+        chapter.findings.push(finding.shown_as(aspect.label()).because(consequence));
         differing.push(aspect.label());
     }
     chapter.tables.push(sizes([one, other]));
-    let told =
+    let sentence =
         |what: &str, names: &[&str]| (!names.is_empty()).then(|| format!("{what} {}.", names.join(", ")));
-    chapter.prose.extend(told("Identical:", &alike));
-    chapter.prose.extend(told("Not compared, because one side lacks the data:", &unknown));
+    chapter.prose.extend(sentence("Identical:", &alike));
+    chapter.prose.extend(sentence("Not compared, because one side lacks the data:", &unknown));
     chapter.judge();
     chapter.headline = match chapter.findings.len() {
         0 if unknown.is_empty() => "the clusters match in everything that affects a rehearsal".to_owned(),
@@ -261,9 +261,10 @@ fn served(of: &Loaded) -> Option<Inventory> {
 
 /// Returns the distinct values of a `nodeInfo` field. The number of nodes with each value is ignored.
 fn nodes(of: &Loaded, field: &str) -> Option<Inventory> {
-    let said = of.view.list("nodes").map(|node| node["status"]["nodeInfo"][field].str().to_owned());
-    let said: Inventory = said.filter(|said| !said.is_empty()).map(|said| (said, String::new())).collect();
-    (!said.is_empty()).then_some(said)
+    let values = of.view.list("nodes").map(|node| node["status"]["nodeInfo"][field].str().to_owned());
+    let values: Inventory =
+        values.filter(|values| !values.is_empty()).map(|values| (values, String::new())).collect();
+    (!values.is_empty()).then_some(values)
 }
 
 /// Returns each kubelet setting with its distinct values.
@@ -281,12 +282,12 @@ fn settings(of: &Loaded) -> Option<Inventory> {
 }
 
 /// Returns a text for each object of the resources, or `None` if one of them could not be read.
-fn each(of: &Loaded, resources: &[&str], said: fn(&Value) -> String) -> Option<Inventory> {
+fn each(of: &Loaded, resources: &[&str], describe: fn(&Value) -> String) -> Option<Inventory> {
     if resources.iter().any(|resource| of.view.readable(*resource).is_err()) {
         return None;
     }
     let objects = resources.iter().flat_map(|resource| of.view.list(*resource));
-    Some(objects.map(|object| (object.full_name(), said(object))).collect())
+    Some(objects.map(|object| (object.full_name(), describe(object))).collect())
 }
 
 /// Formats a value as JSON without `caBundle` fields, which differ in every cluster.

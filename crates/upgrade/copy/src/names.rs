@@ -42,7 +42,7 @@ impl NameMap {
         fields.finish()?;
         match names.len() {
             0 => Err(node.error("`names` is empty; add an entry such as {from: OLD, to: NEW}")),
-            1..=NAMES_MAX => Self::new(names).map_err(|why| node.error(why.to_string())),
+            1..=NAMES_MAX => Self::new(names).map_err(|error| node.error(error.to_string())),
             _ => Err(node.error(format!("too many names: the limit is {NAMES_MAX}"))),
         }
     }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longest_name_that_stands_by_itself_counts() {
+    fn the_longest_whole_name_matches() {
         let text = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames:\n\
                     - {from: shop, to: stage}\n- {from: shop.example, to: shop.test}\n- {from: eu-1, to: eu-9}\n";
         let names = NameMap::parse("names.yaml", text).expect("names");

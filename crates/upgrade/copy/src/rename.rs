@@ -143,21 +143,21 @@ fn find_leftovers(
     value: &Value,
     names: &NameMap,
     path: &mut Vec<String>,
-    tell: &mut dyn FnMut(String, String),
+    report: &mut dyn FnMut(String, String),
 ) {
     match value {
         Value::Str(text) => {
             let found =
                 decode(text).and_then(|bytes| rest(&bytes, names)).or_else(|| rest_of_pem(text, names));
             if let Some(left) = found {
-                tell(path.join("."), left);
+                report(path.join("."), left);
             }
         }
-        Value::List(list) => list.iter().for_each(|item| find_leftovers(item, names, path, tell)),
+        Value::List(list) => list.iter().for_each(|item| find_leftovers(item, names, path, report)),
         Value::Map(map) => {
             for (key, value) in map.iter() {
                 path.push(key.as_str().to_owned());
-                find_leftovers(value, names, path, tell);
+                find_leftovers(value, names, path, report);
                 path.pop();
             }
         }

@@ -96,14 +96,17 @@ impl LoadResult {
     /// Returns the chapter that reports what was loaded into the cluster of a kubeconfig context.
     pub fn chapter(&self, context: &str) -> Chapter {
         let mut chapter = Chapter::new("copy-load", &format!("Copy loaded into {context}"));
+
         let mut table = Table::new("Objects", ["resource", "created", "already existed"]);
         let resources: BTreeSet<&String> = self.created.keys().chain(self.existing.keys()).collect();
         for resource in resources {
-            let count =
-                |of: &BTreeMap<String, usize>| of.get(resource).copied().unwrap_or_default().to_string();
+            let count = |counts: &BTreeMap<String, usize>| {
+                counts.get(resource).copied().unwrap_or_default().to_string()
+            };
             table.row([resource.clone(), count(&self.created), count(&self.existing)]);
         }
         chapter.tables.push(table);
+
         if !self.data.is_empty() {
             let mut table = Table::new("Data", ["PVC", "check output"]);
             for (claim, copied) in &self.data {
@@ -111,20 +114,27 @@ impl LoadResult {
             }
             chapter.tables.push(table);
         }
-        let left: Vec<String> = self.skipped.iter().map(|(why, count)| format!("{why} ({count})")).collect();
-        chapter.prose.extend((!left.is_empty()).then(|| format!("Not loaded: {}.", left.join("; "))));
+
+        let not_loaded: Vec<String> =
+            self.skipped.iter().map(|(reason, count)| format!("{reason} ({count})")).collect();
+        chapter
+            .prose
+            .extend((!not_loaded.is_empty()).then(|| format!("Not loaded: {}.", not_loaded.join("; "))));
+
         let data = self
             .data
             .iter()
             .filter_map(|(claim, copied)| Some(format!("{claim}: {}", copied.as_ref().err()?)));
-        let wrong: Vec<String> =
+        let failures: Vec<String> =
             self.refused.iter().chain(&self.readiness.errors).cloned().chain(data).collect();
-        let more = wrong.len().saturating_sub(LISTED_MAX);
-        chapter.errors.extend(wrong.into_iter().take(LISTED_MAX));
+        let more = failures.len().saturating_sub(LISTED_MAX);
+        chapter.errors.extend(failures.into_iter().take(LISTED_MAX));
         chapter.errors.extend((more > 0).then(|| format!("and {}", plural(more, "more error"))));
+
         let created: usize = self.created.values().sum();
         let Readiness { workloads, findings, errors } = &self.readiness;
         chapter.findings.extend(findings.iter().cloned());
+
         if let Some(first) = self.redacted_secrets.first() {
             let count = plural(self.redacted_secrets.len(), "Secret");
             let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
@@ -135,6 +145,7 @@ impl LoadResult {
                     .remedy("set the values in the target cluster, or take the copy with --secrets");
             chapter.findings.push(finding);
         }
+
         let ready = if errors.is_empty() {
             (workloads - findings.len()).to_string()
         } else {

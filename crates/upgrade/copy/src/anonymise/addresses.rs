@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_lay_in_one_network_does_so_afterwards() {
+    fn addresses_of_one_subnet_stay_in_one_subnet() {
         let sum = |known: &[u8]| {
             known.iter().fold(7_u8, |sum, byte| sum.wrapping_mul(31).wrapping_add(*byte)) > 127
         };

@@ -91,42 +91,49 @@ pub fn anonymise<'a>(
     known: impl IntoIterator<Item = &'a str>,
 ) -> Anonymised {
     let vocabulary = Vocabulary::new(view, known);
+
+    // The first pass only collects words, because the pseudonyms are chosen from all of them.
     let mut collected = CollectedWords::default();
-    let mut gather = Walker {
+    let mut collector = Walker {
         vocabulary: &vocabulary,
         words: Pass::Collect(&mut collected),
         cache: HashMap::new(),
         dropped_rules: 0,
     };
     for (_, object) in view.snapshot().iter() {
-        gather.object(object);
+        collector.object(object);
     }
-    gather.record(record);
+    collector.record(record);
+
     let pseudonyms = Pseudonyms::new(key, &vocabulary, &collected);
-    let mut replace = Walker {
+    let mut replacer = Walker {
         vocabulary: &vocabulary,
         words: Pass::Replace(&pseudonyms),
         cache: HashMap::new(),
         dropped_rules: 0,
     };
+
     let mut new = Anonymised { replaced: pseudonyms.len(), ..Anonymised::default() };
     let mut kept_names = BTreeSet::new();
     for (resource, object) in view.snapshot().iter() {
-        let anonymous = replace.object(object);
-        let is_systems = object.namespace().starts_with("kube-") || object.name().starts_with("system:");
-        if anonymous.name() == object.name() && !is_systems && object.name().len() > 3 {
+        let anonymous = replacer.object(object);
+        let is_system_object =
+            object.namespace().starts_with("kube-") || object.name().starts_with("system:");
+        if anonymous.name() == object.name() && !is_system_object && object.name().len() > 3 {
             kept_names.insert(object.name().to_owned());
         }
+
         let resource = GroupResource::new(
-            &replace.text(&resource.group, TextRole::Text),
-            &replace.text(&resource.resource, TextRole::Text),
+            &replacer.text(&resource.group, TextRole::Text),
+            &replacer.text(&resource.resource, TextRole::Text),
         );
         new.objects.push((resource, anonymous));
     }
-    new.dropped_rules = replace.dropped_rules;
+
+    new.dropped_rules = replacer.dropped_rules;
     recompute_attachment_names(&mut new.objects);
     new.kept_names = kept_names.into_iter().collect();
-    new.record = replace.record(record);
+    new.record = replacer.record(record);
     new.leaked = leaks(&new, &pseudonyms);
     new
 }
@@ -239,6 +246,7 @@ impl Walker<'_> {
                     context.is_definition && field != "properties" && RULES_OF_TEXTS.contains(&key.as_str())
                 };
                 self.dropped_rules += map.iter().filter(|(key, _)| is_rule(key)).count();
+
                 let pair = |(key, value): (&Key, &Value)| {
                     let name = key.as_str();
                     let is_chosen = context.is_chosen || CHOSEN.contains(&name) && value.as_map().is_some();

@@ -112,45 +112,48 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_taken_apart_where_words_and_addresses_begin() {
-        let told = |text: &str| -> Vec<String> {
-            let told = tokens(text).filter_map(|part| match part {
+    fn text_is_split_into_words_and_addresses() {
+        let words = |text: &str| -> Vec<String> {
+            let words = tokens(text).filter_map(|part| match part {
                 Token::Word(word) => Some(word.to_owned()),
                 Token::Address(address) => Some(format!("<{address}>")),
                 Token::Verbatim(_) => None,
             });
+
             let whole: String = tokens(text)
                 .map(|part| match part {
                     Token::Word(text) | Token::Address(text) | Token::Verbatim(text) => text,
                 })
                 .collect();
             assert_eq!(whole, text);
-            told.collect()
+
+            words.collect()
         };
+
         assert_eq!(
-            told("https://cart.acme.example:8443/api?x=1"),
+            words("https://cart.acme.example:8443/api?x=1"),
             ["https", "cart", "acme", "example", "api"]
         );
-        assert_eq!(told("2026-02-01T12:00:00.123Z node1 is up since 1h30m"), ["node1", "is", "up", "since"]);
+        assert_eq!(words("2026-02-01T12:00:00.123Z node1 is up since 1h30m"), ["node1", "is", "up", "since"]);
         assert_eq!(
-            told("10.96.0.10:53 10.0.0.0/8 ip-10-1-2-3.ec2"),
+            words("10.96.0.10:53 10.0.0.0/8 ip-10-1-2-3.ec2"),
             ["<10.96.0.10>", "<10.0.0.0/8>", "ip", "<10-1-2-3>", "ec2"]
         );
         assert_eq!(
-            told("fd00:10::5 ::1 [fe80::1]:80 a::b"),
+            words("fd00:10::5 ::1 [fe80::1]:80 a::b"),
             ["<fd00:10::5>", "<::1>", "<fe80::1>", "<a::b>"]
         );
         assert_eq!(
-            told("1.36.3 v1beta1 128Mi 100m 1073741824 arn:123456789012"),
+            words("1.36.3 v1beta1 128Mi 100m 1073741824 arn:123456789012"),
             ["1073741824", "arn", "123456789012"]
         );
-        assert_eq!(told("4111 1111 1111 1111 5th"), ["4111 1111 1111 1111", "5th"]);
-        assert_eq!(told("— “quoted” — x: y"), ["quoted"]);
-        assert_eq!(told("4111 1111 1111 1111, 30000-32767"), ["4111 1111 1111 1111"]);
+        assert_eq!(words("4111 1111 1111 1111 5th"), ["4111 1111 1111 1111", "5th"]);
+        assert_eq!(words("— “quoted” — x: y"), ["quoted"]);
+        assert_eq!(words("4111 1111 1111 1111, 30000-32767"), ["4111 1111 1111 1111"]);
         assert_eq!(
-            told("pvc-24bc37e2-4282-4884-fe47-92539d3e1eba"),
+            words("pvc-24bc37e2-4282-4884-fe47-92539d3e1eba"),
             ["pvc", "24bc37e2-4282-4884-fe47-92539d3e1eba"]
         );
-        assert_eq!(told("Müller & Söhne"), ["Müller", "Söhne"]);
+        assert_eq!(words("Müller & Söhne"), ["Müller", "Söhne"]);
     }
 }

@@ -33,14 +33,17 @@ impl Vocabulary {
         let mut common = HashSet::new();
         add(&mut own, OWN);
         add(&mut own, IMAGES);
+
         let mut products = BTreeSet::new();
         for word in known {
             add(&mut own, word);
             products.insert(word.split_once('.').map_or(word, |(_, group)| group));
         }
-        for releases in KubernetesVersion::SUPPORTED.windows(2) {
-            schema::metrics_gone(releases[0], releases[1]).for_each(|metric| add(&mut own, metric));
+
+        for versions in KubernetesVersion::SUPPORTED.windows(2) {
+            schema::metrics_gone(versions[0], versions[1]).for_each(|metric| add(&mut own, metric));
         }
+
         for &version in KubernetesVersion::SUPPORTED {
             let schema = Schema::for_version(version);
             let mut seen = HashSet::new();
@@ -53,6 +56,7 @@ impl Vocabulary {
                 }
             }
         }
+
         // `system:controller:node-controller` is one of Kubernetes's own names.
         for role in view
             .list("clusterroles.rbac.authorization.k8s.io")
@@ -60,6 +64,7 @@ impl Vocabulary {
         {
             add(&mut own, role.name());
         }
+
         // Kubernetes components rely on the labels and annotations in its own domains.
         for (_, object) in view.snapshot().iter() {
             let metadata = &object["metadata"];
@@ -73,6 +78,7 @@ impl Vocabulary {
             };
             keys.filter(is_known).for_each(|key| add(&mut own, key));
         }
+
         // The field names of the CRDs of known products are public too.
         for definition in view.list("customresourcedefinitions.apiextensions.k8s.io") {
             if products.contains(definition["spec"]["group"].str()) {
@@ -83,6 +89,7 @@ impl Vocabulary {
                     .for_each(|version| add_schema(&version["schema"], &mut own));
             }
         }
+
         Self { own, common }
     }
 
@@ -126,15 +133,15 @@ fn add_type(
         Form::Scalar(_) => return,
         Form::Object => {}
     }
-    let said = ty.name().and_then(|name| schema.descriptions().of_type(name));
+    let description = ty.name().and_then(|name| schema.descriptions().of_type(name));
     if ty.name().is_some_and(|name| !seen.insert(name.to_owned())) {
         return;
     }
     for field in ty.fields() {
         add(own, field.name());
         field.enum_values().iter().for_each(|value| add(own, value));
-        if let Some(said) = said.and_then(|said| said.field(field.name())) {
-            add(common, &said.text);
+        if let Some(description) = description.and_then(|description| description.field(field.name())) {
+            add(common, &description.text);
         }
         add_type(field.ty(), schema, seen, own, common);
     }

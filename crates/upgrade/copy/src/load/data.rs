@@ -190,14 +190,14 @@ mod tests {
     }
 
     #[test]
-    fn data_go_through_the_mask_and_must_be_the_same_by_count() {
+    fn data_is_masked_and_verified_after_copying() {
         assert_eq!(copied("cat", "wc -l < OUT"), Ok("3".to_owned()));
         assert_eq!(
             copied("head -n1", "wc -l < OUT"),
             Err("the copied data differs from the source data: your `check` command printed \"3\" for the source, but \"1\" for the copy".to_owned())
         );
-        assert!(copied("exit 3", "wc -l < OUT").is_err_and(|why| {
-            why.starts_with("the `mask` command for copying data failed with exit status: 3")
+        assert!(copied("exit 3", "wc -l < OUT").is_err_and(|error| {
+            error.starts_with("the `mask` command for copying data failed with exit status: 3")
         }));
     }
 }

@@ -123,7 +123,7 @@ impl ClusterLoader<'_> {
         let mut phases: BTreeMap<CreationPhase, Vec<(&GroupResource, &Value)>> = BTreeMap::new();
         for (resource, object) in self.view.snapshot().iter() {
             match skipped(self.view, resource, object) {
-                Some(why) => *self.outcome.skipped.entry(why).or_default() += 1,
+                Some(reason) => *self.outcome.skipped.entry(reason).or_default() += 1,
                 None => phases.entry(phase_of(resource)).or_default().push((resource, object)),
             }
         }
@@ -214,6 +214,7 @@ impl ClusterLoader<'_> {
             if !owners.is_empty() {
                 patches.push((resource, object, "", value!({"metadata": {"ownerReferences": owners}})));
             }
+
             // Otherwise this program would manage every field, and the next server-side apply of Helm or Flux would conflict.
             let managers = object["metadata"]["managedFields"].items();
             if managers.iter().any(|manager| manager["operation"] == "Apply") {
@@ -224,10 +225,12 @@ impl ClusterLoader<'_> {
                     value!({"metadata": {"managedFields": managers.to_vec()}}),
                 ));
             }
+
             if objects::is_custom(resource) && !object["status"].is_empty() {
                 patches.push((resource, object, "/status", value!({"status": object["status"].clone()})));
             }
         }
+
         let client = &self.client;
         let patch = async |(resource, object, subresource, patch): (&GroupResource, &Value, &str, Value)| {
             let path = format!("{}{subresource}", object_path(resource, object));
@@ -237,6 +240,7 @@ impl ClusterLoader<'_> {
             let error = response.err().filter(|error| error.code() != Some(404) || subresource.is_empty())?;
             Some(format!("{} {}: {error}", object.kind(), object.full_name()))
         };
+
         let refused: Vec<_> = stream::iter(patches).map(patch).buffered(CONCURRENCY).collect().await;
         self.outcome.refused.extend(refused.into_iter().flatten());
     }

@@ -152,14 +152,16 @@ pub(super) fn phase_of(resource: &GroupResource) -> CreationPhase {
 /// Returns the reason to skip an object, if there is one.
 pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> Option<&'static str> {
     let name = resource.to_string();
-    if let Some((_, why)) = SKIPPED.iter().find(|(known, _)| *known == name) {
-        return Some(why);
+    if let Some((_, reason)) = SKIPPED.iter().find(|(known, _)| *known == name) {
+        return Some(reason);
     }
+
     let label = |key: &str| object.label(key);
     let owner = object.controller_of();
     let owner = owner.as_ref().map(|owner| owner.kind);
     let is_local = object["spec"]["service"].is_empty();
     let namespace = if name == "namespaces" { object.name() } else { object.namespace() };
+
     match name.as_str() {
         _ if is_system_namespace(namespace) => Some("system objects"),
         _ if label("kubernetes.io/bootstrapping").is_some() => Some("system objects"),
@@ -216,6 +218,7 @@ pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
         &["metadata"],
         kept.map(|field| (Key::from(*field), object["metadata"][*field].clone())).collect::<Value>(),
     );
+
     let annotations: Vec<String> =
         object["metadata"]["annotations"].entries().map(|(key, _)| key.as_str().to_owned()).collect();
     for key in annotations {
@@ -223,15 +226,19 @@ pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
             new.remove(&["metadata", "annotations", &key]);
         }
     }
+
     if !is_custom(resource) {
         new.remove(&["status"]);
     }
-    let mut harmless = |was: &str| new.set(&["metadata", "annotations", ORIGINAL], was);
+
+    // The annotation records the settings that are changed below.
+    let mut record_original = |original: &str| new.set(&["metadata", "annotations", ORIGINAL], original);
     match resource.to_string().as_str() {
-        "services" if object["spec"]["type"] == "LoadBalancer" => harmless("type: LoadBalancer"),
-        "cronjobs.batch" if !object["spec"]["suspend"].bool() => harmless("suspend: false"),
+        "services" if object["spec"]["type"] == "LoadBalancer" => record_original("type: LoadBalancer"),
+        "cronjobs.batch" if !object["spec"]["suspend"].bool() => record_original("suspend: false"),
         _ => {}
     }
+
     match resource.to_string().as_str() {
         "namespaces" => drop(new.remove(&["spec"])),
         "pods" => pod(&mut new),
@@ -269,6 +276,7 @@ pub(super) fn sanitize(resource: &GroupResource, object: &Value) -> Value {
         "serviceaccounts" => drop(new.remove(&["secrets"])),
         _ => {}
     }
+
     new
 }
 
@@ -352,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_outside_of_the_cluster_is_taken_over() {
+    fn loaded_objects_take_over_no_external_resource() {
         let service = made("{apiVersion: v1, kind: Service, metadata: {name: a, namespace: b, uid: x, annotations: {external-dns.alpha.kubernetes.io/hostname: a.b, alb.ingress.kubernetes.io/group.name: prod, team: c}}, \
             spec: {type: LoadBalancer, clusterIP: 10.0.0.1, clusterIPs: [10.0.0.1], loadBalancerIP: 1.2.3.4, externalTrafficPolicy: Local, ports: [{port: 80, nodePort: 30000}]}}").expect("it is created");
         let expected = value!({

@@ -44,7 +44,8 @@ pub(super) async fn wait(
             && objects::skipped(copy, resource, object).is_none()
     };
     let workloads: Vec<(&GroupResource, &Value)> = copy.snapshot().iter().filter(is_workload).collect();
-    let began = Instant::now();
+
+    let started = Instant::now();
     let mut lists = Lists::new();
     let mut waiting = workloads.clone();
     let poll = async || {
@@ -56,48 +57,61 @@ pub(super) async fn wait(
                 entry.insert(list(client, &collection_path(resource, workload)).await);
             }
         }
-        waiting.retain(|&(resource, was)| match find(&lists, resource, was) {
-            Some(now) => !is_ready(now) || has_lost_all_nodes(was, now),
+
+        waiting.retain(|&(resource, original)| match find(&lists, resource, original) {
+            Some(live) => !is_ready(live) || has_lost_all_nodes(original, live),
             // An operator may replace its pod by one with another name.
             None => {
-                was.kind() != "Pod"
-                    || was.controller_of().is_none()
-                    || lists[&(resource, was.namespace())].is_err()
+                original.kind() != "Pod"
+                    || original.controller_of().is_none()
+                    || lists[&(resource, original.namespace())].is_err()
             }
         });
+
         progress(&format!(
             "waiting for workloads: {} of {} ready",
             workloads.len() - waiting.len(),
             workloads.len()
         ));
-        let is_awaited =
-            |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));
-        let has_waited_enough = began.elapsed() >= NOT_READY_IN_COPY_WAIT && !waiting.iter().any(is_awaited);
+
+        let is_awaited = |&(resource, original): &(&GroupResource, &Value)| {
+            is_worse(original, find(&lists, resource, original))
+        };
+        let has_waited_enough =
+            started.elapsed() >= NOT_READY_IN_COPY_WAIT && !waiting.iter().any(is_awaited);
         if waiting.is_empty() || has_waited_enough {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(waiting.len())
         }
     };
+
     if let Err(not_ready) = kubeclient::wait(timeout, POLL, poll).await {
         tracing::debug!(not_ready, "timed out waiting for workloads");
     }
+
     let errors = lists.iter().filter_map(|((resource, namespace), list)| {
         Some(format!("{resource} in namespace {namespace} could not be listed: {}", list.as_ref().err()?))
     });
     let mut readiness =
         Readiness { workloads: workloads.len(), findings: Vec::new(), errors: errors.collect() };
+
     let mut pods: BTreeMap<&str, Value> = BTreeMap::new();
-    for (resource, was) in
-        waiting.into_iter().filter(|(resource, was)| lists[&(*resource, was.namespace())].is_ok())
+    for (resource, original) in
+        waiting.into_iter().filter(|(resource, original)| lists[&(*resource, original.namespace())].is_ok())
     {
-        let namespace = was.namespace();
+        let namespace = original.namespace();
         if !pods.contains_key(namespace) {
             let path = format!("/api/v1/namespaces/{}/pods", escape(namespace));
             pods.insert(namespace, list(client, &path).await.unwrap_or_default());
         }
-        readiness.findings.push(finding(was, find(&lists, resource, was), pods[namespace]["items"].items()));
+        readiness.findings.push(finding(
+            original,
+            find(&lists, resource, original),
+            pods[namespace]["items"].items(),
+        ));
     }
+
     readiness
 }
 
@@ -138,14 +152,14 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         "Pod" => pod.name() == was.name(),
         _ => selector.as_ref().is_some_and(|selector| selector.matches(pod.labels())),
     };
-    let why = pods.iter().filter(is_own).find(|pod| !is_ready(pod)).map(why_not_ready);
+    let reason = pods.iter().filter(is_own).find(|pod| !is_ready(pod)).map(not_ready_reason);
     let mut title = match now.map(|now| (now, ready_and_desired(now))) {
         None => "does not exist in the target cluster".to_owned(),
         Some((now, _)) if has_lost_all_nodes(was, now) => "matches no node of the target cluster".to_owned(),
         Some((_, (ready, wanted))) => {
             format!(
                 "{ready}/{wanted} pods are ready; {}",
-                why.as_deref().unwrap_or("the other pods have not been created")
+                reason.as_deref().unwrap_or("the other pods have not been created")
             )
         }
     };
@@ -160,16 +174,16 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))
 }
 
-fn why_not_ready(pod: &Value) -> String {
+fn not_ready_reason(pod: &Value) -> String {
     let mut statuses = ["initContainerStatuses", "containerStatuses"]
         .into_iter()
         .flat_map(|field| pod["status"][field].items());
     let waiting = statuses.find_map(|status| status["state"]["waiting"]["reason"].as_str());
     let scheduled = pod.condition("PodScheduled");
-    let why = match waiting {
+    let cause = match waiting {
         Some(reason) => reason,
         None if scheduled["status"] == "False" => scheduled["message"].str(),
         None => pod.phase(),
     };
-    format!("Pod {}: {why}", pod.name())
+    format!("Pod {}: {cause}", pod.name())
 }

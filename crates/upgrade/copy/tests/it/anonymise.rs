@@ -73,6 +73,7 @@ fn cluster(planted: &[String]) -> Vec<Value> {
         let meta = |name: &str| value!({"name": name, "namespace": "shop", "uid": format!("uid-{at}")});
         let name = format!("of-{}", plain(secret));
         let list = yaml_list(secret);
+
         match at % 10 {
             0 => {
                 value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta(&name), "data": {"a": "b"}})
@@ -108,6 +109,7 @@ fn cluster(planted: &[String]) -> Vec<Value> {
             }}),
         }
     };
+
     planted.iter().enumerate().map(place).collect()
 }
 
@@ -137,7 +139,7 @@ fn all_within(bytes: &[u8], depth: usize, found: &mut Vec<String>) {
 }
 
 #[test]
-fn nothing_that_was_planted_is_found_again() {
+fn no_injected_value_survives() {
     let planted = planted();
     assert_eq!(planted.len(), 200);
     let view = View::from_objects(cluster(&planted), Time::from_unix_seconds(0));
@@ -163,7 +165,7 @@ fn nothing_that_was_planted_is_found_again() {
 }
 
 #[test]
-fn what_belongs_together_still_does() {
+fn references_between_objects_stay_consistent() {
     let objects = [
         value!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "acme-cart", "namespace": "acme"}, "spec": {
             "selector": {"app": "acme-cart"}, "clusterIP": "10.96.7.7", "ports": [{"port": 8080, "name": "http"}],
@@ -177,15 +179,18 @@ fn what_belongs_together_still_does() {
             "containerStatuses": [{"name": "cart", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}],
         }}),
     ];
+
     let view = View::from_objects(objects, Time::from_unix_seconds(0));
-    let with = |key: &[u8]| {
+    let anonymised_with = |key: &[u8]| {
         let new = anonymise(&view, &Record::default(), key, []);
         let objects = new.objects.into_iter().map(|(_, object)| object);
         View::from_objects(objects, Time::from_unix_seconds(0))
     };
-    let new = with(b"one key");
+
+    let new = anonymised_with(b"one key");
     let pod = new.list("pods").next().expect("a pod");
     let service = new.list("services").next().expect("a Service");
+
     assert_eq!(pod["metadata"]["labels"]["app"], service["spec"]["selector"]["app"]);
     assert_eq!(service["spec"]["selector"]["app"].str(), service.name());
     assert!(pod.name().starts_with(&format!(
@@ -193,23 +198,26 @@ fn what_belongs_together_still_does() {
         service.name(),
         pod.label("pod-template-hash").expect("a hash")
     )));
+
     let url = format!("http://{}.{}.svc.cluster.local:8080/", service.name(), service.namespace());
     let container = &pod["spec"]["containers"].items()[0];
     assert_eq!(container["env"].items()[0]["value"], url.as_str());
     assert!(container["image"].str().ends_with(":1.7.2"), "{}", container["image"]);
     assert_eq!(container["resources"]["limits"], value!({"memory": "128Mi", "cpu": "1500m"}));
+
     assert_eq!(
         pod["status"]["containerStatuses"].items()[0]["state"]["waiting"]["reason"],
         "CrashLoopBackOff"
     );
     assert_eq!(pod["status"]["startTime"], "2026-01-01T00:00:00Z");
     assert!(service["spec"]["clusterIP"].str().starts_with("10."));
+
     // The same key yields the same names, and another key different ones.
     let names = |view: &View| {
         view.snapshot().iter().map(|(_, object)| object.name().to_owned()).collect::<BTreeSet<_>>()
     };
-    assert_eq!(names(&with(b"one key")), names(&new));
-    assert_ne!(names(&with(b"another")), names(&new));
+    assert_eq!(names(&anonymised_with(b"one key")), names(&new));
+    assert_ne!(names(&anonymised_with(b"another")), names(&new));
 }
 
 #[test]
@@ -240,7 +248,7 @@ fn a_certificate_gets_other_names_and_keeps_its_dates() {
 }
 
 #[test]
-fn a_long_number_is_somebodys_unless_it_is_an_amount() {
+fn a_long_number_is_replaced_unless_it_is_a_quantity() {
     let map = value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "b", "resourceVersion": "1234567890"},
         "data": {"card": "4111111111111111", "said": "—“4111111111111111”"}});
     let pod = value!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "b"}, "spec": {

@@ -81,7 +81,7 @@ fn read(path: &Path) -> Loaded {
 }
 
 #[test]
-fn a_copy_is_read_again_with_all_that_it_says_of_itself() {
+fn a_copy_round_trips_with_its_record() {
     let path = folder("whole").join("shop.tar.gz");
     let view = cluster();
     let written = write(&path, view.snapshot().iter(), &record()).expect("it is written");
@@ -99,7 +99,7 @@ fn a_copy_is_read_again_with_all_that_it_says_of_itself() {
 }
 
 #[test]
-fn a_copy_has_the_form_of_veleros_backups() {
+fn a_copy_has_the_layout_of_a_velero_backup() {
     let folder = folder("store").join("monday");
     std::fs::create_dir(&folder).expect("a folder");
     write(&folder, cluster().snapshot().iter(), &record()).expect("it is written");
@@ -135,7 +135,7 @@ fn a_copy_has_the_form_of_veleros_backups() {
 }
 
 #[test]
-fn names_change_in_every_text_also_in_helms_releases() {
+fn names_are_replaced_in_all_strings_and_helm_releases() {
     let map = "apiVersion: seaworthy.dev/v1alpha1\nkind: Names\nnames: [{from: shop, to: stage}, {from: shop.example, to: shop.test}, {from: farm, to: barn}]\n";
     let names = NameMap::parse("names.yaml", map).expect("names");
     let renamed = rename(&cluster(), &names).expect("no two have one name");
@@ -162,7 +162,7 @@ fn names_change_in_every_text_also_in_helms_releases() {
 }
 
 #[test]
-fn a_certificate_keeps_its_names_and_that_is_told() {
+fn names_left_in_a_certificate_are_reported() {
     let der = b"\x30\x82\x01\x00\xff\x0cshop.example\x30\x00\xfe";
     let pem =
         format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", Base64::encode_string(der));
@@ -185,7 +185,7 @@ fn a_certificate_keeps_its_names_and_that_is_told() {
 }
 
 #[test]
-fn a_copy_of_a_later_format_is_refused_and_one_that_breaks_off_is_said_to() {
+fn newer_formats_and_truncated_copies_are_reported() {
     let path = folder("later").join("later.tar.gz");
     let later = Record { format: source::RECORD_FORMAT + 1, ..record() };
     write(&path, cluster().snapshot().iter(), &later).expect("it is written");
@@ -197,14 +197,14 @@ fn a_copy_of_a_later_format_is_refused_and_one_that_breaks_off_is_said_to() {
     std::fs::write(&path, &whole[..whole.len() * 2 / 3]).expect("cut off");
     let loaded = read(&path);
     assert!(
-        loaded.troubles.iter().any(|trouble| trouble.message.contains("truncated")),
+        loaded.troubles.iter().any(|problem| problem.message.contains("truncated")),
         "{:?}",
         loaded.troubles
     );
 }
 
 #[test]
-fn what_files_did_not_hold_is_not_said_to_be_absent() {
+fn resources_missing_from_the_input_files_stay_unknown() {
     let path = folder("part").join("part.tar.gz");
     let lack = UnreadList {
         resource: "pods".into(),
