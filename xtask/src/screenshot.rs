@@ -2,8 +2,8 @@
 
 use crate::steps::{self, cargo};
 use crate::{Failure, root};
-use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::process::Command;
 
 const PICTURE: &str = "docs/report.png";
 const BROWSERS: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
@@ -29,7 +29,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     // The page is self-contained, so the browser needs no host.
     browser.arg("--host-resolver-rules=MAP * ~NOTFOUND");
     // Chromium's sandbox refuses to start as root.
-    if std::fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0) {
+    if steps::capture(Command::new("id").arg("-u"))?.trim() == "0" {
         browser.arg("--no-sandbox");
     }
 

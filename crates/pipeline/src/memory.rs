@@ -3,6 +3,8 @@
 use crate::frontend::Frontend;
 use object::{ObjectExt, Value};
 use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
 use store::Snapshot;
 
 /// The memory that a rehearsal needs in addition to its input. The four numbers are fitted to the clusters of
@@ -11,6 +13,8 @@ const BYTES_FIXED: u64 = 50_000_000;
 const BYTES_PER_POD_OR_NODE: u64 = 24_000;
 const BYTES_PER_OTHER_OBJECT: u64 = 2_000;
 const BYTES_PER_VALUE: u64 = 20;
+
+const SYSCTL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The files of cgroup v2 and of cgroup v1.
 const CGROUPS: [CgroupFiles; 2] = [
@@ -46,7 +50,7 @@ pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, frontend: &dyn Fr
     }
 }
 
-/// Describes the shortage. A system without `/proc` has none.
+/// Describes the shortage, if there is one and the available memory is known.
 fn shortage(root: &Path, objects: &Snapshot, parallel: u64) -> Option<String> {
     let (available, place) = available(root)?;
     let one = BYTES_FIXED + objects.iter().map(|(_, object)| bytes(object)).sum::<u64>();
@@ -73,11 +77,20 @@ fn values(value: &Value) -> u64 {
 
 /// Returns the bytes that this process can still use, and what limits them.
 fn available(root: &Path) -> Option<(u64, &'static str)> {
-    let machine = number(&root.join("proc/meminfo"), "MemAvailable:");
-    let machine = machine.map(|kib| (kib.saturating_mul(1024), "on this machine"));
+    let kibibytes = number(&root.join("proc/meminfo"), "MemAvailable:");
+    let machine = kibibytes.map(|kibibytes| kibibytes.saturating_mul(1024)).or_else(|| physical_memory(root));
+    let machine = machine.map(|bytes| (bytes, "on this machine"));
+
     let memberships = std::fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
     let cgroups = CGROUPS.iter().filter_map(|files| files.available(root, &memberships));
     cgroups.map(|bytes| (bytes, "within the memory limit of this container (cgroup)")).chain(machine).min()
+}
+
+/// Returns the size of a Mac's memory. macOS has no equivalent of `MemAvailable`, so this is an upper bound.
+fn physical_memory(root: &Path) -> Option<u64> {
+    let mut sysctl = Command::new(root.join("usr/sbin/sysctl"));
+    let output = host::process::output(sysctl.args(["-n", "hw.memsize"]), SYSCTL_TIMEOUT).ok()?;
+    String::from_utf8_lossy(&output.stdout).trim().parse().ok()
 }
 
 impl CgroupFiles {
@@ -108,6 +121,7 @@ fn number(file: &Path, key: &str) -> Option<u64> {
 mod tests {
     use super::*;
     use object::{Time, value};
+    use std::os::unix::fs::PermissionsExt;
     use testkit::TestDir;
     use view::View;
 
@@ -117,8 +131,11 @@ mod tests {
     fn check(files: &[(&str, &str)], values: usize, parallel: u64) -> Option<String> {
         let root = TestDir::new();
         for (name, content) in files {
-            root.write(name, content);
+            let path = root.write(name, content);
+            // One of the files is a script.
+            std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
         }
+
         let items: Value = std::iter::repeat_n(Value::from("x"), values).collect();
         let objects = (0..1_000).map(|number| {
             let metadata = value!({"name": format!("pod-{number}"), "namespace": "shop"});
@@ -144,6 +161,15 @@ mod tests {
             assert!(warning.starts_with("the simulation of 1000 objects"), "{warning}");
             assert!(warning.ends_with("100 MiB are available on this machine"), "{warning}");
         }
+    }
+
+    #[test]
+    fn without_proc_the_physical_memory_is_the_limit() {
+        let mac = [("usr/sbin/sysctl", "#!/bin/sh\n[ \"$*\" = '-n hw.memsize' ] && echo 104857600\n")];
+        assert_eq!(check(&mac, 0, 1), None);
+
+        let warning = check(&mac, 0, 64).expect("it does not fit");
+        assert!(warning.ends_with("100 MiB are available on this machine"), "{warning}");
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use crate::common::cli;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 use testkit::{Cli, poll};
 
 const COMMAND: &str = "rehearse -f objects.yaml --control-plane real --binaries kv";
@@ -86,7 +85,13 @@ fn an_old_api_server_that_does_not_start_is_not_a_pass() {
     assert!(words.contains("kube-apiserver exited: the proxy is unset"), "{text}");
 }
 
-#[cfg(target_os = "linux")]
+/// Returns whether a process exists and is not a zombie.
+pub(crate) fn is_running(pid: &str) -> bool {
+    let listing = Cli::new("/bin/ps").run(["-A", "-o", "pid=", "-o", "stat="]);
+    let mut processes = listing.exits(0).lines().filter_map(|line| line.trim().split_once(' '));
+    processes.any(|(listed, state)| listed == pid.trim() && !state.trim().starts_with('Z'))
+}
+
 #[test]
 fn no_process_or_directory_outlives_a_signal() {
     for signal in ["INT", "TERM", "KILL"] {
@@ -98,6 +103,7 @@ fn no_process_or_directory_outlives_a_signal() {
             file.display()
         );
         write_both_versions(&cli, &server);
+
         let mut running = cli.spawn(COMMAND.split(' ').chain(["--from", "1.98", "--to", "1.99"]));
         running.wait_for_file("server");
         let server = cli.read("server");
@@ -107,17 +113,11 @@ fn no_process_or_directory_outlives_a_signal() {
         };
         assert_eq!(Path::new(directory).metadata().unwrap().permissions().mode() & 0o777, 0o700);
 
-        assert!(
-            Command::new("/bin/sh")
-                .args(["-c", &format!("kill -{signal} {seaworthy}")])
-                .status()
-                .unwrap()
-                .success()
-        );
-        // A process that has exited has no working directory, even before its parent has noticed.
-        let is_running = |pid: &str| std::fs::read_link(format!("/proc/{}/cwd", pid.trim())).is_ok();
         let left =
             || [is_running(seaworthy), is_running(server), is_running(&etcd), Path::new(directory).exists()];
+        assert_eq!(left(), [true; 4]);
+
+        Cli::new("/bin/sh").run(["-c", &format!("kill -{signal} {seaworthy}")]).exits(0);
         poll(left, |left| *left == [false; 4]);
     }
 }

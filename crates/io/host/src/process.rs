@@ -33,6 +33,7 @@ impl Child {
         // A container image may have no shell.
         let mut watchdog = shell.process_group(0).spawn().ok();
         let leader = watchdog.as_ref().map(Pid::from_child);
+
         let started = command.process_group(leader.map_or(0, |leader| leader.as_raw_nonzero().get())).spawn();
         let process = started.inspect_err(|_| dismiss(&mut watchdog))?;
         Ok(Self { group: leader.or(Some(Pid::from_child(&process))), process, watchdog })
@@ -113,6 +114,7 @@ impl Child {
         // `timeout` and `setsid` leave the process group.
         let is_running = matches!(self.try_wait(), Ok(None));
         let tree = if is_running { with_descendants(Pid::from_child(&self.process)) } else { Vec::new() };
+
         // A signal fails only for a process that has exited or belongs to another user.
         if let Some(group) = self.group.take() {
             let _ = kill_process_group(group, Signal::KILL);
@@ -173,22 +175,52 @@ fn collect(stream: Option<impl Read + Send + 'static>, open: mpsc::Sender<()>) -
     collected
 }
 
-/// Returns a process and its descendants, as far as `/proc` shows them (`proc_pid_stat(5)`).
+/// Returns a process and its descendants.
 fn with_descendants(root: Pid) -> Vec<Pid> {
-    let with_parent = |entry: std::fs::DirEntry| {
-        let process = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
-        let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;
-        Some((process, Pid::from_raw(stat.rsplit_once(") ")?.1.split(' ').nth(1)?.parse().ok()?)?))
-    };
-    let all: Vec<(Pid, Pid)> =
-        std::fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(with_parent).collect();
+    // macOS has no `/proc`, and many container images have no `ps`.
+    let parents = parents_from_proc().or_else(parents_from_ps).unwrap_or_else(|| {
+        tracing::warn!("cannot list processes, so those that left the process group keep running");
+        Vec::new()
+    });
+
     let mut tree = vec![root];
     let mut next = 0;
-    while let Some(&parent) = tree.get(next).filter(|_| next <= all.len()) {
-        tree.extend(all.iter().filter(|(_, of)| *of == parent).map(|(process, _)| *process));
+    // The list is not an atomic snapshot, so a reused PID could form a cycle.
+    while let Some(&parent) = tree.get(next).filter(|_| next <= parents.len()) {
+        tree.extend(parents.iter().filter(|(_, of)| *of == parent).map(|(process, _)| *process));
         next += 1;
     }
     tree
+}
+
+/// Returns each process with its parent, from the files that `proc_pid_stat(5)` describes.
+fn parents_from_proc() -> Option<Vec<(Pid, Pid)>> {
+    let with_parent = |entry: std::fs::DirEntry| {
+        let process = parse_pid(entry.file_name().to_str()?)?;
+        let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;
+        // The program's name is in parentheses and may contain anything. The state and the parent follow it.
+        let (_, fields) = stat.rsplit_once(") ")?;
+        Some((process, parse_pid(fields.split(' ').nth(1)?)?))
+    };
+
+    let parents: Vec<_> = std::fs::read_dir("/proc").ok()?.flatten().filter_map(with_parent).collect();
+    (!parents.is_empty()).then_some(parents)
+}
+
+/// Returns each process with its parent, using only the options of `ps` that POSIX specifies.
+fn parents_from_ps() -> Option<Vec<(Pid, Pid)>> {
+    let listing = Command::new("/bin/ps").args(["-A", "-o", "pid=", "-o", "ppid="]).output().ok()?;
+    let with_parent = |line: &str| {
+        let mut columns = line.split_whitespace().map(parse_pid);
+        Some((columns.next()??, columns.next()??))
+    };
+
+    let parents = String::from_utf8_lossy(&listing.stdout).lines().filter_map(with_parent).collect();
+    listing.status.success().then_some(parents)
+}
+
+fn parse_pid(text: &str) -> Option<Pid> {
+    Pid::from_raw(text.parse().ok()?)
 }
 
 #[cfg(test)]
@@ -209,10 +241,24 @@ mod tests {
     #[test]
     fn a_timeout_kills_orphans_and_descendants_in_other_groups() {
         let survivor = "sh -c 'sleep 20; echo survived'";
+        let in_new_group =
+            if cfg!(target_os = "macos") { "perl -e 'setpgrp; exec @ARGV'" } else { "timeout 30" };
         let (mut child, rest) =
-            started(&format!("({survivor} &); timeout 30 {survivor} & sleep 0.2; echo; wait"));
+            started(&format!("({survivor} &); {in_new_group} {survivor} & sleep 0.2; echo; wait"));
+
         assert_eq!(child.wait(Duration::ZERO).unwrap_err().kind(), io::ErrorKind::TimedOut);
         assert_eq!(rest(), "");
+    }
+
+    #[test]
+    fn ps_lists_a_child_with_its_parent() {
+        if !std::path::Path::new("/bin/ps").exists() {
+            return testkit::skip("needs ps");
+        }
+        let (child, _stdout) = started("echo; sleep 20");
+
+        let expected = (Pid::from_child(&child.process), rustix::process::getpid());
+        assert!(parents_from_ps().expect("ps runs").contains(&expected));
     }
 
     #[test]

@@ -1,4 +1,7 @@
 //! Finds the random seed in the private memory of tokio's runtime builder.
+//!
+//! This needs `/proc` and the replaced `getrandom`, so it works only on Linux. Elsewhere the seed is not set, and the report
+//! of a failed run says that it does not control `tokio::select!`.
 
 use crate::{ambient, sweep};
 use std::collections::BTreeMap;
@@ -44,10 +47,12 @@ fn locate<T>(builder: fn() -> T) -> Result<usize, SeedError> {
         ambient::enter(0);
         memory_of(&builder())
     })?;
+
     let words = memory.windows(8).map(|bytes| u64::from_le_bytes(bytes.try_into().unwrap_or_default()));
     // Of equal words, the first is kept.
     let offsets: BTreeMap<u64, usize> =
         words.enumerate().rev().map(|(offset, word)| (word, offset)).collect();
+
     let found = (1..RUNTIMES_MAX).find_map(|count| {
         let seed = keys.hash_one(count);
         // Its two halves may be kept in either order.
@@ -69,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_builder_that_keeps_its_seed_elsewhere_is_refused_with_a_way_out() {
+    fn an_unknown_builder_layout_suggests_tokio_unstable() {
         assert!(locate(Builder::new_current_thread).is_ok());
         let error = locate(|| Box::new(Builder::new_current_thread()))
             .expect_err("the seed is on the heap")

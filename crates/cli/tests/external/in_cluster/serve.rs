@@ -3,7 +3,7 @@
 use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed, write_tasks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use testkit::{HttpReply, HttpServer, poll};
+use testkit::{Cli, HttpReply, HttpServer, poll};
 
 #[test]
 fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
@@ -97,7 +97,7 @@ fn two_probes_of_one_address_have_their_own_metrics() {
 }
 
 #[test]
-fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_is_made_again() {
+fn a_restart_adopts_a_surviving_run_and_repeats_a_terminated_one() {
     for (is_killed, requests) in [(true, 1), (false, 2)] {
         let cli = cli();
         let answers = Arc::new(AtomicBool::new(false));
@@ -126,23 +126,26 @@ fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_
 }
 
 #[test]
-#[cfg(target_os = "linux")]
-fn a_run_that_is_stopped_takes_its_programs_along() {
+fn stopping_a_run_kills_its_child_processes() {
     let cli = cli();
     let _cluster = Cluster::start(&cli);
     let steps = "[{run: 'echo $$ > pid; exec sleep 170'}]";
     cli.write("steps.yaml", format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: {steps}}}"));
     let mut daemon =
         Daemon::start(&cli, "tasks: [{name: t, run: [steps, steps.yaml], schedule: '@every 1h'}]");
-    let path = format!("/proc/{}/cmdline", daemon.running.wait_for_file("pid").trim());
-    let command = || std::fs::read_to_string(&path).unwrap_or_default();
-    poll(command, |command| command.starts_with("sleep"));
+
+    let pid = daemon.running.wait_for_file("pid");
+    let ps = Cli::new("/bin/ps");
+    // A zombie is listed without its arguments.
+    let is_sleeping = || ps.run(["-o", "args=", "-p", pid.trim()]).stdout.trim() == "sleep 170";
+    poll(is_sleeping, |is_sleeping| *is_sleeping);
+
     assert_eq!(curl(&format!("{}/runs/1/stop", daemon.url), &["-XPOST", "--oauth2-bearer", ADMIN]).0, 303);
-    poll(command, String::is_empty);
+    poll(is_sleeping, |is_sleeping| !is_sleeping);
 }
 
 #[test]
-fn only_a_token_reads_and_only_the_admins_starts_runs() {
+fn reading_needs_a_token_and_starting_runs_needs_the_admin_token() {
     let cli = cli();
     let daemon = Daemon::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
     let ask = |path: &str, options: &[&str]| curl(&format!("{}{path}", daemon.url), options);
@@ -170,7 +173,7 @@ fn only_a_token_reads_and_only_the_admins_starts_runs() {
 }
 
 #[test]
-fn a_rehearsal_is_of_the_servers_cluster() {
+fn a_rehearsal_reads_the_servers_cluster() {
     let cli = cli();
     let _cluster = Cluster::start(&cli);
     let daemon = Daemon::start(
@@ -183,7 +186,7 @@ fn a_rehearsal_is_of_the_servers_cluster() {
 }
 
 #[test]
-fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new() {
+fn old_run_files_are_pruned_and_never_shown_for_a_new_run() {
     let cli = cli();
     let tasks = "tasks: [{name: t, run: [check, -f, tasks.yaml], schedule: '@every 1s'}]";
     cli.write("seaworthy-state/runs/1/files/of-a-deleted-database", "");
@@ -203,7 +206,7 @@ fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new(
 }
 
 #[test]
-fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
+fn a_finding_is_not_resolved_when_it_spreads_or_is_waived() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let cluster = Cluster::start(&cli);
@@ -222,7 +225,7 @@ fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
 }
 
 #[test]
-fn a_state_that_cannot_be_read_is_left_as_it_is() {
+fn an_unreadable_database_is_not_modified() {
     let cli = cli();
     let text = "These are somebody's notes. ".repeat(50);
     write_tasks(&cli, "tasks: []");
@@ -237,9 +240,9 @@ fn a_state_that_cannot_be_read_is_left_as_it_is() {
 }
 
 #[test]
-fn mistakes_in_the_file_are_told_with_their_place() {
+fn task_file_errors_include_position() {
     let cli = cli();
-    for (task, said) in [
+    for (task, message) in [
         ("run: [check], schedul: '@daily'", "did you mean \"schedule\""),
         ("run: [check], schedule: '61 * * * *'", "above maximum (59)"),
         ("run: [check], schedule: '0 0 30 2 *'", "matches no date"),
@@ -262,7 +265,7 @@ fn mistakes_in_the_file_are_told_with_their_place() {
         write_tasks(&cli, &format!("tasks: [{{name: t, {task}}}]"));
         let ran = cli.run(["serve", "tasks.yaml", "--dry-run"]);
         assert!(
-            ran.code == Some(2) && ran.stderr.contains("tasks.yaml:3:") && ran.stderr.contains(said),
+            ran.code == Some(2) && ran.stderr.contains("tasks.yaml:3:") && ran.stderr.contains(message),
             "{task}: {}",
             ran.stderr
         );

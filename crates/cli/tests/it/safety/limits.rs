@@ -1,6 +1,7 @@
 //! Input past a limit is refused, and a command past its time limit is killed.
 
 use super::{cli, failing_pod, run, up};
+use crate::real_control_plane::is_running;
 
 #[test]
 fn a_duplicate_key_among_waivers_is_an_error() {
@@ -26,8 +27,10 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
         "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a}}\na0: &a0 [{}]\n{levels}",
         "x,".repeat(10)
     );
+
     cli.write("one.yaml", &document);
     assert!(run(&cli, "check -f one.yaml --format json").exits(1).contains("larger than the limit of 3 MiB"));
+
     cli.write("aliases.yaml", document.repeat(100));
     let ran = run(&cli, "check -f aliases.yaml");
     assert!(
@@ -35,6 +38,7 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
         "{}",
         ran.stdout
     );
+
     cli.write("broken.yaml", failing_pod("web", "no") + &"\n---\napiVersion: v1\nkind: [Pod".repeat(3000));
     assert!(run(&cli, "check -f broken.yaml").stdout.contains("2900 more errors not shown"));
 }
@@ -67,9 +71,11 @@ fn an_upgrade_command_is_killed_with_its_children() {
     let plan = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.36.3\nsoak: 1s\ncommandTimeout: 1s\n\
                 steps: [{upgrade: nodes, nodes: [node-1], to: 1.36.9, run: 'sleep 170 & echo $! > pid; wait'}]";
     cli.write("plan.yaml", plan);
+
     let announcement = "Pod default/bare on node node-1: the pod has no controller";
     let planned = run(&cli, "rehearse --context seaworthy --plan plan.yaml --plan-only");
     assert!(planned.exits(0).contains(&format!("#   {announcement}")), "{}", planned.stdout);
+
     cli.write("plan.yaml", planned.stdout);
     let ran = run(&cli, "rehearse -q --context seaworthy --plan plan.yaml --live");
     assert!(ran.stderr.contains(announcement), "{}", ran.transcript());
@@ -78,5 +84,5 @@ fn an_upgrade_command_is_killed_with_its_children() {
         "{}",
         ran.stdout
     );
-    assert_eq!(std::fs::read(format!("/proc/{}/cmdline", cli.read("pid").trim())).unwrap_or_default(), b"");
+    assert!(!is_running(&cli.read("pid")));
 }

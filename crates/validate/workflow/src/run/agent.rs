@@ -55,10 +55,17 @@ pub enum AgentError {
     Abandoned,
     #[error("do not run this command manually; Seaworthy uses it internally in workflow pods")]
     UnknownCommand,
+    #[error("this command runs only inside the Linux containers of workflow pods")]
+    NotLinux,
 }
 
 /// Runs one agent command. Files are transferred on stdin and stdout.
 pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
+    // The agent finds its libraries and the processes of a container in `/proc`.
+    if !cfg!(target_os = "linux") {
+        return Err(AgentError::NotLinux);
+    }
+
     let mounts =
         json::parse(std::env::var(MOUNTS_VARIABLE).unwrap_or_default().as_bytes()).unwrap_or_default();
     let mounts = mounts.items().iter().map(|path| path.str().to_owned()).collect();
@@ -86,15 +93,8 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
         ["content"] if Path::new(CONTENT_LIST).exists() => output.write_all(&fs::read(CONTENT_LIST)?)?,
         ["content"] => {}
         ["occupied", paths @ ..] => {
-            let is_free = |path: &str| match fs::read_dir(path) {
-                Ok(mut entries) => entries.next().is_none(),
-                Err(error) => error.kind() == std::io::ErrorKind::NotFound,
-            };
-            write!(
-                output,
-                "{}",
-                json::to_string(&paths.iter().map(|path| Value::from(!is_free(path))).collect())
-            )?;
+            let occupied = paths.iter().map(|path| Value::from(is_occupied(path))).collect();
+            write!(output, "{}", json::to_string(&occupied))?;
         }
         ["clone"] => super::git::clone_in_pod(&mut input, &directories, &mut output)?,
         ["put", directory] => directories.put(directory, &mut input)?,
@@ -107,16 +107,7 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
             input.read_to_end(&mut content)?;
             directories.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))?;
         }
-        ["outputs"] => {
-            let mut packed = tar::Builder::new(&mut output);
-            for (name, content) in directories.outputs()? {
-                let mut header = tar::Header::new_gnu();
-                header.set_size(content.len() as u64);
-                header.set_mode(0o644);
-                packed.append_data(&mut header, name, content.as_slice())?;
-            }
-            packed.finish()?;
-        }
+        ["outputs"] => pack_outputs(&directories, &mut output)?,
         ["answers", url, seconds] => {
             let limit = Duration::from_secs(seconds.parse().unwrap_or(1));
             if !is_reachable(url, limit, runtime) {
@@ -128,6 +119,26 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
 
     record_content(&directories.all())?;
     Ok(output.flush()?)
+}
+
+/// Returns whether a path exists and is not an empty directory.
+fn is_occupied(path: &str) -> bool {
+    match fs::read_dir(path) {
+        Ok(mut entries) => entries.next().is_some(),
+        Err(error) => error.kind() != std::io::ErrorKind::NotFound,
+    }
+}
+
+/// Writes the outputs of the steps as a tar archive.
+fn pack_outputs(directories: &SharedDirectories, output: &mut dyn Write) -> Result<(), AgentError> {
+    let mut archive = tar::Builder::new(output);
+    for (name, content) in directories.outputs()? {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(content.len() as u64);
+        header.set_mode(0o644);
+        archive.append_data(&mut header, name, content.as_slice())?;
+    }
+    Ok(archive.finish()?)
 }
 
 /// Records the paths that a command wrote outside the volumes. The path of a directory ends with `/`.

@@ -1,36 +1,69 @@
-//! Concurrency groups (`spec.concurrency`) on this machine. Each run holds a lock on one of the group's
-//! files.
+//! Concurrency groups (`spec.concurrency`) on this machine. Each run holds a lock on one of the group's files.
+//!
+//! The locks are POSIX record locks, because the kernel tells which process holds one. A PID that is written to a file
+//! could belong to another program by the time it is read.
 
 use super::error::ConcurrencyError;
 use super::{CancelReason, CancelToken};
 use crate::expression::text;
 use object::Value;
-use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{Read, Write};
-use std::path::PathBuf;
+use rustix::fs::{FlockOperation, fcntl_lock};
+use rustix::io::Errno;
+use rustix::process::{FlockType, Pid, Signal, fcntl_getlk, kill_process};
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const POLL: Duration = Duration::from_millis(200);
 
+/// The files that this process has locked. They must not be opened again: a record lock does not exclude other threads,
+/// and closing any descriptor of the file releases it.
+static LOCKED: Mutex<BTreeMap<PathBuf, File>> = Mutex::new(BTreeMap::new());
+
 /// A slot in a group, which is released on drop.
 pub(crate) struct ConcurrencySlot {
-    locked: File,
+    path: PathBuf,
 }
 
 impl Drop for ConcurrencySlot {
     fn drop(&mut self) {
-        // Clear the PID, so that a later run does not signal this process.
-        drop(self.locked.set_len(0));
+        LOCKED.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.path);
     }
 }
 
-/// Returns whether a PID belongs to this executable. PIDs are reused.
-fn is_seaworthy(id: i32) -> bool {
-    let own = std::env::current_exe().ok();
-    own.is_some() && fs::read_link(format!("/proc/{id}/exe")).ok() == own
+enum Attempt {
+    Acquired(ConcurrencySlot),
+    /// `holder` is `None` if it is this process, has just ended, or runs in another PID namespace.
+    Busy {
+        holder: Option<Pid>,
+    },
 }
 
-fn directory(group: &str) -> std::io::Result<PathBuf> {
+fn try_acquire(path: &Path) -> io::Result<Attempt> {
+    let mut locked = LOCKED.lock().unwrap_or_else(PoisonError::into_inner);
+    if locked.contains_key(path) {
+        return Ok(Attempt::Busy { holder: None });
+    }
+
+    let file = File::options().read(true).append(true).create(true).open(path)?;
+    match fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive) {
+        Ok(()) => {
+            locked.insert(path.to_owned(), file);
+            Ok(Attempt::Acquired(ConcurrencySlot { path: path.to_owned() }))
+        }
+        Err(Errno::AGAIN | Errno::ACCESS) => {
+            let holder = fcntl_getlk(&file, &FlockType::WriteLock.into())?.and_then(|lock| lock.pid);
+            // Other kinds of lock have the PID -1, and a signal to that would reach every process.
+            Ok(Attempt::Busy { holder: holder.filter(|holder| holder.as_raw_nonzero().is_positive()) })
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn directory(group: &str) -> io::Result<PathBuf> {
     let name: String = group.bytes().map(|byte| format!("{byte:02x}")).collect();
     Ok(host::files::shared_directory("queues")?.join(&name[..name.len().min(200)]))
 }
@@ -45,47 +78,31 @@ pub(crate) fn wait(
     if group.is_empty() {
         return Ok(None);
     }
+
     let slots = text(&concurrency["max"]).parse::<usize>().unwrap_or(1).max(1);
     let directory =
         directory(group).map_err(|source| ConcurrencyError::Directory { group: group.to_owned(), source })?;
     let io_error = |source| ConcurrencyError::Lock { directory: directory.clone(), source };
     fs::create_dir_all(&directory).map_err(io_error)?;
+
     let started = Instant::now();
     loop {
-        for at in 0..slots {
-            let path = directory.join(at.to_string());
-            let mut file = OpenOptions::new()
-                .read(true)
-                .write(true)
-                .create(true)
-                .truncate(false)
-                .open(&path)
-                .map_err(io_error)?;
-            match file.try_lock() {
-                Ok(()) => {
-                    let noted = file.set_len(0).and_then(|()| write!(file, "{}", std::process::id()));
-                    return noted.map(|()| Some(ConcurrencySlot { locked: file })).map_err(io_error);
+        for slot in 0..slots {
+            match try_acquire(&directory.join(slot.to_string())).map_err(io_error)? {
+                Attempt::Acquired(slot) => return Ok(Some(slot)),
+                Attempt::Busy { holder: Some(holder) } if concurrency["cancelInProgress"].bool() => {
+                    tracing::debug!(
+                        group,
+                        pid = holder.as_raw_nonzero().get(),
+                        "canceling the run in progress"
+                    );
+                    // The other run cleans up and exits, which frees its slot.
+                    let _ = kill_process(holder, Signal::TERM);
                 }
-                Err(TryLockError::WouldBlock) if concurrency["cancelInProgress"].bool() => {
-                    let mut other = String::new();
-                    let id =
-                        file.read_to_string(&mut other).ok().and_then(|_| other.trim().parse::<i32>().ok());
-                    let id =
-                        id.filter(|id| i64::from(*id) != i64::from(std::process::id()) && is_seaworthy(*id));
-                    if let Some(id) = id.and_then(rustix::process::Pid::from_raw) {
-                        tracing::debug!(
-                            group,
-                            pid = id.as_raw_nonzero().get(),
-                            "canceling the run in progress"
-                        );
-                        // The other run cleans up and exits, which frees its slot.
-                        let _ = rustix::process::kill_process(id, rustix::process::Signal::TERM);
-                    }
-                }
-                Err(TryLockError::WouldBlock) => {}
-                Err(TryLockError::Error(error)) => return Err(io_error(error)),
+                Attempt::Busy { .. } => {}
             }
         }
+
         if limit.is_some_and(|limit| started.elapsed() > limit) {
             return Err(ConcurrencyError::QueueTimeout { group: group.to_owned() });
         }
@@ -96,5 +113,49 @@ pub(crate) fn wait(
             }
             Some(_) => return Err(ConcurrencyError::Canceled { group: group.to_owned() }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use testkit::{Cli, TestDir};
+
+    /// Makes the test binary hold the slot at this path until it is killed.
+    const HOLD_VARIABLE: &str = "SEAWORTHY_TEST_HOLD_SLOT";
+
+    #[test]
+    fn a_slot_excludes_other_runs_of_the_same_process() {
+        let directory = TestDir::new();
+        let path = directory.path().join("0");
+
+        let first = try_acquire(&path).unwrap();
+        assert!(matches!(first, Attempt::Acquired(_)));
+        assert!(matches!(try_acquire(&path), Ok(Attempt::Busy { holder: None })));
+
+        drop(first);
+        assert!(matches!(try_acquire(&path), Ok(Attempt::Acquired(_))));
+    }
+
+    #[test]
+    fn a_busy_slot_names_the_process_that_holds_it() {
+        if let Some(path) = std::env::var_os(HOLD_VARIABLE) {
+            let _slot = try_acquire(Path::new(&path)).unwrap();
+            // A second run of this process must not release the lock.
+            drop(try_acquire(Path::new(&path)).unwrap());
+            fs::write("pid", std::process::id().to_string()).unwrap();
+            return std::thread::sleep(Duration::from_secs(120));
+        }
+
+        let directory = TestDir::new();
+        let path = directory.path().join("0");
+        let binary =
+            Cli::new(std::env::current_exe().unwrap()).with_env(HOLD_VARIABLE, path.to_str().unwrap());
+        let mut other = binary.spawn(["a_busy_slot_names_the_process_that_holds_it"]);
+        let pid = Pid::from_raw(other.wait_for_file("pid").parse().unwrap());
+        assert!(matches!(try_acquire(&path), Ok(Attempt::Busy { holder }) if holder == pid));
+
+        drop(other);
+        assert!(matches!(try_acquire(&path), Ok(Attempt::Acquired(_))));
     }
 }

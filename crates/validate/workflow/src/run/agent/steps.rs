@@ -56,6 +56,7 @@ pub(super) fn serve(container: &str, log: &mut dyn Write) -> Result<(), AgentErr
         let request = read_request(&mut fs::File::open(&path)?)?;
         fs::remove_file(&path)?;
         let result = execute(container, &request);
+
         // As in a container of its own, a command's background processes end with it.
         let own = fs::read_link("/proc/self/ns/mnt")?;
         kill_all(|process| fs::read_link(process.join("ns/mnt")).is_ok_and(|other| other == own))?;
@@ -71,6 +72,7 @@ fn execute(container: &str, request: &Value) -> Result<Value, AgentError> {
     {
         return Ok(value!({"error": format!("could not create workingDir {directory}: {error}")}));
     }
+
     let kills_before = oom_kills();
     // One pipe for both streams keeps the mark behind the command's last output.
     let child = match command(request).stderr(io::stdout()).spawn().map(|child| Pid::from_child(&child)) {
@@ -78,6 +80,7 @@ fn execute(container: &str, request: &Value) -> Result<Value, AgentError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(value!({"isMissing": true})),
         Err(error) => return Ok(value!({"error": error.to_string()})),
     };
+
     let mut code = None;
     wait_until(|| {
         // As process 1 of the container, the agent also reaps orphans.
@@ -106,15 +109,18 @@ fn command(request: &Value) -> Command {
     let lacks_shell = request["isScript"].bool() && !Path::new(program).exists();
     let mut command = Command::new(if lacks_shell { format!("{TOOLS}/bin/sh") } else { program.to_owned() });
     command.args(request["argv"].items().iter().skip(1).map(Value::str)).stdin(Stdio::null());
+
     // A script's `kill 0` must not reach the agent.
     command.process_group(0).env_remove(PRELOAD_VARIABLE);
     command.envs(
         std::env::var_os(PRELOAD_VARIABLE).filter(|list| !list.is_empty()).map(|list| ("LD_PRELOAD", list)),
     );
     command.envs(request["env"].entries().map(|(name, value)| (name.as_str(), value.str())));
+
     let path = request["env"]["PATH"].as_str().map(str::to_owned).or_else(|| std::env::var("PATH").ok());
     // The image's own programs take precedence over BusyBox.
     command.env("PATH", format!("{}:{TOOLS}/bin", path.as_deref().unwrap_or("/usr/bin:/bin")));
+
     if let Some(directory) = request["directory"].as_str().filter(|directory| !directory.is_empty()) {
         command.current_dir(directory).env("PWD", directory);
     }
@@ -130,7 +136,7 @@ fn oom_kills() -> u64 {
 /// Kills the processes of the container that runs its image's entrypoint. They are recognized by a mount of this
 /// pod's volume, so that no process of a sidecar or of the node is affected.
 pub(super) fn kill_entrypoint() -> io::Result<()> {
-    let identity = |path: &Path| fs::metadata(path).map(|about| (about.dev(), about.ino()));
+    let identity = |path: &Path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
     let own = identity(Path::new(TOOLS))?;
     let mark = format!("root{ENTRYPOINT_MARK}");
     kill_all(|process| identity(&process.join(&mark)).is_ok_and(|other| other == own))

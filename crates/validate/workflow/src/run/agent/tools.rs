@@ -17,6 +17,7 @@ pub(super) fn install() -> io::Result<()> {
     let lib = format!("{TOOLS}/lib");
     fs::create_dir_all(&bin)?;
     fs::create_dir_all(&lib)?;
+
     copy(Path::new(BUSYBOX), &format!("{bin}/busybox"))?;
     let applets = Command::new(BUSYBOX).arg("--list").output()?.stdout;
     for applet in String::from_utf8_lossy(&applets).lines() {
@@ -25,7 +26,9 @@ pub(super) fn install() -> io::Result<()> {
             std::os::unix::fs::symlink("busybox", link)?;
         }
     }
+
     copy(&std::env::current_exe()?, &format!("{TOOLS}/seaworthy"))?;
+
     // The step's image may have another libc or none, so the agent brings its libraries and their loader.
     let maps = fs::read_to_string("/proc/self/maps")?;
     let mapped: BTreeSet<&str> = maps.lines().filter_map(|line| line.split_whitespace().nth(5)).collect();
@@ -39,6 +42,7 @@ pub(super) fn install() -> io::Result<()> {
             loader = format!("{lib}/{name} --library-path {lib}");
         }
     }
+
     let script = format!(
         "#!{bin}/sh\nexport {PRELOAD_VARIABLE}=\"$LD_PRELOAD\"\nunset LD_PRELOAD\n\
          exec {loader} {TOOLS}/seaworthy workflow inside \"$@\"\n"
