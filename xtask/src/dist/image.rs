@@ -4,7 +4,6 @@
 //! See <https://github.com/opencontainers/image-spec/blob/v1.1.0/image-layout.md>. Docker before version 25
 //! does not support that layout, so the archive also has a `manifest.json` as `docker save` writes it.
 
-use super::system::System;
 use super::tree::{Tree, digest, zipped};
 use super::{Documents, Failure, Release};
 use base64ct::{Base64, Encoding};
@@ -17,21 +16,23 @@ const USER: &str = "65532:65532";
 /// another user.
 const WORKING_DIRECTORY: &str = "work/";
 
-/// Builds an image from scratch with the binary and the files of `system`.
+/// The SPDX expression of the image: Seaworthy, git and BusyBox, and everything else by reference. Most libraries have
+/// files under several licenses, which only their copyright files in `/usr/share/doc` describe correctly.
+const LICENSES: &str = "Apache-2.0 AND GPL-2.0-only AND LicenseRef-see-usr-share-doc";
+
+/// Builds an image from scratch with the binary and the `files` of the build machine's packages.
 pub(super) fn archive(
     release: &Release,
     program: Vec<u8>,
     documents: &Documents,
-    system: System,
+    mut files: Tree,
 ) -> Result<Vec<u8>, Failure> {
     let architecture = match release.target.split('-').next() {
         Some("x86_64") => "amd64",
         Some("aarch64") => "arm64",
         _ => return Err(Failure::new(format!("no image is known to run on {}", release.target), "")),
     };
-    let System { mut files, mut licences, .. } = system;
-    licences.insert("Apache-2.0");
-    let licences = licences.into_iter().collect::<Vec<_>>().join(" AND ");
+
     files.file("usr/bin/seaworthy", 0o755, program);
     files.file("etc/ssl/certs/ca-certificates.crt", 0o644, authorities());
     files.file(WORKING_DIRECTORY, 0o1777, []);
@@ -42,7 +43,6 @@ pub(super) fn archive(
     let files = files.tar(release.time);
     let layer = zipped(&files)?;
 
-    let name = format!("seaworthy:{}", release.version);
     let created = release.time.rfc3339();
     let config = json!({
         "architecture": architecture,
@@ -59,13 +59,18 @@ pub(super) fn archive(
                 "org.opencontainers.image.version": release.version,
                 "org.opencontainers.image.revision": release.revision,
                 "org.opencontainers.image.created": created,
-                "org.opencontainers.image.licenses": licences,
+                "org.opencontainers.image.licenses": LICENSES,
             },
         },
         "rootfs": {"type": "layers", "diff_ids": [format!("sha256:{}", digest(&files)?)]},
         "history": [{"created": created, "created_by": "cargo xtask dist"}],
     });
 
+    Ok(layout(&format!("seaworthy:{}", release.version), &config, layer)?.tar(release.time))
+}
+
+/// Returns the files of an OCI layout that holds one image with one layer.
+fn layout(name: &str, config: &Value, layer: Vec<u8>) -> Result<Tree, Failure> {
     let mut layout = Tree::default();
     let mut blob = |kind: &str, bytes: Vec<u8>| -> Result<(Value, String), Failure> {
         let digest = digest(&bytes)?;
@@ -78,8 +83,9 @@ pub(super) fn archive(
         layout.file(&path, 0o644, bytes);
         Ok((descriptor, path))
     };
+
     let (layer, layer_path) = blob("layer.v1.tar+gzip", layer)?;
-    let (config, config_path) = blob("config.v1+json", text(&config))?;
+    let (config, config_path) = blob("config.v1+json", text(config))?;
     let manifest = json!({
         "schemaVersion": 2,
         "mediaType": "application/vnd.oci.image.manifest.v1+json",
@@ -87,6 +93,7 @@ pub(super) fn archive(
         "layers": [layer],
     });
     let (mut manifest, _) = blob("manifest.v1+json", text(&manifest))?;
+
     // Podman takes the name from the first, containerd and Docker from the second.
     manifest["annotations"] = json!({
         "org.opencontainers.image.ref.name": name,
@@ -97,6 +104,7 @@ pub(super) fn archive(
         "mediaType": "application/vnd.oci.image.index.v1+json",
         "manifests": [manifest],
     });
+
     let for_docker = json!([{"Config": config_path, "RepoTags": [name], "Layers": [layer_path]}]);
     for (path, content) in [
         ("oci-layout", json!({"imageLayoutVersion": "1.0.0"})),
@@ -105,7 +113,7 @@ pub(super) fn archive(
     ] {
         layout.file(path, 0o644, text(&content));
     }
-    Ok(layout.tar(release.time))
+    Ok(layout)
 }
 
 fn text(json: &Value) -> Vec<u8> {

@@ -1,17 +1,17 @@
-//! Collects the licence texts that must be distributed with the binary.
+//! Collects the license texts that must be distributed with the binary.
 
 use super::{Failure, Release, read};
 use crate::steps;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Name prefixes of licence files.
+/// Name prefixes of license files.
 const NAMES: [&str; 6] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE", "UNLICENSE"];
 
 /// This package is not in the binary, but its root certificates are in the image.
 const AUTHORITIES: &str = "webpki-root-certs";
 
-/// Lists every package in the binary, and in the image, with its licence, then each text with the packages it comes from.
+/// Lists every package in the binary, and in the image, with its license, then each text with the packages it comes from.
 pub(super) fn of(release: &Release) -> Result<String, Failure> {
     let tree = steps::capture(
         steps::cargo(&["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"])
@@ -22,6 +22,7 @@ pub(super) fn of(release: &Release) -> Result<String, Failure> {
         .filter_map(|line| line.split_once(" v"))
         .map(|(name, rest)| (name, rest.split(' ').next().unwrap_or(rest)))
         .collect();
+
     let metadata = steps::capture(
         steps::cargo(&["metadata", "--locked", "--format-version=1", "--filter-platform"])
             .arg(&release.target),
@@ -37,20 +38,22 @@ pub(super) fn of(release: &Release) -> Result<String, Failure> {
         if package["source"].is_null() || !is_packed {
             continue;
         }
+
         let name = format!("{} {}", text("name"), text("version"));
         list += &format!("{name}: {}\n", text("license"));
-        for licence in licences(Path::new(text("manifest_path")).parent().unwrap_or(Path::new("")))? {
-            texts.entry(licence).or_default().push(name.clone());
+        for license in licenses(Path::new(text("manifest_path")).parent().unwrap_or(Path::new("")))? {
+            texts.entry(license).or_default().push(name.clone());
         }
     }
+
     let rule = "-".repeat(80);
     Ok(texts.iter().fold(list, |all, (text, names)| {
         format!("{all}\n{rule}\n{}\n{rule}\n\n{}\n", names.join(", "), text.trim_end())
     }))
 }
 
-/// Reads the licence files of a package.
-fn licences(directory: &Path) -> Result<Vec<String>, Failure> {
+/// Reads the license files of a package.
+fn licenses(directory: &Path) -> Result<Vec<String>, Failure> {
     let unreadable =
         |error| Failure::new(format!("{} could not be read: {error}", directory.display()), "cargo fetch");
     let mut files = Vec::new();
@@ -61,6 +64,7 @@ fn licences(directory: &Path) -> Result<Vec<String>, Failure> {
             files.push(entry.path());
         }
     }
+
     files.sort();
     files.iter().map(|path| Ok(String::from_utf8_lossy(&read(path)?).replace("\r\n", "\n"))).collect()
 }

@@ -50,6 +50,7 @@ impl Tree {
                     (EntryType::Symlink, 0o777, &[][..])
                 }
             };
+
             header.set_entry_type(kind);
             header.set_mode(mode);
             header.set_mtime(time.unix_seconds().unsigned_abs());
@@ -69,7 +70,9 @@ pub(super) fn zipped(bytes: &[u8]) -> Result<Vec<u8>, Failure> {
 
 /// Returns the SHA-256 digest in hexadecimal.
 pub(super) fn digest(bytes: &[u8]) -> Result<String, Failure> {
-    let line = through(&["sha256sum"], bytes)?;
+    let command: &[&str] =
+        if cfg!(target_os = "macos") { &["shasum", "--algorithm", "256"] } else { &["sha256sum"] };
+    let line = through(command, bytes)?;
     Ok(String::from_utf8_lossy(&line).chars().take_while(char::is_ascii_hexdigit).collect())
 }
 
@@ -79,12 +82,15 @@ fn through(words: &[&str], input: &[u8]) -> Result<Vec<u8>, Failure> {
     let mut command = Command::new(words[0]);
     command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+
+    // The input is written by another thread, because the program blocks while its output is not read.
     let mut pipe = child.stdin.take();
     let (written, output) = std::thread::scope(|scope| {
         let written = scope.spawn(move || pipe.as_mut().map_or(Ok(()), |pipe| pipe.write_all(input)));
         let output = child.wait_with_output();
         (written.join().expect("writing does not panic"), output)
     });
+
     written.map_err(|error| failed(error.to_string()))?;
     let output = output.map_err(|error| failed(error.to_string()))?;
     if output.status.success() { Ok(output.stdout) } else { Err(failed(output.status.to_string())) }
