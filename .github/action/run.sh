@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs seaworthy with the inputs of action.yml, and adds the report to the job summary.
+# macOS has bash 3.2, so this script uses nothing newer.
 set -euo pipefail
 
 private=$(mktemp -d "$RUNNER_TEMP/seaworthy-run.XXXXXX")
@@ -7,14 +8,19 @@ trap 'rm -rf "$private"' EXIT
 
 # xargs splits words and handles quotes without evaluating anything. It fails on an unmatched quote.
 xargs printf '%s\0' <<<"$INPUT_ARGS" >"$private/args"
-mapfile -d '' args <"$private/args"
+args=()
+while IFS= read -r -d '' argument; do
+  args+=("$argument")
+done <"$private/args"
 
 if [[ -n $INPUT_KUBECONFIG ]]; then
   export KUBECONFIG="$private/kubeconfig"
   printf '%s\n' "$INPUT_KUBECONFIG" >"$KUBECONFIG"
 fi
+
 # Without a source, trial would run the demo, and the job would pass without reading a cluster.
-if [[ " ${args[*]} " == *" trial "* && ! " ${args[*]}" =~ \ (-f|--(manifests|filename|context|kubeconfig|current-cluster)) ]]; then
+source_option=' (-f|--(manifests|filename|context|kubeconfig|current-cluster))'
+if [[ " ${args[*]-} " == *" trial "* && ! " ${args[*]}" =~ $source_option ]]; then
   args+=(--current-cluster)
 fi
 if [[ -n $INPUT_SLACK_WEBHOOK ]]; then

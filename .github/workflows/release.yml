@@ -9,15 +9,18 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: release-${{ github.ref }}
+
 env:
   CARGO_TERM_COLOR: always
 
 jobs:
-  # The binaries need a glibc at least as new as the build machine's, so both jobs use an old Ubuntu.
-  arm64:
-    runs-on: ubuntu-22.04-arm
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - name: Check the tag and the settings
@@ -30,57 +33,90 @@ jobs:
           expect Cargo.toml "version = \"$version\""
           expect chart/Chart.yaml "version: $version"
           expect chart/Chart.yaml "appVersion: $version"
-      - run: rustup default stable && rustup update stable
-      - name: Install the programs of the image, in the versions whose source is available
-        run: |
-          sudo sed -i 's/^# deb-src/deb-src/' /etc/apt/sources.list
-          sudo apt-get update
-          # The runner's git is from a PPA, whose source is not configured.
-          sudo apt-get install --yes --allow-downgrades "git/$(lsb_release -cs)-updates" "git-man/$(lsb_release -cs)-updates" \
-            openssh-client curl busybox-static libnss-wrapper
-          sudo apt-get upgrade --yes
-      - run: cargo xtask dist
-      - uses: actions/upload-artifact@v4
-        with:
-          name: arm64
-          path: target/dist/seaworthy-*
 
-  # The krew manifest lists every tarball in target/dist, so this job runs second.
-  amd64:
-    needs: arm64
-    runs-on: ubuntu-22.04
+  ci:
+    needs: check
+    uses: ./.github/workflows/ci.yml
+
+  weekly:
+    needs: check
+    uses: ./.github/workflows/weekly.yml
+
+  build:
+    needs: check
+    strategy:
+      matrix:
+        # The container decides which glibc the Linux binaries need, and which packages go into the image.
+        include:
+          - { runner: ubuntu-24.04, container: "rust:bookworm" }
+          - { runner: ubuntu-24.04-arm, container: "rust:bookworm" }
+          - { runner: macos-26, container: "" }
+          - { runner: macos-26-intel, container: "" }
+    runs-on: ${{ matrix.runner }}
+    container: ${{ matrix.container }}
+    timeout-minutes: 180
+    env:
+      # Otherwise the C libraries in the binary would need the runner's version of macOS.
+      MACOSX_DEPLOYMENT_TARGET: "11.0"
+    defaults:
+      run:
+        shell: bash
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
-        with:
-          name: arm64
-          path: target/dist
-      - run: rustup default stable && rustup update stable
+      - uses: ./.github/setup
       - name: Install the programs of the image, in the versions whose source is available
+        if: runner.os == 'Linux'
         run: |
-          sudo sed -i 's/^# deb-src/deb-src/' /etc/apt/sources.list
-          sudo apt-get update
-          # The runner's git is from a PPA, whose source is not configured.
-          sudo apt-get install --yes --allow-downgrades "git/$(lsb_release -cs)-updates" "git-man/$(lsb_release -cs)-updates" \
-            openssh-client curl busybox-static libnss-wrapper
-          sudo apt-get upgrade --yes
-      - run: cargo xtask dist --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+          export DEBIAN_FRONTEND=noninteractive
+          apt-get update
+          apt-get install --yes git openssh-client curl busybox-static libnss-wrapper
+          apt-get upgrade --yes
+      - run: cargo xtask dist
       - name: Run the binary from the tarball
         run: |
-          tar -xzf target/dist/seaworthy-*-x86_64-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
+          tar -xzf target/dist/seaworthy-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
           cd "$RUNNER_TEMP"
           ./seaworthy demo
+      - name: Check that the binary needs at most glibc 2.35, as the manual says
+        if: runner.os == 'Linux'
+        run: |
+          minor=$(objdump --private-headers "$RUNNER_TEMP/seaworthy" | grep -o 'GLIBC_2\.[0-9]*' | cut -d. -f2 | sort -n | tail -n 1)
+          echo "The binary needs glibc 2.$minor."
+          test "$minor" -le 35
+      - uses: actions/upload-artifact@v7
+        with:
+          name: build-${{ matrix.runner }}
+          path: target/dist/seaworthy-*
+
+  assemble:
+    needs: build
+    runs-on: ubuntu-24.04
+    container: rust:bookworm
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/setup
+      - uses: actions/download-artifact@v8
+        with:
+          pattern: build-*
+          merge-multiple: true
+          path: target/dist
+      - run: cargo xtask dist --krew-only --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Download the source of the packages in the image, as their licenses require
         run: |
+          sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.sources
+          apt-get update
           mkdir "$RUNNER_TEMP/source"
-          # BusyBox may be built with a glibc version that the archive no longer has. The current version then replaces it.
-          sort -u target/dist/*.sources.txt | while read -r source; do
-            (cd "$RUNNER_TEMP/source" && { apt-get source --download-only "$source" || apt-get source --download-only "${source%%=*}"; })
-          done
+          sort -u target/dist/*.sources.txt | (cd "$RUNNER_TEMP/source" && xargs -n 1 apt-get source --download-only)
           tar -cf target/dist/seaworthy-image-libraries-source.tar -C "$RUNNER_TEMP" source
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: |
@@ -88,18 +124,19 @@ jobs:
             target/dist/seaworthy.krew.yaml
 
   publish:
-    needs: amd64
+    needs: [ci, weekly, assemble]
     runs-on: ubuntu-24.04
+    timeout-minutes: 30
     permissions:
       contents: write
       packages: write
     env:
       REGISTRY_HOST: ${{ vars.REGISTRY_HOST }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: release

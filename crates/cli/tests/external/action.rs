@@ -1,6 +1,7 @@
-//! The GitHub Action and the release workflow.
+//! The GitHub Action and the repository's workflows.
 
 use crate::tools::conda_program;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use testkit::{Cli, HttpReply, HttpServer, with_tools};
 
@@ -42,7 +43,7 @@ fn the_action_writes_reports_and_a_summary_and_notifies_slack() {
 }
 
 #[test]
-fn the_action_runs_a_trial_and_never_the_demo_in_its_place() {
+fn the_action_runs_a_trial_but_never_the_demo() {
     let script = format!("{ROOT}/.github/action/run.sh");
     let slack = HttpServer::start(|_| HttpReply::json(200, "ok"));
 
@@ -56,6 +57,72 @@ fn the_action_runs_a_trial_and_never_the_demo_in_its_place() {
     let without_cluster = action("trial", "").run([&script]);
     without_cluster.exits(2);
     assert!(without_cluster.stderr.contains("KUBECONFIG"), "{}", without_cluster.stderr);
+}
+
+/// Returns the environment of the install script on a platform, given as `uname -sm` prints it. The release `v1.2.3` is
+/// a directory, and cargo only prints its arguments.
+fn installer(platform: &str) -> Cli {
+    let runner = Cli::new("/bin/bash");
+    let (os, machine) = platform.split_once(' ').expect("two words");
+    let uname = format!("case $1 in -s) echo {os};; -m) echo {machine};; esac");
+    for (name, script) in [("uname", uname.as_str()), ("cargo", "echo cargo \"$@\"")] {
+        let path = runner.write(&format!("bin/{name}"), format!("#!/bin/sh\n{script}\n"));
+        std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
+    }
+
+    let directory = runner.directory().display().to_string();
+    runner
+        .with_env("PATH", &format!("{directory}/bin:/usr/bin:/bin"))
+        .with_env("RUNNER_TEMP", &directory)
+        .with_env("GITHUB_PATH", &format!("{directory}/path"))
+        .with_env("GITHUB_SERVER_URL", &format!("file://{directory}"))
+        .with_env("GITHUB_ACTION_PATH", "/action")
+        .with_env("ACTION_REPOSITORY", "owner/repository")
+        .with_env("ACTION_REF", "v1.2.3")
+}
+
+/// Adds a tarball whose binary contains the name of its target to the release, and returns its path.
+fn publish(runner: &Cli, target: &str) -> String {
+    let release = "owner/repository/releases/download/v1.2.3";
+    let name = format!("seaworthy-1.2.3-{target}");
+    runner.write(&format!("{release}/{name}/seaworthy"), target);
+
+    let pack = format!("cd {release} && tar -czf $0.tar.gz $0 && sha256sum $0.tar.gz > $0.tar.gz.sha256");
+    runner.run(["-c", &pack, &name]).exits(0);
+    format!("{release}/{name}.tar.gz")
+}
+
+#[test]
+fn the_action_installs_the_release_of_its_platform_and_verifies_it() {
+    let script = format!("{ROOT}/.github/action/install.sh");
+    for (platform, target) in [
+        ("Linux x86_64", "x86_64-unknown-linux-gnu"),
+        ("Linux aarch64", "aarch64-unknown-linux-gnu"),
+        ("Darwin x86_64", "x86_64-apple-darwin"),
+        ("Darwin arm64", "aarch64-apple-darwin"),
+    ] {
+        let runner = installer(platform);
+        publish(&runner, target);
+        runner.run([&script]).exits(0);
+        assert_eq!(runner.read("seaworthy/bin/seaworthy"), target);
+        assert_eq!(runner.read("path"), format!("{}/seaworthy/bin\n", runner.directory().display()));
+
+        let runner = installer(platform);
+        runner.write(&publish(&runner, target), "a damaged download");
+        assert!(runner.run([&script]).exits(1).contains(".tar.gz: FAILED"), "{platform}");
+        assert!(!runner.directory().join("path").exists());
+    }
+}
+
+#[test]
+fn the_action_builds_from_source_without_a_release_for_its_platform() {
+    for platform in ["Darwin arm64", "Linux riscv64"] {
+        let runner = installer(platform);
+        publish(&runner, "x86_64-unknown-linux-gnu");
+
+        let output = runner.run([format!("{ROOT}/.github/action/install.sh")]);
+        assert!(output.exits(0).contains("cargo install --locked --path /action/crates/cli"), "{platform}");
+    }
 }
 
 #[test]
@@ -75,12 +142,19 @@ fn the_workflows_and_scripts_pass_their_linters() {
         let read = |path: &str| std::fs::read_to_string(format!("{ROOT}/{path}")).expect("a committed file");
         actionlint.write(".git/HEAD", "");
         actionlint.write("seaworthy/action.yml", read("action.yml"));
-        actionlint.write(".github/workflows/release.yml", read(".github/workflows/release.yml"));
+        actionlint.write(".github/setup/action.yml", read(".github/setup/action.yml"));
+        for workflow in std::fs::read_dir(format!("{ROOT}/.github/workflows")).expect("a committed directory")
+        {
+            let path = format!(".github/workflows/{}", workflow.unwrap().file_name().display());
+            actionlint.write(&path, read(&path));
+        }
+
         let guide = read("docs/guides/ci.md");
         let example =
             guide.split("```").find_map(|block| block.strip_prefix("yaml\nname:")).expect("a workflow");
         let example = regex::Regex::new(r"OWNER/seaworthy@\S+").unwrap().replace_all(example, "./seaworthy");
         actionlint.write(".github/workflows/example.yml", format!("name:{example}"));
+
         actionlint.run([format!("-shellcheck={}", shellcheck.display())]).exits(0);
         Ok(())
     });
