@@ -37,6 +37,8 @@ jobs:
         run: sudo apt-get update && sudo apt-get install --yes busybox-static libnss-wrapper
       - if: matrix.tier == 'guests'
         run: cargo xtask guests
+      - if: matrix.tier != 'guests'
+        run: sudo modprobe br_netfilter
       # sudo would replace PATH and HOME, through which the toolchains are found.
       - if: matrix.tier != 'guests'
         run: sudo --preserve-env env PATH="$PATH" HOME="$HOME" cargo xtask ${{ matrix.tier }}
