@@ -5,6 +5,7 @@
 //!
 //! This is the crate's only module with unsafe code, and it must contain no logic of its own.
 
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
 use crate::ambient;
 #[cfg(not(tokio_unstable))]
 use {std::ptr::from_mut, tokio::runtime::Builder};

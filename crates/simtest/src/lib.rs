@@ -42,6 +42,10 @@
 //! - On a run's thread, entropy and time come from the seed and the virtual clock (`ambient`), through the C
 //!   library functions that `interpose` replaces. Other threads are not affected.
 
+#[cfg_attr(
+    not(all(target_os = "linux", target_pointer_width = "64")),
+    expect(dead_code, reason = "the C functions that read the clocks and the entropy are not replaced here")
+)]
 mod ambient;
 mod checker;
 mod connection;

@@ -36,12 +36,20 @@ fn catalog() -> String {
 
 #[test]
 fn entries_fail_only_on_their_broken_fixtures() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
     let ran = seaworthy().run(["catalog", "verify", &catalog(), "-v"]);
     assert!(ran.exits(0).lines().last().is_some_and(|line| line.starts_with("Verified 31 workflows on ")));
 }
 
 #[test]
 fn fixtures_use_their_own_kubeconfig_when_the_variable_is_set() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
     let cli = seaworthy().with_env("KUBECONFIG", "any-file");
     cli.run(["catalog", "verify", &catalog(), "--only", "node-health", "-v"]).exits(0);
 }

@@ -142,6 +142,7 @@ fn a_load_is_compared_with_an_earlier_one() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux: the CUDA driver")]
 fn gpu_probe_reports_missing_and_faulty_devices() {
     let mut log = ProbeLog::new();
     let directory = TestDir::new();

@@ -3,8 +3,22 @@
 use crate::common::workflow::{cli, expect, run};
 use std::path::{Path, PathBuf};
 
+/// Returns whether this machine allows the mount namespaces of `--runner process`, and records a skip if it does not.
+pub(crate) fn can_run_steps() -> bool {
+    use testkit::Unavailable::{Optional, Required};
+
+    let Err(error) = workflow::run::ProcessRunner::new(std::env::temp_dir(), Vec::new()) else { return true };
+    let unavailable = if cfg!(target_os = "linux") { Required } else { Optional };
+    unavailable(error.to_string()).skip();
+    false
+}
+
 #[test]
 fn steps_share_their_files_and_leave_artifacts() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let spec = r#"
   config:
@@ -43,6 +57,10 @@ fn steps_share_their_files_and_leave_artifacts() {
 
 #[test]
 fn conditions_retries_and_negative_steps_are_honored() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let spec = r#"
   steps:
@@ -71,6 +89,10 @@ fn conditions_retries_and_negative_steps_are_honored() {
 /// A step that could not run is an error, whatever the exit code of its script.
 #[test]
 fn a_step_that_cannot_run_is_an_error() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let missing = [
         ("shell: 'no-such-tool --check || true'", "no-such-tool"),
@@ -94,6 +116,10 @@ fn a_step_that_cannot_run_is_an_error() {
 
 #[test]
 fn a_step_timeout_kills_its_child_processes() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let spec = "  steps:\n  - {name: it, timeout: 1s, shell: 'sleep 4321 & sleep 4321'}\n";
     let (ran, report) = run(&cli, spec, &[]);
@@ -134,6 +160,10 @@ spec:
 
 #[test]
 fn steps_find_programs_of_path_in_the_hosts_temporary_directory() {
+    if !can_run_steps() {
+        return;
+    }
+
     let tools = testkit::TestDir::new();
     std::os::unix::fs::symlink("/bin/sh", tools.path().join("own-shell")).expect("a symlink");
     let path = format!("{}:/usr/bin:/bin:/usr/sbin", tools.path().display());
@@ -144,6 +174,10 @@ fn steps_find_programs_of_path_in_the_hosts_temporary_directory() {
 
 #[test]
 fn the_last_line_says_what_happened() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     for (name, shell) in [("good", "exit 0"), ("bad", "exit 1")] {
         let head = "apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow";
@@ -165,6 +199,10 @@ fn the_last_line_says_what_happened() {
 /// Runs the workflows from Testkube's own test suite that need only a shell.
 #[test]
 fn public_workflows_have_their_expected_results() {
+    if !can_run_steps() {
+        return;
+    }
+
     let Some(testkube) = testkit::third_party_data("testkube") else { return };
     let directory = testkube.join("test/special-cases");
     let cli = cli();
@@ -201,6 +239,10 @@ fn public_workflows_have_their_expected_results() {
 
 #[test]
 fn runs_of_one_concurrency_group_wait_or_cancel_each_other() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let group = format!("test-{}", std::process::id());
     let file = |name: &str, more: &str, step: &str| {
@@ -222,6 +264,10 @@ fn runs_of_one_concurrency_group_wait_or_cancel_each_other() {
 
 #[test]
 fn a_repository_is_fetched_and_secrets_are_not_shown() {
+    if !can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let git = "git init -q -b main ship && cd ship && mkdir hull deck && echo oak > hull/wood && echo teak > deck/wood && git add . && \
         git -c user.name=a -c user.email=a@example.com commit -qm a";
@@ -271,6 +317,10 @@ spec:
 
 #[test]
 fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
+    if !can_run_steps() {
+        return;
+    }
+
     let spec = |arguments: &str| {
         format!(
             "  container: {{env: [{{name: A, value: north}}, {{name: B, value: '2'}}, {{name: C, value: '9'}}]}}\n  \
@@ -293,6 +343,10 @@ fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
 
 #[test]
 fn parameters_need_no_declaration_and_stay_text() {
+    if !can_run_steps() {
+        return;
+    }
+
     let spec = r"
   config: {region: {type: string, default: a}}
   execution: {tags: {team: shop}}
@@ -309,12 +363,20 @@ fn parameters_need_no_declaration_and_stay_text() {
 
 #[test]
 fn a_step_is_retried_after_its_own_timeout() {
+    if !can_run_steps() {
+        return;
+    }
+
     let spec = "  steps:\n  - {name: it, timeout: 3s, retry: {count: 9}, shell: 'test -e /data/a || { touch /data/a; sleep 600; }'}\n";
     expect(&run(&cli(), spec, &[]).1, &[("it", "pass")]);
 }
 
 #[test]
 fn a_quoted_not_found_message_is_not_a_missing_command() {
+    if !can_run_steps() {
+        return;
+    }
+
     let spec = r#"
   steps:
   - {name: quotes, shell: 'echo "/bin/sh: 1: migrate: not found"'}
@@ -339,6 +401,10 @@ fn findings(report: &serde_json::Value) -> Vec<String> {
 
 #[test]
 fn the_findings_of_a_failed_step_become_findings_of_the_workflow() {
+    if !can_run_steps() {
+        return;
+    }
+
     let spec = |step: &str| {
         let check = "seaworthy check --only pod-health -f /data/pod.yaml --at 2026-01-01T01:00:00Z";
         let head = r#"
@@ -378,6 +444,10 @@ fn the_findings_of_a_failed_step_become_findings_of_the_workflow() {
 
 #[test]
 fn a_failed_step_names_its_failed_tests_or_its_errors() {
+    if !can_run_steps() {
+        return;
+    }
+
     let tests = r#"
   steps:
   - shell: |

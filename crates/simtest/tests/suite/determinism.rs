@@ -27,6 +27,10 @@ fn histories() -> String {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux: only there does the seed control entropy and clocks"
+)]
 fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
     const ASKED: &str = "SIMTEST_PRINT_HISTORIES";
     if std::env::var_os(ASKED).is_some() {
@@ -36,7 +40,10 @@ fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
     let fresh = || {
         let name = "determinism::the_same_seeds_give_the_same_requests_in_fresh_processes";
         let binary = std::env::current_exe().expect("this test is a program");
-        let run = Command::new(binary).args(["--exact", name, "--include-ignored", "--nocapture"]).env(ASKED, "1").output();
+        let run = Command::new(binary)
+            .args(["--exact", name, "--include-ignored", "--nocapture"])
+            .env(ASKED, "1")
+            .output();
         let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
         let line = text.split("histories: ").nth(1).unwrap_or_else(|| panic!("no histories in {text}"));
         line.lines().next().unwrap_or_default().to_owned()
@@ -49,6 +56,10 @@ fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux: only there does the seed control entropy and clocks"
+)]
 fn a_seed_gives_the_same_run_alone_or_in_a_sweep() {
     // Both branches are ready, and tokio begins with either.
     let choosy = async |sim: Sim| {
@@ -72,6 +83,10 @@ fn ambient() -> (SystemTime, u64, Vec<u8>) {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux: only there does the seed control entropy and clocks"
+)]
 fn time_and_randomness_are_simulated_only_inside_a_run() {
     let scratch = testkit::TestDir::new();
     let file = scratch.path().join("now");

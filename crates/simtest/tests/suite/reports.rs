@@ -104,6 +104,10 @@ fn an_untested_property_fails_the_test() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux: only there does the seed control entropy and clocks"
+)]
 fn a_report_warns_when_a_failure_may_not_be_reproducible() {
     const ASKED: &str = "SIMTEST_USE_AHASH_FIRST";
     let fails = || {
@@ -120,7 +124,10 @@ fn a_report_warns_when_a_failure_may_not_be_reproducible() {
     assert!(!fails().contains("may not be reproducible"));
     let binary = std::env::current_exe().expect("this test is a program");
     let name = "reports::a_report_warns_when_a_failure_may_not_be_reproducible";
-    let run = Command::new(binary).args(["--exact", name, "--include-ignored", "--nocapture"]).env(ASKED, "1").output();
+    let run = Command::new(binary)
+        .args(["--exact", name, "--include-ignored", "--nocapture"])
+        .env(ASKED, "1")
+        .output();
     let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
     assert!(
         text.contains(

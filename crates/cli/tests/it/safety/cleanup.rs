@@ -11,6 +11,10 @@ fn objects_of(entry: &str) -> Vec<Value> {
 
 #[test]
 fn catalog_entries_leave_existing_objects_alone() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let entries = ["backup-restore", "secret-rotation", "database-failover", "certificate-renewal"];
     let _cluster = up(&cli, &yaml::to_string_all(&entries.map(objects_of).concat()), &[]);

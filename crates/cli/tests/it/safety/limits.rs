@@ -45,6 +45,10 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
 
 #[test]
 fn a_matrix_that_overflows_or_is_empty_does_not_pass() {
+    if !crate::workflow::can_run_steps() {
+        return;
+    }
+
     let cli = cli();
     let huge: String = (0..64).map(|at| format!("a{at}: [1, 2], ")).collect();
     for (copies, code, message) in [

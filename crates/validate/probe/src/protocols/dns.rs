@@ -1,4 +1,4 @@
-//! DNS, with the URL syntax of RFC 4501. Hickory handles the messages and `resolv.conf`. Its resolver and sockets would hide
+//! DNS, with the URL syntax of RFC 4501. Hickory handles the messages. Its resolver and sockets would hide
 //! failures: they answer some names without a server, and turn a closed UDP port into a timeout.
 
 use super::{Protocol, Session, scheme};
@@ -13,9 +13,8 @@ use async_trait::async_trait;
 use hickory_resolver::proto::op::{Message, Query, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{CNAME, NS, PTR};
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
-use hickory_resolver::system_conf::parse_resolv_conf;
 use report::{Code, Outcome};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use tokio::net::UdpSocket;
 use tokio::time::{Instant, timeout_at};
@@ -70,24 +69,40 @@ impl DnsError {
     }
 }
 
-async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let target = context.target.clone();
+/// Reads the resolver's settings, skipping invalid lines. macOS has this file too, but Hickory does not parse it there.
+fn read_resolv_conf() -> resolv_conf::Config {
     // As in resolv.conf(5), two variables override the file, and the default server is the local machine.
     let mut file = std::fs::read("/etc/resolv.conf").unwrap_or_default();
     for (variable, keyword) in [("LOCALDOMAIN", "search"), ("RES_OPTIONS", "options")] {
         file.extend(std::env::var(variable).map_or(vec![], |value| format!("\n{keyword} {value}").into()));
     }
     file.extend(b"\nnameserver 127.0.0.1");
-    let (settings, options) = parse_resolv_conf(file).map_err(DnsError::Configuration)?;
-    let default = HostPort { host: settings.name_servers()[0].ip.to_string(), port: 53 };
+
+    resolv_conf::Config::parse_with_errors(&file).0
+}
+
+fn search_domains(settings: &resolv_conf::Config) -> Result<Vec<Name>, DnsError> {
+    // Hickory ignores this invalid domain too.
+    let domains = settings.get_last_search_or_domain().filter(|domain| *domain != "--");
+    domains
+        .map(|domain| Name::from_str_relaxed(domain).map_err(|error| DnsError::Configuration(error.into())))
+        .collect()
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let settings = read_resolv_conf();
+    let search = search_domains(&settings)?;
+    let default = HostPort { host: IpAddr::from(&settings.nameservers[0]).to_string(), port: 53 };
     let address = target.dial_address(target.hosts.first().unwrap_or(&default));
     let server = context.phase(Phase::Resolve, connection::resolve(address)).await?[0];
     let name = Name::from_str_relaxed(&target.path).ok().filter(|_| !target.path.is_empty());
     let mut name = name.ok_or_else(|| DnsError::InvalidName { name: target.path.clone() })?;
-    let domains = settings.search().iter().filter(|_| !name.is_fqdn());
+    let domains = search.iter().filter(|_| !name.is_fqdn());
     let mut candidates: Vec<Name> = domains.flat_map(|domain| name.clone().append_domain(domain)).collect();
     name.set_fqdn(true);
-    candidates.insert(if name.iter().len() > options.ndots { 0 } else { candidates.len() }, name.clone());
+    candidates
+        .insert(if name.iter().len() > settings.ndots as usize { 0 } else { candidates.len() }, name.clone());
     let kind = target.option("type").unwrap_or("A").to_owned();
     Ok(Box::new(DnsSession { server, name, candidates, kind, answered: None }))
 }

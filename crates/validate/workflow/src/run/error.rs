@@ -19,6 +19,10 @@ pub enum RunnerError {
         "could not create a mount namespace for the workflow (unshare --mount: {stderr}); run as root, enable user namespaces, or pass --runner container or --runner cluster"
     )]
     NoMountNamespace { stderr: String },
+    #[error(
+        "--runner process needs the mount namespaces of Linux; pass --runner container or --runner cluster"
+    )]
+    NotLinux,
     /// Each attempt is the name of an engine and its error output.
     #[error(
         "--runner container needs podman or docker, but neither works ({})",

@@ -51,6 +51,10 @@ pub struct ProcessRunner {
 impl ProcessRunner {
     /// Fails if this machine does not allow mount namespaces.
     pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
+        if !cfg!(target_os = "linux") {
+            return Err(RunnerError::NotLinux);
+        }
+
         let candidates = [vec!["unshare", "--mount"], vec!["unshare", "--map-root-user", "--mount"]];
         let mut stderr = String::new();
         let works = |candidate: &&Vec<&str>| {
