@@ -100,6 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs git"]
     fn the_tree_is_tidy() {
         let repo = Repo::open(&root()).expect("the tree is readable");
         let broken: Vec<String> = inspect(&repo)

@@ -22,6 +22,7 @@ fn action(args: &str, slack_webhook: &str) -> Cli {
 }
 
 #[test]
+#[ignore = "needs jq and linters"]
 fn the_action_writes_reports_and_a_summary_and_notifies_slack() {
     let script = format!("{ROOT}/.github/action/run.sh");
     let slack = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -43,6 +44,7 @@ fn the_action_writes_reports_and_a_summary_and_notifies_slack() {
 }
 
 #[test]
+#[ignore = "needs jq and linters"]
 fn the_action_runs_a_trial_but_never_the_demo() {
     let script = format!("{ROOT}/.github/action/run.sh");
     let slack = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -93,6 +95,7 @@ fn publish(runner: &Cli, target: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs jq and linters"]
 fn the_action_installs_the_release_of_its_platform_and_verifies_it() {
     let script = format!("{ROOT}/.github/action/install.sh");
     for (platform, target) in [
@@ -115,6 +118,7 @@ fn the_action_installs_the_release_of_its_platform_and_verifies_it() {
 }
 
 #[test]
+#[ignore = "needs jq and linters"]
 fn the_action_builds_from_source_without_a_release_for_its_platform() {
     for platform in ["Darwin arm64", "Linux riscv64"] {
         let runner = installer(platform);
@@ -126,6 +130,7 @@ fn the_action_builds_from_source_without_a_release_for_its_platform() {
 }
 
 #[test]
+#[ignore = "needs jq and linters"]
 fn the_workflows_and_scripts_pass_their_linters() {
     with_tools(|| {
         let shellcheck = conda_program("shellcheck", "shellcheck")?;

@@ -40,6 +40,7 @@ fn check(cli: &Cli, name: &str, fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn bugs_are_named_grouped_and_ranked() {
     let Some(cli) = cli_with_go() else { return };
     cli.write("go.mod", "module careless\ngo 1.24\n");

@@ -21,6 +21,7 @@ fn recent_etcd() -> Result<PathBuf, Unavailable> {
 }
 
 #[test]
+#[ignore = "needs Go and Kubernetes binaries"]
 fn a_scenario_uses_the_profile_of_a_real_api_server() {
     with_tools(|| {
         if std::thread::available_parallelism().map_or(1, usize::from) < 2 {

@@ -56,6 +56,7 @@ fn with_entry(name: &str, test: impl FnOnce(&Entry<'_>) -> Result<(), Unavailabl
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn postgresql_must_accept_a_write_and_have_its_replica() {
     with_entry("postgresql", |entry| {
         let postgres = Postgres::find()?;
@@ -76,6 +77,7 @@ fn postgresql_must_accept_a_write_and_have_its_replica() {
 
 /// CloudNativePG stops a deleted primary with a smart shutdown, which waits for all sessions.
 #[test]
+#[ignore = "needs real servers"]
 fn the_writer_of_a_failover_does_not_delay_a_smart_shutdown() {
     with_entry("database-failover", |entry| {
         let postgres = Postgres::find()?;
@@ -99,6 +101,7 @@ fn the_writer_of_a_failover_does_not_delay_a_smart_shutdown() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn mysql_must_accept_a_write() {
     with_entry("mysql", |entry| {
         let directory = directory();
@@ -126,6 +129,7 @@ fn mysql_must_accept_a_write() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn redis_must_accept_a_write() {
     with_entry("redis", |entry| {
         let directory = directory();
@@ -143,6 +147,7 @@ fn redis_must_accept_a_write() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn kafka_must_have_enough_replicas_in_sync() {
     with_entry("kafka", |entry| {
         let kafka = Kafka::find()?;
@@ -167,6 +172,7 @@ fn kafka_must_have_enough_replicas_in_sync() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn rabbitmq_must_deliver_a_message() {
     with_entry("rabbitmq", |entry| {
         let healthy = directory();
@@ -183,6 +189,7 @@ fn rabbitmq_must_deliver_a_message() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn minio_must_store_an_object() {
     with_entry("minio", |entry| {
         let directory = directory();
@@ -201,6 +208,7 @@ fn minio_must_store_an_object() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn prometheus_targets_must_be_up_and_an_alert_must_arrive() {
     with_entry("prometheus", |entry| {
         let directory = directory();

@@ -41,6 +41,7 @@ fn sees(client: &Cli, arguments: &[&str], expected: &str) {
 }
 
 #[test]
+#[ignore = "needs client libraries"]
 fn the_python_client_sees_a_real_cluster() {
     let python = match python_with(PYTHON_CLIENT, &[PYTHON_CLIENT]) {
         Ok(python) => python,
@@ -64,6 +65,7 @@ print(urllib.request.urlopen(field("server") + "/version", context=trust).status
 "#;
 
 #[test]
+#[ignore = "needs client libraries"]
 fn clients_that_verify_strictly_trust_the_server() {
     let python = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
     let python = match python {
@@ -79,6 +81,7 @@ fn clients_that_verify_strictly_trust_the_server() {
 }
 
 #[test]
+#[ignore = "needs client libraries"]
 fn controllers_made_with_client_go_see_a_real_cluster() {
     let source = scripts().join("go");
     let download = |_| run_tool(&source, &["go", "mod", "download"]).map_err(Unavailable::Required);
@@ -94,6 +97,7 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
 }
 
 #[test]
+#[ignore = "needs client libraries"]
 fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
     let program = Path::new(env!("CARGO_BIN_EXE_seaworthy")).with_file_name("examples/kube-rs-client");
     if !program.is_file() {
@@ -107,6 +111,7 @@ fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
 }
 
 #[test]
+#[ignore = "needs client libraries"]
 fn the_javascript_informer_sees_a_real_cluster() {
     let install = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", NODE_CLIENT];
     let installed = system_program("npm")
@@ -130,6 +135,7 @@ fn the_javascript_informer_sees_a_real_cluster() {
 }
 
 #[test]
+#[ignore = "needs client libraries"]
 fn upstream_controllers_and_scheduler_roll_out_a_deployment() {
     let programs = cache_directory().join(UPSTREAM);
     if !programs.join("kube-scheduler").is_file() {

@@ -59,6 +59,7 @@ fn krew_manifest(directory: &Path) -> object::Value {
 }
 
 #[test]
+#[ignore = "needs packaging tools"]
 fn a_release_is_complete_and_runs_without_the_checkout() {
     let Some(xtask) = xtask() else { return };
     if !Path::new("/usr/share/doc/libnss-wrapper").exists() {
@@ -81,6 +82,7 @@ fn a_release_is_complete_and_runs_without_the_checkout() {
 }
 
 #[test]
+#[ignore = "needs packaging tools"]
 fn a_macos_release_has_a_tarball_and_no_image() {
     let Some(mut xtask) = xtask() else { return };
     let test_dir = TestDir::new();
@@ -103,6 +105,7 @@ fn a_macos_release_has_a_tarball_and_no_image() {
 }
 
 #[test]
+#[ignore = "needs packaging tools"]
 fn the_krew_manifest_has_a_platform_for_each_tarball() {
     let Some(mut xtask) = xtask() else { return };
     let release = TestDir::new();

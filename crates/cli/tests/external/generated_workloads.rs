@@ -60,6 +60,7 @@ fn progress(cli: &Cli, directory: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn workloads_are_generated_from_the_crd() {
     let Some(cli) = cli_with_go() else { return };
     cli.write("go.mod", "module boats\ngo 1.24\n");

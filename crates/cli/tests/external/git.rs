@@ -139,6 +139,7 @@ fn from_secret(key: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs git and sshd"]
 fn tokens_and_keys_authenticate_and_wrong_ones_are_reported() {
     with_tools(|| {
         let servers = GitServers::start()?;
@@ -179,6 +180,7 @@ fn tokens_and_keys_authenticate_and_wrong_ones_are_reported() {
 }
 
 #[test]
+#[ignore = "needs git and sshd"]
 fn revisions_and_paths_select_files_and_are_never_options() {
     with_tools(|| {
         let servers = GitServers::start()?;
@@ -230,6 +232,7 @@ fn revisions_and_paths_select_files_and_are_never_options() {
 }
 
 #[test]
+#[ignore = "needs git and sshd"]
 fn a_timeout_and_sigterm_stop_a_clone_from_an_unresponsive_server() {
     let cli = cli();
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -24,6 +24,7 @@ pub(crate) fn cli_with_go() -> Option<Cli> {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_kustomization_is_built() {
     let kubectl = match kubectls() {
         Ok(mut found) => found.pop().expect("at least one kubectl"),
@@ -45,6 +46,7 @@ fn a_kustomization_is_built() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn unfinished_tests_do_not_pass() {
     let Some(cli) = cli_with_go() else { return };
     cli.write("go.mod", "module sleeper\ngo 1.24\n");
@@ -59,6 +61,7 @@ fn unfinished_tests_do_not_pass() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn the_example_operator_fails_with_its_bug_and_passes_with_its_fix() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
@@ -86,6 +89,7 @@ fn the_example_operator_fails_with_its_bug_and_passes_with_its_fix() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_vendored_module_is_repaired_and_a_repeated_crash_is_reported_once() {
     let Some(cli) = cli_with_go() else { return };
     // A stub with the one call that does not compile for WASI.
@@ -107,6 +111,7 @@ fn a_vendored_module_is_repaired_and_a_repeated_crash_is_reported_once() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn four_operators_fail_with_bugs_and_pass_without_them_using_no_custom_properties() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
@@ -138,6 +143,7 @@ fn write_files(cli: &Cli, archive: &str) {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn code_for_linux_is_repaired_and_a_stub_that_is_called_aborts_the_run() {
     let Some(cli) = cli_with_go() else { return };
     write_files(&cli, include_str!("../fixtures/linux-program.txt"));
@@ -179,6 +185,7 @@ fn code_for_linux_is_repaired_and_a_stub_that_is_called_aborts_the_run() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn every_package_that_cannot_be_repaired_is_listed_with_advice() {
     let Some(cli) = cli_with_go() else { return };
     write_files(&cli, include_str!("../fixtures/unportable-program.txt"));
@@ -201,6 +208,7 @@ fn every_package_that_cannot_be_repaired_is_listed_with_advice() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_mistake_in_a_package_that_passed_an_earlier_check_is_found() {
     let Some(cli) = cli_with_go() else { return };
     write_files(
@@ -217,6 +225,7 @@ fn a_mistake_in_a_package_that_passed_an_earlier_check_is_found() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn each_failed_test_has_its_reason_and_controllers_can_be_turned_off() {
     let Some(cli) = cli_with_go() else { return };
     write_files(&cli, include_str!("../fixtures/envtest-like-tests.txt"));
@@ -231,6 +240,7 @@ fn each_failed_test_has_its_reason_and_controllers_can_be_turned_off() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn old_and_new_versions_of_common_dependencies_compile() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("downloads Go modules: `cargo xtask guests` runs it");

@@ -160,81 +160,97 @@ fn play(shell: &Cli, session: &str, minor: u32) -> String {
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn discovery_lists_api_resources() {
     replay("discovery", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn explain_describes_types() {
     replay("explain", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn get_supports_every_output_format() {
     replay("get", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn describe_includes_related_objects() {
     replay("describe", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn apply_and_diff_work() {
     replay("apply", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn server_side_apply_works() {
     replay("server-side-apply", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn every_editing_command_changes_objects() {
     replay("change", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn rollout_and_rollback_work() {
     replay("rollout", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn delete_supports_every_cascade_mode() {
     replay("delete", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn create_supports_every_generator() {
     replay("create", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn auth_reports_permissions() {
     replay("access", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn node_commands_update_nodes() {
     replay("nodes", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn custom_resources_work() {
     replay("custom", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn many_pods_are_tracked_and_a_node_is_drained() {
     replay("fleet", &["--nodes", "2"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn wait_works() {
     replay("wait", &["--nodes", "0"]);
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn container_commands_get_a_response() {
     let kubectl = match kubectls() {
         Ok(mut found) => found.pop().expect("at least one kubectl"),
@@ -248,6 +264,7 @@ fn container_commands_get_a_response() {
 }
 
 #[test]
+#[ignore = "needs kubectl"]
 fn every_version_gives_the_same_output() {
     let kubectls = match kubectls() {
         Ok(found) => found,

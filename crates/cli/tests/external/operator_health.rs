@@ -73,6 +73,7 @@ fn problem(cli: &Cli, request: &str, key: &str, fix: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn each_problem_is_reported_with_a_fix_that_works() {
     let Some(cli) = cli_with_go() else { return };
     cli.write("go.mod", "module retrying\ngo 1.24\n");
@@ -126,6 +127,7 @@ fn each_problem_is_reported_with_a_fix_that_works() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn exec_keeps_its_method_and_passes_both_streams() {
     if !cfg!(feature = "real-controllers") {
         return testkit::skip("too slow for every run: `cargo xtask guests` runs it");

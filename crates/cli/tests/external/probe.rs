@@ -19,6 +19,7 @@ fn path(path: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn postgresql_probe_reports_server_health() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,
@@ -93,6 +94,7 @@ fn postgresql_probe_reports_server_health() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn mariadb_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -139,6 +141,7 @@ fn hold(server: &Server, count: usize) -> Vec<TcpStream> {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn redis_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -190,6 +193,7 @@ fn redis_probe_reports_server_health() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn rabbitmq_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -261,6 +265,7 @@ fn rabbitmq_user(server: &Server, management: u16, name: &str, write: &str, tags
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn nats_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -285,6 +290,7 @@ fn nats_probe_reports_server_health() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn http_probe_reports_nginx_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -341,6 +347,7 @@ fn unresponsive_address() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn kafka_probe_reports_server_health() {
     let kafka = match Kafka::find() {
         Ok(kafka) => kafka,
@@ -390,6 +397,7 @@ fn kafka_probe_reports_server_health() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn grpc_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -412,6 +420,7 @@ fn grpc_probe_reports_server_health() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn dns_probe_reports_server_health() {
     let mut log = ProbeLog::new();
     let directory = directory();
@@ -442,6 +451,7 @@ fn dns_probe_reports_server_health() {
 
 /// A primary is killed and its replica takes over while `seaworthy steps` writes.
 #[test]
+#[ignore = "needs real servers"]
 fn writes_survive_a_failover_or_are_reported_as_lost() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,

@@ -64,6 +64,7 @@ fn findings(report: &Value) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs Kubernetes binaries"]
 fn the_statefulset_restart_of_1_34_0_is_found_in_both_directions() {
     with_tools(|| {
         let report = rehearse(&with_versions(["1.33.4", "1.34.0"])?, HEALTHY, "--from 1.33.4 --to 1.34.0");
@@ -82,6 +83,7 @@ fn the_statefulset_restart_of_1_34_0_is_found_in_both_directions() {
 }
 
 #[test]
+#[ignore = "needs Kubernetes binaries"]
 fn a_healthy_cluster_passes_with_1_34_3_and_no_address_in_it_is_contacted() {
     with_tools(|| {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -108,6 +110,7 @@ fn a_healthy_cluster_passes_with_1_34_3_and_no_address_in_it_is_contacted() {
 }
 
 #[test]
+#[ignore = "needs Kubernetes binaries"]
 fn problems_are_found_in_versions_that_the_simulator_does_not_know() {
     with_tools(|| {
         let cli = cli().with_timeout(Duration::from_secs(900));

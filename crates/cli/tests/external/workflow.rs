@@ -5,6 +5,7 @@ use crate::tools::{debian_program, system_program};
 use testkit::{Cli, Unavailable, free_port};
 
 #[test]
+#[ignore = "needs external tools"]
 fn services_respond_and_parallel_workers_run_concurrently() {
     if let Err(missing) = system_program("python3").and_then(|_| debian_program(&["curl"])) {
         return missing.skip();
@@ -81,6 +82,7 @@ fn podman(cli: Cli) -> Result<Cli, Unavailable> {
 }
 
 #[test]
+#[ignore = "needs external tools"]
 fn container_steps_end_like_process_steps() {
     let cli = match podman(cli()) {
         Ok(cli) => cli,
@@ -110,6 +112,7 @@ fn container_steps_end_like_process_steps() {
 }
 
 #[test]
+#[ignore = "needs external tools"]
 fn a_relative_file_and_a_probe_with_expressions_work_on_this_machine() {
     let spec = r#"
   content: {files: [{path: tests/load.js, content: here}]}
@@ -129,6 +132,7 @@ fn a_relative_file_and_a_probe_with_expressions_work_on_this_machine() {
 }
 
 #[test]
+#[ignore = "needs external tools"]
 fn the_environment_sets_the_default_runner_and_namespace() {
     let cli = cli().with_env("SEAWORTHY_RUNNER", "cloud").with_env("SEAWORTHY_NAMESPACE", "tests");
     let (ran, _) = run(&cli, "  steps: [{shell: 'true'}]", &[]);

@@ -14,6 +14,7 @@ fn assert_namespace_deleted(cluster: &Cli, output: &str, before: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn active_checks_pass_on_a_simulated_cluster_and_clean_up() {
     let cluster = cli();
     let running = up(&cluster, &["--nodes", "3"]);
@@ -38,6 +39,7 @@ fn active_checks_pass_on_a_simulated_cluster_and_clean_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
     let cluster = cli();
     // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left

@@ -35,6 +35,7 @@ fn catalog() -> String {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn entries_fail_only_on_their_broken_fixtures() {
     if !crate::workflow::can_run_steps() {
         return;
@@ -45,6 +46,7 @@ fn entries_fail_only_on_their_broken_fixtures() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn fixtures_use_their_own_kubeconfig_when_the_variable_is_set() {
     if !crate::workflow::can_run_steps() {
         return;
@@ -66,6 +68,7 @@ fn entries(cli: &Cli) -> Vec<[String; 4]> {
 
 /// The index is read by Testkube's CLI, and the page is `docs/reference/catalog.md`.
 #[test]
+#[ignore = "slow"]
 fn the_index_and_the_page_name_every_entry() {
     let cli = seaworthy();
     let entries = entries(&cli);

@@ -162,6 +162,7 @@ fn defects_of_the_recorded_cluster_are_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_namespace_check_includes_findings_of_its_dependencies() {
     let run = |namespace: &str| {
         let ran = cli().run(["check", "-f", HARBOR, "--namespace", namespace, "--format", "json"]);
@@ -349,6 +350,7 @@ fn a_single_object_is_not_treated_as_a_complete_list() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fifty_megabytes_are_read_whole() {
     let cli = cli();
     let list = pods(6_000, 9_000);

@@ -3,6 +3,7 @@
 use testkit::Cli;
 
 #[test]
+#[ignore = "needs bash"]
 fn bash_completes_commands_and_their_options() {
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
     let script = cli.run(["completion", "bash"]).exits(0).to_owned();

@@ -140,6 +140,7 @@ fn an_annotation_waives_named_codes_only_with_a_reason() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_of_a_users_rule_are_like_any_other() {
     let cli = project();
     cli.write("seaworthy.yaml", "rules: [policies]");

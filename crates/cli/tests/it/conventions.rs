@@ -55,6 +55,7 @@ fn crashing(namespace: &str, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objects_are_named_as_in_kubectl() {
     let cart = found("deploy/cart");
     assert_eq!(Vec::from_iter(&cart), ["POD_OOM_KILLED cart"]);
@@ -75,6 +76,7 @@ fn objects_are_named_as_in_kubectl() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_selection_that_matches_nothing_is_not_a_pass() {
     for (selection, code, fragments) in [
         ("deploy/carts", 3, &["\"carts\" not found", "help: did you mean cart?"][..]),
@@ -109,6 +111,7 @@ fn a_path_without_f_gets_a_hint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn namespaces_are_combined_and_excluded() {
     let shop = found("-n shop");
     let data = found("-n data");
@@ -234,6 +237,7 @@ fn files_in(cli: &Cli) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn o_selects_a_format_unless_it_is_a_path() {
     let cli = cli();
     cli.write("pod.yaml", crashing("shop", "cart"));
@@ -315,6 +319,7 @@ fn clusters(cli: &Cli, servers: &[(&str, String)]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn several_clusters_give_one_report() {
     let cluster = FakeCluster::start();
     let cli = cli();

@@ -49,6 +49,7 @@ fn up<'a>(cli: &'a Cli, kubeconfig: &str, more: &[&str]) -> RunningProcess<'a> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_renamed_copy_loads_into_another_cluster() {
     let cli = cli();
     cli.write("shop.yaml", CLUSTER);
@@ -130,6 +131,7 @@ fn codes(ran: &testkit::RunOutput) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_anonymized_copy_has_the_same_findings() {
     let cli = cli();
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");

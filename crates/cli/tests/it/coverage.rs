@@ -41,6 +41,7 @@ fn gaps<'a>(report: &'a Value, kind: &str) -> Vec<&'a str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_format_and_notification_says_that_an_exclusion_hides_a_failure() {
     const SUMMARY: &str = "excluded: namespace lab, with 1 failure";
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -73,6 +74,7 @@ fn every_format_and_notification_says_that_an_exclusion_hides_a_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn excluding_a_namespace_does_not_hide_its_blocked_drain() {
     let cli = cli();
     cli.write("dump.yaml", BLOCKED);
@@ -93,6 +95,7 @@ fn excluding_a_namespace_does_not_hide_its_blocked_drain() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_that_omits_a_node_or_a_component_is_incomplete() {
     let cli = cli();
     cli.write("dump.yaml", BLOCKED);
@@ -116,6 +119,7 @@ fn a_plan_that_omits_a_node_or_a_component_is_incomplete() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn go_needs_a_whole_cluster_and_tests_that_can_pass() {
     let cli = cli();
     let _cluster = start_cluster(&cli, SHOP);
@@ -195,6 +199,7 @@ fn a_configuration_file_is_never_dropped_silently() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn trial_compares_with_a_baseline_and_prints_its_role() {
     let cli = cli();
     cli.write("dump.yaml", BLOCKED);
@@ -212,6 +217,7 @@ fn trial_compares_with_a_baseline_and_prints_its_role() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bug_of_the_version_is_not_new_when_another_workload_shows_it() {
     let healthy = include_str!("../fixtures/verdicts/clusters/healthy.yaml");
     let cli = cli();
@@ -223,6 +229,7 @@ fn a_bug_of_the_version_is_not_new_when_another_workload_shows_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_running_workload_whose_config_map_is_gone_blocks_the_upgrade() {
     let cli = cli();
     let _cluster = start_cluster(
@@ -239,6 +246,7 @@ fn a_running_workload_whose_config_map_is_gone_blocks_the_upgrade() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_tests_that_cannot_pass_are_reported_and_do_not_prevent_a_go() {
     let cli = cli();
     // With one pod on each node, neither a rollout nor a scale-up finds room.
@@ -258,6 +266,7 @@ fn generated_tests_that_cannot_pass_are_reported_and_do_not_prevent_a_go() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rules_and_settings_that_have_no_effect_are_named() {
     let cli = cli();
     let _cluster = start_cluster(&cli, SHOP);

@@ -125,6 +125,7 @@ fn a_check_of_the_copy_finds_what_a_check_of_the_dump_finds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_of_a_large_copy_finds_what_a_check_of_its_dump_finds() {
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
     assert_same_findings(&cli(), Path::new(harbor));

@@ -26,6 +26,7 @@ fn progress(cli: &Cli, directory: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_blind_search_finds_shrinks_and_reports_a_bug() {
     let cli = cli();
     let search =
@@ -51,6 +52,7 @@ fn a_blind_search_finds_shrinks_and_reports_a_bug() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_report_of_a_wrong_status_names_the_missing_update() {
     let cli = cli();
     let template = "{metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}";
@@ -90,6 +92,7 @@ fn bugs_share_their_crds_also_after_a_merge() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_is_the_same_on_any_number_of_cores_and_when_resumed() {
     let cli = cli();
     run(&cli, "explore k8s-134937 --runs 48 --jobs 3 -o whole", 1);
@@ -106,6 +109,7 @@ fn a_search_whose_faults_never_fire_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_pods_of_a_job_search_other_seeds_and_their_logs_are_merged_once() {
     let cli = cli();
     let manifests =
@@ -126,6 +130,7 @@ fn the_pods_of_a_job_search_other_seeds_and_their_logs_are_merged_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
     let cli = cli();
     let template =
@@ -141,6 +146,7 @@ fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_commands_are_rejected_and_overwrite_nothing() {
     let cli = cli();
     cli.write("mine/scenario.yaml", "mine");
@@ -165,6 +171,7 @@ fn invalid_commands_are_rejected_and_overwrite_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recorded_run_serves_past_states_and_the_view_of_a_process() {
     for (input, then, pods) in [
         ("", "at 1m0s of", 3),
@@ -193,6 +200,7 @@ fn a_recorded_run_serves_past_states_and_the_view_of_a_process() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_scenario_has_curves_over_load() {
     let cli = cli();
     run(&cli, "simulate k8s-129795 --fixed --param lag=1m --load 0,100 --seeds 1 -o load.html", 0);
@@ -201,6 +209,7 @@ fn any_scenario_has_curves_over_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_corpus_is_listed_and_passes_only_with_its_fixes() {
     let cli = cli();
     assert!(run(&cli, "corpus --models --seeds 2", 0).matches("| 2 of 2 | 2 of 2 |").count() >= 39);
@@ -252,6 +261,7 @@ fn the_last_line_of_a_search_says_what_was_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_format_name_after_o_selects_the_format_and_a_path_the_directory() {
     let cli = cli();
     let search = "explore k8s-10147 --blind --stop-at-violation -o";

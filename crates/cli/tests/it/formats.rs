@@ -22,6 +22,7 @@ status:
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn the_last_screen_has_the_top_findings_and_the_verdict() {
     let cli = cli();
     let report = json(cli.run(["check", "-f", HARBOR, "--format", "json"]).exits(1));

@@ -112,6 +112,7 @@ fn the_command_reference_is_current() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
     let cli = cli();
     let mut faults = Vec::new();

@@ -104,6 +104,7 @@ fn an_invalid_reference_stops_the_command_before_it_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_enter_the_baseline_only_after_they_were_delivered() {
     let (cli, _receiver) = with_receiver(&[404, 200]);
     let night = || {

@@ -152,6 +152,7 @@ fn names(objects: &[Value]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_main_kind_is_the_one_that_the_operator_reconciles() {
     let both = crd("Bell", SIZED) + &crd("Warehouse", SIZED);
     let main = |files: &[(&str, &str)]| created(files, "")[0].kind().to_owned();

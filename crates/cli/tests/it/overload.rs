@@ -45,6 +45,7 @@ fn limits(cli: &Cli, options: &str, code: i32) -> Vec<u32> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_limit_is_the_capacity_and_the_exit_code_is_that_of_the_starting_value() {
     let cli = with_scenario();
     assert_eq!(limits(&cli, "--find-limit rate", 0)[..2], [10, 11]);
@@ -55,6 +56,7 @@ fn the_limit_is_the_capacity_and_the_exit_code_is_that_of_the_starting_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_lower_the_rate_at_which_the_server_recovers_and_the_report_names_them() {
     let cli = with_scenario();
     let without = limits(&cli, "--find-limit rate", 0);

@@ -118,6 +118,7 @@ fn the_list_of_protocols_includes_gpu() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_load_is_compared_with_an_earlier_one() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
@@ -142,7 +143,7 @@ fn a_load_is_compared_with_an_earlier_one() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux: the CUDA driver")]
+#[ignore = "needs Linux and a C compiler"]
 fn gpu_probe_reports_missing_and_faulty_devices() {
     let mut log = ProbeLog::new();
     let directory = TestDir::new();

@@ -93,6 +93,7 @@ pub(crate) fn is_running(pid: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs ps"]
 fn no_process_or_directory_outlives_a_signal() {
     for signal in ["INT", "TERM", "KILL"] {
         // After SIGKILL, a shell cleans up with `sleep` and `rm`.

@@ -221,6 +221,7 @@ fn rehearse(cli: &Cli, more: &[&str]) -> RunOutput {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);
@@ -283,6 +284,7 @@ fn an_expired_waiver_is_reported_once_and_has_a_basis() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_baseline_lists_fixed_findings_and_does_not_accept_the_outage_of_another_service() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);

@@ -92,6 +92,7 @@ fn the_number_of_pods_follows_the_lag() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_same_seeds_give_the_same_result_in_new_processes() {
     let once =
         || cli().run(["simulate", "k8s-129795", "--seeds", "4", "--format", "json"]).exits(1).to_owned();
@@ -118,6 +119,7 @@ fn the_key_that_simulate_prints_replays_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
     let junit = |gate: &str| {
         cli().run(["simulate", "k8s-129795", "--seeds", "3", "--format", "junit", "--gate", gate])

@@ -86,6 +86,7 @@ const PARTIAL: &str = "(the input may lack some pods and replicasets.apps)";
 const AFTER_CANARY: &str = "after upgrade step \"canary node a\"";
 
 #[test]
+#[ignore = "slow"]
 fn a_trial_reports_what_a_loss_and_a_drain_violate() {
     let cli = with_files("");
     let ready = "- {code: NODE_DOWN, kinds: [Node], require: \"object.condition('Ready').status == 'True'\", message: m, remedy: r}";
@@ -98,6 +99,7 @@ fn a_trial_reports_what_a_loss_and_a_drain_violate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rehearsal_keeps_the_severity_and_blames_the_upgrade_only_for_what_is_new() {
     let cli = with_files("");
     let more = "- {code: OLD, kinds: [Deployment], severity: warn, require: 'false', message: is old, remedy: r}
@@ -111,6 +113,7 @@ fn a_rehearsal_keeps_the_severity_and_blames_the_upgrade_only_for_what_is_new() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rule_that_fails_in_a_simulated_state_is_an_error() {
     let cli = with_files("");
     for command in [
@@ -130,6 +133,7 @@ fn a_rule_that_fails_in_a_simulated_state_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scenario_checks_the_rules_of_the_command_line_and_prints_how_to_replay_them() {
     let healthy = with_files("");
     healthy.write("idle.yaml", BROKEN.replace("[Deployment]", "[StatefulSet]"));
@@ -145,6 +149,7 @@ fn a_scenario_checks_the_rules_of_the_command_line_and_prints_how_to_replay_them
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bug_directory_contains_its_rules() {
     for (section, option) in [("", "--rules rules.yaml"), ("rules: [rules.yaml]", "")] {
         let cli = with_files(&format!("{DRAIN}{section}"));

@@ -6,6 +6,7 @@ const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/f
 const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/verdicts/clusters");
 
 #[test]
+#[ignore = "slow"]
 fn a_healthy_cluster_takes_25_lines_and_its_version_one_of_them() {
     let dump = format!("{CLUSTERS}/older-proven.yaml");
 
@@ -19,6 +20,7 @@ fn a_healthy_cluster_takes_25_lines_and_its_version_one_of_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_broken_cluster_takes_60_lines_and_has_the_window_of_its_runbook() {
     for command in ["trial", "rehearse"] {
         let cli = cli();
@@ -48,6 +50,7 @@ fn a_broken_cluster_takes_60_lines_and_has_the_window_of_its_runbook() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn trial_without_a_source_says_so_first_and_refuses_the_flags_of_a_real_run() {
     let cli = cli();
 
@@ -62,6 +65,7 @@ fn trial_without_a_source_says_so_first_and_refuses_the_flags_of_a_real_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_tutorial_shows_what_the_demo_prints() {
     let tutorial = include_str!("../../../../docs/getting-started/tutorial.md");
     let shown =

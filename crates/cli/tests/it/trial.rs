@@ -38,6 +38,7 @@ fn the_demo_fits_on_one_screen_and_writes_every_report_format() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_seed_decides_the_report() {
     let cli = cli();
     let made = |seed: &str| cli.run(["trial", "--seed", seed, "-o", "json"]).exits(0).to_owned();
@@ -49,6 +50,7 @@ fn the_seed_decides_the_report() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_omitted_fault_is_not_found() {
     let cli = cli();
     let text = cli.run(["demo", "-v", "--without", "memory-leak"]).exits(0).to_owned();
@@ -151,6 +153,7 @@ fn objects_missing_from_an_export_are_not_treated_as_deleted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_live_cluster_is_only_read_and_skipped_tests_are_reported() {
     let server = FakeCluster::start();
     let cli = cli();
@@ -167,6 +170,7 @@ fn a_live_cluster_is_only_read_and_skipped_tests_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_input_is_reported_and_leaves_no_report() {
     let cli = cli();
     cli.write("empty/.keep", "");
@@ -191,6 +195,7 @@ fn bad_input_is_reported_and_leaves_no_report() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     let cli = cli();
     cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
@@ -242,6 +247,7 @@ fn causes(cli: &testkit::Cli) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn causes_of_failed_upgrades_are_found_without_false_positives() {
     let cli = cli();
     cli.write("dump/all.json", include_str!("../fixtures/upgrade-causes.json"));
@@ -286,6 +292,7 @@ fn cluster(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zone() {
     let report = json(cli().run(["trial", "-f", HARBOR, "-o", "json"]).exits(1));
     let upgrade = chapter(&report, "rehearse");
@@ -302,6 +309,7 @@ fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zon
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_last_line_says_what_blocks_an_upgrade_and_exit_zero_ignores_it() {
     let cli = cli();
     let dump = cluster("budget-blocks");

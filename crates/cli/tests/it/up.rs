@@ -33,6 +33,7 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
 
 /// On a staging cluster, the plan's own commands perform the upgrade, and the first failure stops it.
 #[test]
+#[ignore = "slow"]
 fn a_plan_is_executed_on_a_running_cluster() {
     let cli = cli();
     let plan = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.36.3\nsoak: 1s\ndrainTimeout: 2s\nsteps:\n\
@@ -71,6 +72,7 @@ fn a_plan_is_executed_on_a_running_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_has_a_default_storage_class_and_its_server_has_endpoints() {
     let cli = cli();
     let there = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: standard, annotations: \
@@ -169,6 +171,7 @@ fn a_scenario_runs_on_a_served_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_dump_is_served_in_its_own_version() {
     for (kubelet, flags, served) in [
         ("v1.30.4+k3s1", &[][..], "Kubernetes v1.30."),

@@ -137,6 +137,7 @@ apiserver_requested_deprecated_apis{group="resource.k8s.io",removed_release="1.3
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_metric_that_was_not_read_is_never_reported_as_empty() {
     const NONE: &str = "shows no request to an API that 1.34 removes";
     for (status, metrics, expected) in [

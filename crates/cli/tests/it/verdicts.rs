@@ -57,12 +57,14 @@ fn trial(title: &str, cluster: &Path, more: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn trial_fails_only_clusters_that_an_upgrade_would_break() {
     let verdicts = for_each(&files("clusters"), |cluster| trial(name(cluster), cluster, &[]));
     testkit::expect_file(CRATE, "tests/fixtures/verdicts/trial.txt", &verdicts.concat());
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_manifests_are_validated_like_the_api_server_does() {
     let cluster = Path::new(CRATE).join("tests/fixtures/verdicts/clusters/trial-healthy-cluster.yaml");
     let verdicts = for_each(&files("with"), |manifests| {
@@ -74,6 +76,7 @@ fn new_manifests_are_validated_like_the_api_server_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_over_several_versions_starts_at_the_true_one() {
     let cluster = format!("{CRATE}/tests/fixtures/verdicts/clusters/older-proven.yaml");
     let text =
@@ -87,6 +90,7 @@ fn findings(view: &View) -> Vec<Finding> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
     const DAY: Duration = Duration::from_secs(24 * 3600);
     let others = ["tests/fixtures/small-cluster.yaml", "tests/fixtures/ship-dump.yaml"];
@@ -127,6 +131,7 @@ fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> tes
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_served_copy_keeps_its_leaders_and_metrics() {
     for (fixture, code) in
         [("leader-leases", "CONTROLLER_SILENT"), ("autoscaler-works", "AUTOSCALER_NO_METRICS")]
@@ -137,6 +142,7 @@ fn a_served_copy_keeps_its_leaders_and_metrics() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_served_copy_recreates_an_operators_pod_until_its_owner_changes() {
     let pod = "kind: Pod, namespace: bus, name: events-brokers-0";
     let steps = format!(
@@ -152,6 +158,7 @@ fn a_served_copy_recreates_an_operators_pod_until_its_owner_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_stores_a_scenario_with_stand_ins() {
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
     let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/readiness-gate.yaml");

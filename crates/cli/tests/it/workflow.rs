@@ -14,6 +14,7 @@ pub(crate) fn can_run_steps() -> bool {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn steps_share_their_files_and_leave_artifacts() {
     if !can_run_steps() {
         return;
@@ -56,6 +57,7 @@ fn steps_share_their_files_and_leave_artifacts() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn conditions_retries_and_negative_steps_are_honored() {
     if !can_run_steps() {
         return;
@@ -88,6 +90,7 @@ fn conditions_retries_and_negative_steps_are_honored() {
 
 /// A step that could not run is an error, whatever the exit code of its script.
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_step_that_cannot_run_is_an_error() {
     if !can_run_steps() {
         return;
@@ -115,6 +118,7 @@ fn a_step_that_cannot_run_is_an_error() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_step_timeout_kills_its_child_processes() {
     if !can_run_steps() {
         return;
@@ -159,6 +163,7 @@ spec:
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn steps_find_programs_of_path_in_the_hosts_temporary_directory() {
     if !can_run_steps() {
         return;
@@ -173,6 +178,7 @@ fn steps_find_programs_of_path_in_the_hosts_temporary_directory() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn the_last_line_says_what_happened() {
     if !can_run_steps() {
         return;
@@ -198,6 +204,7 @@ fn the_last_line_says_what_happened() {
 
 /// Runs the workflows from Testkube's own test suite that need only a shell.
 #[test]
+#[ignore = "needs third-party data"]
 fn public_workflows_have_their_expected_results() {
     if !can_run_steps() {
         return;
@@ -238,6 +245,7 @@ fn public_workflows_have_their_expected_results() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn runs_of_one_concurrency_group_wait_or_cancel_each_other() {
     if !can_run_steps() {
         return;
@@ -263,6 +271,7 @@ fn runs_of_one_concurrency_group_wait_or_cancel_each_other() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_repository_is_fetched_and_secrets_are_not_shown() {
     if !can_run_steps() {
         return;
@@ -316,6 +325,7 @@ spec:
 "#;
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
     if !can_run_steps() {
         return;
@@ -342,6 +352,7 @@ fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn parameters_need_no_declaration_and_stay_text() {
     if !can_run_steps() {
         return;
@@ -362,6 +373,7 @@ fn parameters_need_no_declaration_and_stay_text() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_step_is_retried_after_its_own_timeout() {
     if !can_run_steps() {
         return;
@@ -372,6 +384,7 @@ fn a_step_is_retried_after_its_own_timeout() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_quoted_not_found_message_is_not_a_missing_command() {
     if !can_run_steps() {
         return;
@@ -400,6 +413,7 @@ fn findings(report: &serde_json::Value) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn the_findings_of_a_failed_step_become_findings_of_the_workflow() {
     if !can_run_steps() {
         return;
@@ -443,6 +457,7 @@ fn the_findings_of_a_failed_step_become_findings_of_the_workflow() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_failed_step_names_its_failed_tests_or_its_errors() {
     if !can_run_steps() {
         return;

@@ -251,6 +251,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs ps"]
     fn ps_lists_a_child_with_its_parent() {
         if !std::path::Path::new("/bin/ps").exists() {
             return testkit::skip("needs ps");

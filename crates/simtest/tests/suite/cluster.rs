@@ -8,6 +8,7 @@ use simtest::{Setup, Sim};
 use std::time::Duration;
 
 #[test]
+#[ignore = "slow"]
 fn a_deployment_gets_running_pods_and_properties_follow_it() {
     let setup = Setup::new().seeds(1..=3).property("replicas-converge", ()).property("no-orphans", ());
     let summary = setup.run(async |sim: Sim| -> Result<(), kube::Error> {

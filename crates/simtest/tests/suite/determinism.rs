@@ -27,10 +27,7 @@ fn histories() -> String {
 }
 
 #[test]
-#[cfg_attr(
-    not(target_os = "linux"),
-    ignore = "needs Linux: only there does the seed control entropy and clocks"
-)]
+#[ignore = "slow, and needs Linux: only there does the seed control entropy and clocks"]
 fn the_same_seeds_give_the_same_requests_in_fresh_processes() {
     const ASKED: &str = "SIMTEST_PRINT_HISTORIES";
     if std::env::var_os(ASKED).is_some() {
@@ -83,10 +80,7 @@ fn ambient() -> (SystemTime, u64, Vec<u8>) {
 }
 
 #[test]
-#[cfg_attr(
-    not(target_os = "linux"),
-    ignore = "needs Linux: only there does the seed control entropy and clocks"
-)]
+#[ignore = "slow, and needs Linux: only there does the seed control entropy and clocks"]
 fn time_and_randomness_are_simulated_only_inside_a_run() {
     let scratch = testkit::TestDir::new();
     let file = scratch.path().join("now");

@@ -28,6 +28,7 @@ fn rounds(view: &View) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crashed_program_restarts_without_its_state() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);
@@ -46,6 +47,7 @@ fn a_crashed_program_restarts_without_its_state() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_paused_program_resumes_where_it_stopped() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);
@@ -61,6 +63,7 @@ fn a_paused_program_resumes_where_it_stopped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_isolated_program_gets_no_response_until_it_is_reachable() {
     Setup::new().seeds(1..=5).run(async |sim: Sim| {
         let counter = sim.start("counter", count);

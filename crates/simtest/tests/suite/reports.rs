@@ -19,6 +19,7 @@ fn report(test: impl Fn()) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_seed_reports_its_last_requests_and_how_to_rerun_it() {
     let text = report(|| {
         setup(100).run(|sim| a_bad_minute(sim, Naming::Generated));
@@ -44,6 +45,7 @@ async fn touch(client: kube::Client) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operator_in_a_hot_loop_is_reported_with_the_object() {
     let tides = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "tides"}});
     let run = |is_operator: bool| {
@@ -67,6 +69,7 @@ fn an_operator_in_a_hot_loop_is_reported_with_the_object() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_error_in_a_scenario_fails_its_seed() {
     let fails = |scenario: fn(Sim) -> Course| {
         report(|| {

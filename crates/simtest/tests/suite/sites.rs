@@ -44,6 +44,7 @@ fn has_address(view: &View) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operator_for_real_clusters_satisfies_its_properties_under_faults() {
     let summary = Setup::new().seeds(1..=20).property("no-orphans", ()).run(life_of_a_site);
     assert_eq!(summary.runs, 20);

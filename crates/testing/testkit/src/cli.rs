@@ -236,8 +236,8 @@ impl RunningProcess<'_> {
     /// Sends SIGTERM and waits for the program to exit. Panics on timeout.
     pub fn terminate(mut self) -> RunOutput {
         let mut child = self.child.take().expect("it is ended once");
-        // The standard library can only send SIGKILL.
-        let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
+        // The standard library can only send SIGKILL, and small images have `kill` only as part of the shell.
+        let sent = Command::new("/bin/sh").args(["-c", &format!("kill -TERM {}", child.id())]).status();
         assert!(sent.is_ok_and(|status| status.success()), "the program has ended by itself");
         let code = self.cli.wait(&mut child);
         while !self.pipes.iter().all(|pipe| pipe.reader.is_finished()) {

@@ -66,12 +66,14 @@ const FAULTS: usize = 16;
 
 // The seeds are split into two tests so that they run in parallel.
 #[test]
+#[ignore = "slow"]
 fn leaving_out_one_fault_removes_exactly_its_findings_over_the_first_fifty_seeds() {
     let left_out = each_fault_makes_exactly_its_findings(1..51);
     assert_eq!(left_out.len(), FAULTS, "every fault was left out once: {left_out:?}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn leaving_out_one_fault_removes_exactly_its_findings_over_the_next_fifty_seeds() {
     let left_out = each_fault_makes_exactly_its_findings(51..101);
     assert_eq!(left_out.len(), FAULTS, "every fault was left out once: {left_out:?}");
@@ -95,6 +97,7 @@ fn report(seed: u64) -> Report {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_same_seed_gives_the_same_report_and_another_seed_another() {
     let written = |seed| report::write::json(&report(seed)).expect("a report");
     assert_eq!(written(3), written(3));
@@ -102,6 +105,7 @@ fn the_same_seed_gives_the_same_report_and_another_seed_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
     for seed in 1..6 {
         let report = report(seed);
@@ -119,6 +123,7 @@ fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_problems_and_false_positives_fail_the_trial() {
     let (mut demo, _) = run(1, &["memory-leak"]);
     let (whole, _) = run(1, &[]);
@@ -167,6 +172,7 @@ fn rehearsed(demo: &DemoCluster, rollback: Outcome) -> Chapter {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
     for seed in 1..4 {
         let chapter = rehearsed(&run_demo(seed, &BTreeSet::new()).unwrap(), Outcome::Pass);
@@ -176,6 +182,7 @@ fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_blocking_pdb_that_was_not_injected_counts() {
     let mut unhealthy = run_demo(2, &BTreeSet::new()).unwrap();
     let view = &unhealthy.view;

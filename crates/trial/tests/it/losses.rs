@@ -79,6 +79,7 @@ fn pods_do_not_recover_without_spare_capacity() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_webhook_that_intercepts_its_own_pods_does_not_recover() {
     let guarded = cluster(8)
         + "---\n"

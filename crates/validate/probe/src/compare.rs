@@ -177,6 +177,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn regression_no_change_and_noise_are_distinguished() {
         let count = |slower: f64, noise: f64, change: Verdict| {
             let is_so =

@@ -458,6 +458,7 @@ fn newest_kubectl() -> Option<PathBuf> {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn connections_and_authentication_match_kubectl() {
     // Without kubectl our side is still compared with the table, but the test counts as skipped.
     let kubectl = newest_kubectl();
@@ -490,6 +491,7 @@ fn connections_and_authentication_match_kubectl() {
 
 /// The ServiceAccount token is at a fixed system path, so this test needs its own mount namespace.
 #[test]
+#[ignore = "needs real servers"]
 fn a_pod_authenticates_as_its_service_account() {
     let fixture = Fixture::new();
     let shell =

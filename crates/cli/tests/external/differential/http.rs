@@ -66,6 +66,7 @@ fn tinyproxy(directory: &Path) -> Result<Server, Unavailable> {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn requests_and_redirects_agree_with_curl() {
     with_curl(24, |curl, directory| {
         let server = servers::nginx(directory, LOCATIONS, None)?;
@@ -116,6 +117,7 @@ fn requests_and_redirects_agree_with_curl() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn http_versions_and_proxies_agree_with_curl() {
     with_curl(22, |curl, directory| {
         let h2c = free_port();

@@ -12,6 +12,7 @@ const TOKEN: &str = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhcHAiLCJleHAiOjQxMDI0NDQ4MDB
 const TOKEN_WITHOUT_SUBJECT: &str = "eyJhbGciOiJub25lIn0.eyJleHAiOjQxMDI0NDQ4MDB9.";
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_kafka_probe_connects_where_real_clients_do() {
     let (kafka, kcat) = match Kafka::find().and_then(|kafka| Ok((kafka, debian_program(&["kcat"])?))) {
         Ok(found) => found,

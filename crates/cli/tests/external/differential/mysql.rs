@@ -82,6 +82,7 @@ const USERS: &str = "create database shop; create user app@localhost identified 
     create user follower@localhost identified by '$PW'; grant replication slave on *.* to follower@localhost";
 
 #[test]
+#[ignore = "needs real servers"]
 fn mysql_agrees_with_its_client() {
     let directory = directory();
     let settings = ["--replicate-same-server-id", "--log-replica-updates=OFF", "--gtid-mode=OFF"];
@@ -168,6 +169,7 @@ fn mysql_agrees_with_its_client() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn mariadb_agrees_with_its_client() {
     let directory = directory();
     let directory = directory.path();
@@ -230,6 +232,7 @@ fn mariadb_agrees_with_its_client() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_faulty_mysql_server_gets_no_password_and_causes_no_panic() {
     let packet = |sequence: u8, body: &[u8]| [&[body.len() as u8, 0, 0, sequence], body].concat();
     let greeting = |nonce_length: u8| {

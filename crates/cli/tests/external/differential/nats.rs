@@ -84,6 +84,7 @@ fn start_with_operator(directory: &Path) -> Result<Server, Unavailable> {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn nats_agrees_with_its_client() {
     compare_with_client(directory().path()).unwrap_or_else(Unavailable::skip);
 }

@@ -305,6 +305,7 @@ fn start_primary(postgres: &Postgres, directory: &Path) -> Server {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn postgres_probe_agrees_with_psql() {
     let postgres = match Postgres::find() {
         Ok(postgres) => postgres,

@@ -86,6 +86,7 @@ fn wait_for_probe(address: &str, code: i32) {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_reply_with_too_many_items_is_refused() {
     let Some(redis) = Redis::find() else { return };
     let server = redis.start("");
@@ -96,6 +97,7 @@ fn a_reply_with_too_many_items_is_refused() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn logins_and_queries_agree_with_redis_cli() {
     let Some(mut redis) = Redis::find() else { return };
     let server = redis.start(&format!(
@@ -157,6 +159,7 @@ fn logins_and_queries_agree_with_redis_cli() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_redis_that_rejects_writes_fails() {
     let Some(redis) = Redis::find() else { return };
     let server =
@@ -196,6 +199,7 @@ fn a_redis_that_rejects_writes_fails() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_sentinel_is_as_healthy_as_its_master() {
     let Some(mut redis) = Redis::find() else { return };
     let master = redis.start("");
@@ -224,6 +228,7 @@ fn a_sentinel_is_as_healthy_as_its_master() {
 
 /// The nodes share a certificate for `localhost`, announce IP addresses, and require client certificates.
 #[test]
+#[ignore = "needs real servers"]
 fn a_cluster_with_tls_agrees_with_redis_cli() {
     let Some(mut redis) = Redis::find() else { return };
     let text = |path: &Path| path.display().to_string();

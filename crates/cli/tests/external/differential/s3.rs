@@ -52,6 +52,7 @@ fn credential_server([key, secret, token]: [String; 3]) -> HttpServer {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_s3_probe_lists_where_rclone_does() {
     compare_with_rclone().unwrap_or_else(Unavailable::skip);
 }

@@ -83,6 +83,7 @@ impl Browser {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
     with_tools(|| {
         let cli = cli();
@@ -155,6 +156,7 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn under_a_prefix_a_run_for_an_object_shows_colored_steps_and_a_trend() {
     with_tools(|| {
         let cli = cli();

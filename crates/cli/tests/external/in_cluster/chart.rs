@@ -43,6 +43,7 @@ pub fn arguments(workload: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_roles_match_the_rbac_output_of_the_commands() {
     with_tools(|| {
         let cli = cli();
@@ -69,6 +70,7 @@ fn the_roles_match_the_rbac_output_of_the_commands() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn rule_files_and_api_groups_reach_the_pod_and_the_role() {
     with_tools(|| {
         let values = "check.rules.team=text,check.rulesConfigMap=shared,rbac.operators=false,rbac.apiGroups={zoo.example}";
@@ -89,6 +91,7 @@ fn rule_files_and_api_groups_reach_the_pod_and_the_role() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_usual_values_take_effect() {
     with_tools(|| {
         let values = "mode=serve,nameOverride=health,fullnameOverride=hc,commonLabels.team=sre,image.registry=own.example,\
@@ -138,6 +141,7 @@ fn the_usual_values_take_effect() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
     with_tools(|| {
         for (run, expected) in [
@@ -162,6 +166,7 @@ fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn values_that_would_do_nothing_are_refused() {
     with_tools(|| {
         for (values, expected) in [
@@ -203,6 +208,7 @@ fn define(cluster: &Cluster<'_>, (group, version, kind): (&str, &str, &str)) {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall() {
     with_tools(|| {
         let cli = cli();
@@ -268,6 +274,7 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
 
 /// A real API server answers the first list of a custom kind with 429.
 #[test]
+#[ignore = "needs real servers"]
 fn reports_wait_for_a_busy_server() {
     let cli = cli();
     let is_ready = AtomicBool::new(false);

@@ -100,6 +100,7 @@ fn lint(cli: &Cli, url: &str) {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn metrics_pushed_by_the_cronjob_satisfy_every_query() {
     with_tools(|| {
         let cli = cli();
@@ -137,6 +138,7 @@ fn metrics_pushed_by_the_cronjob_satisfy_every_query() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn each_cluster_of_a_fleet_has_its_own_panel() {
     with_tools(|| {
         let cli = cli();
@@ -170,6 +172,7 @@ fn each_cluster_of_a_fleet_has_its_own_panel() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn metrics_of_the_server_satisfy_every_query() {
     with_tools(|| {
         let cli = cli();

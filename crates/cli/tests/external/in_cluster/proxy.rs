@@ -18,6 +18,7 @@ fn proof(page: &str) -> &str {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn links_forms_and_cookies_stay_under_the_prefix_whether_or_not_nginx_strips_it() {
     with_tools(|| {
         let cli = cli();
@@ -57,6 +58,7 @@ fn links_forms_and_cookies_stay_under_the_prefix_whether_or_not_nginx_strips_it(
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
     with_tools(|| {
         let cli = cli();
@@ -114,6 +116,7 @@ fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_header_counts_only_from_a_trusted_address() {
     let cli = cli();
     let trusting = |network: &'static str| [SIGN_IN[1], network];

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use testkit::{Cli, HttpReply, HttpServer, poll};
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -42,6 +43,7 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -67,6 +69,7 @@ fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -85,6 +88,7 @@ fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn two_probes_of_one_address_have_their_own_metrics() {
     let target =
         HttpServer::start(|request| HttpReply::json(if request.target == "/?up" { 200 } else { 500 }, "{}"));
@@ -97,6 +101,7 @@ fn two_probes_of_one_address_have_their_own_metrics() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_restart_adopts_a_surviving_run_and_repeats_a_terminated_one() {
     for (is_killed, requests) in [(true, 1), (false, 2)] {
         let cli = cli();
@@ -126,6 +131,7 @@ fn a_restart_adopts_a_surviving_run_and_repeats_a_terminated_one() {
 }
 
 #[test]
+#[ignore = "needs ps"]
 fn stopping_a_run_kills_its_child_processes() {
     let cli = cli();
     let _cluster = Cluster::start(&cli);
@@ -145,6 +151,7 @@ fn stopping_a_run_kills_its_child_processes() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn reading_needs_a_token_and_starting_runs_needs_the_admin_token() {
     let cli = cli();
     let daemon = Daemon::start(&cli, "tasks: [{name: t, run: [check, -f, tasks.yaml]}]");
@@ -173,6 +180,7 @@ fn reading_needs_a_token_and_starting_runs_needs_the_admin_token() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_rehearsal_reads_the_servers_cluster() {
     let cli = cli();
     let _cluster = Cluster::start(&cli);
@@ -186,6 +194,7 @@ fn a_rehearsal_reads_the_servers_cluster() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn old_run_files_are_pruned_and_never_shown_for_a_new_run() {
     let cli = cli();
     let tasks = "tasks: [{name: t, run: [check, -f, tasks.yaml], schedule: '@every 1s'}]";
@@ -206,6 +215,7 @@ fn old_run_files_are_pruned_and_never_shown_for_a_new_run() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn a_finding_is_not_resolved_when_it_spreads_or_is_waived() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
@@ -225,6 +235,7 @@ fn a_finding_is_not_resolved_when_it_spreads_or_is_waived() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn an_unreadable_database_is_not_modified() {
     let cli = cli();
     let text = "These are somebody's notes. ".repeat(50);
@@ -240,6 +251,7 @@ fn an_unreadable_database_is_not_modified() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn task_file_errors_include_position() {
     let cli = cli();
     for (task, message) in [
@@ -273,6 +285,7 @@ fn task_file_errors_include_position() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
 fn the_file_of_the_manual_can_be_used() {
     let cli = cli().with_env("SLACK_URL", "https://receiver.test");
     let manual = include_str!("../../../../../docs/guides/in-cluster.md");

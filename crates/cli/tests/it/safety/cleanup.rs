@@ -10,6 +10,7 @@ fn objects_of(entry: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn catalog_entries_leave_existing_objects_alone() {
     if !crate::workflow::can_run_steps() {
         return;

@@ -46,6 +46,7 @@ fn anonymise_covers_numbers_and_words_of_custom_resources_and_drops_nothing_sile
 }
 
 #[test]
+#[ignore = "slow"]
 fn load_fails_for_a_workload_that_does_not_become_ready() {
     let cli = cli();
     let pod = |selector: &str| {

@@ -3,6 +3,7 @@
 use super::{cli, failing_pod, parsed, run};
 
 #[test]
+#[ignore = "slow"]
 fn a_report_does_not_overwrite_its_input() {
     let cli = cli();
     let pod = failing_pod("web", "no");

@@ -19,6 +19,7 @@ fn a_duplicate_key_among_waivers_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
     let cli = cli();
     let levels: String =
@@ -44,6 +45,7 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn a_matrix_that_overflows_or_is_empty_does_not_pass() {
     if !crate::workflow::can_run_steps() {
         return;
@@ -65,6 +67,7 @@ fn a_matrix_that_overflows_or_is_empty_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_command_is_killed_with_its_children() {
     let cli = cli();
     let _cluster = up(

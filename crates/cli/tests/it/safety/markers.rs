@@ -115,6 +115,7 @@ fn the_search_finds_markers_that_are_there() {
 }
 
 #[test]
+#[ignore = "needs mount namespaces"]
 fn no_command_repeats_a_secret() {
     if !crate::workflow::can_run_steps() {
         return;

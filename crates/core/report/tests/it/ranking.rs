@@ -154,6 +154,7 @@ fn the_metrics_of_several_clusters_have_a_cluster_label() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sarif_keeps_the_most_urgent_results_within_githubs_limit() {
     let findings =
         (0..25_001).map(|at| failure(&format!("web-{at}"), (at == 25_000).then_some(Impact::Outage)));

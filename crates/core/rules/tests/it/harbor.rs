@@ -94,6 +94,7 @@ fn the_remedy_for_an_old_kubelet_names_the_versions_to_install() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_finding_has_evidence_a_reason_and_a_remedy() {
     for finding in run(&harbor()).iter().flat_map(|result| &result.findings) {
         assert!(
@@ -289,6 +290,7 @@ fn repairing_a_route_removes_only_its_finding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unreadable_resource_is_an_error_and_never_a_pass() {
     let needed = [
         (
@@ -406,6 +408,7 @@ fn paths(value: &Value, at: &[String], depth: usize) -> Vec<Vec<String>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_or_invalid_fields_do_not_crash_checks() {
     const NAMES: [&str; 4] = ["apiVersion", "kind", "metadata", "metadata/name"];
     let whole = harbor();

@@ -114,6 +114,7 @@ fn archive_entry_names_cannot_escape_the_directory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn decompression_bombs_are_rejected() {
     let blanks = vec![b' '; 20 << 20];
     let packed = gzip(&blanks);

@@ -76,6 +76,7 @@ fn documents_match_the_real_server() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_release_has_all_its_documents() {
     for &version in KubernetesVersion::SUPPORTED {
         let NonResourceResponse::Document(index) = ask(version, "/openapi/v3", "", &[]) else {

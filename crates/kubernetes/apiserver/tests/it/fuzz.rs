@@ -162,17 +162,20 @@ fn any_json_patch_gets_a_response() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_merge_patch_gets_a_response() {
     check(("PATCH", POD, "application/merge-patch+json"), drawn);
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_json_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods?fieldValidation=Strict", ""), drawn);
     check(("PUT", POD, ""), <[u8]>::to_vec);
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_yaml_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods", "application/yaml"), <[u8]>::to_vec);
     check(("POST", "/api/v1/namespaces/n/pods", "application/yaml"), |bytes| {

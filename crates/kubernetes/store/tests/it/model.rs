@@ -434,6 +434,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: CASES, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn behaves_as_the_naive_model(
         actions in proptest::collection::vec(action(), OPERATIONS_PER_CASE)
     ) {

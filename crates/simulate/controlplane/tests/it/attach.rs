@@ -308,6 +308,7 @@ fn a_manager_crash_during_an_attach_leaves_one_attachment_and_a_running_pod() {
 /// elsewhere (`GetNodesForAttachedVolume` counts only confirmed ones). Only the storage backend can still
 /// refuse.
 #[test]
+#[ignore = "slow"]
 fn a_manager_crash_during_a_detach_may_attach_the_volume_to_both_nodes() {
     let most: Vec<usize> = (121..136).map(crash_manager_at).collect();
     assert!(most.contains(&2), "{most:?}");

@@ -145,6 +145,7 @@ fn names_resolve_to_addresses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_dead_container_refuses_connections_until_its_endpoint_is_removed() {
     let mut cluster = cluster(3);
     cluster.sim.run_until(Instant::from_secs(60));

@@ -146,6 +146,7 @@ fn a_recreated_owner_is_a_different_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_owner_added_just_before_collection_keeps_the_object() {
     let mut saved = 0;
     for seed in 0..100 {

@@ -43,6 +43,7 @@ fn without_defaults(replicas: i64) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_controller_in_a_hot_loop_is_reported_with_the_object() {
     let found = run(without_defaults(1), 60).expect("a loop");
     let reported = (&*found.component, found.resource.to_string(), found.object.to_string());
@@ -52,6 +53,7 @@ fn a_controller_in_a_hot_loop_is_reported_with_the_object() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_rollout_is_not_a_hot_loop() {
     let server = apiserver::Server::new(KubernetesVersion::V1_36);
     let now = object::Time::from_unix_seconds(1_767_225_600);

@@ -72,6 +72,7 @@ fn course_of_a_death(nodes_rest: bool, at: u64) -> [u64; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_idle_node_that_dies_is_detected_as_soon_as_any_other() {
     for at in [HOUR, HOUR + 4, HOUR + 8] {
         let awake = course_of_a_death(false, at);

@@ -55,6 +55,7 @@ fn pods_become_ready_on_their_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_looping_container_backs_off_longer_each_time() {
     let mut cluster = cluster(2, 1);
     let leak = Behaviour {

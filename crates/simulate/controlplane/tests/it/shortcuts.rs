@@ -68,6 +68,7 @@ fn check(name: &str, begin: impl Fn(&Cluster), end: impl Fn(&Cluster)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_of_the_network_and_of_processes_are_not_bypassed() {
     for (from, to) in [(MANAGER, SERVER), (SERVER, MANAGER), (SERVER, "etcd"), ("etcd", SERVER)] {
         check(

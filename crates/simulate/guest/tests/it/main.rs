@@ -87,6 +87,7 @@ fn play(running: &mut RunningGuest, mut now_ns: u64) -> (Option<Termination>, Ve
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_seed_gives_the_same_run_and_another_seed_another() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
@@ -106,6 +107,7 @@ fn a_seed_gives_the_same_run_and_another_seed_another() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_copy_of_an_idle_guest_behaves_like_the_original() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
@@ -122,6 +124,7 @@ fn a_copy_of_an_idle_guest_behaves_like_the_original() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_request_during_package_initialization_fails_instead_of_blocking() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
@@ -130,6 +133,7 @@ fn a_request_during_package_initialization_fails_instead_of_blocking() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_hang_or_panic_is_reported_with_the_log() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");
@@ -170,6 +174,7 @@ fn in_cluster(
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_program_in_the_cluster_sends_requests_watches_and_sees_faults() {
     let Some(program) = &*PROGRAM else { return };
     let program: Arc<dyn controlplane::Program> = Arc::new(load(program, Container::named("client")));
@@ -183,6 +188,7 @@ fn a_program_in_the_cluster_sends_requests_watches_and_sees_faults() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn runs_with_a_shared_prefix_match_independent_runs() {
     let Some(program) = &*PROGRAM else { return };
     let environment = [("WHO".to_owned(), "me".to_owned())].into();
@@ -201,6 +207,7 @@ fn runs_with_a_shared_prefix_match_independent_runs() {
 
 /// Unoptimized parts and optimized groups produce the same output in the same virtual time.
 #[test]
+#[ignore = "needs Go"]
 fn compilation_mode_does_not_change_a_run() {
     let Some(_) = &*PROGRAM else { return };
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
@@ -227,6 +234,7 @@ fn compilation_mode_does_not_change_a_run() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_changed_program_reuses_the_code_of_its_unchanged_functions() {
     let Some(_) = &*PROGRAM else { return };
     let directory = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
@@ -279,6 +287,7 @@ fn hosted(command: &str, hosting: Hosting, seconds: u64) -> Option<(Cluster, Vec
 
 /// A webhook request reaches the program's server, and the response takes as long as the handler.
 #[test]
+#[ignore = "needs Go"]
 fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
     let Some((mut cluster, logged)) = hosted("serve", Hosting::default(), 1) else { return };
     assert_eq!(logged, ["ahoy pod-1 Europe/Berlin"]);
@@ -303,6 +312,7 @@ fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
 
 /// A program that exits is restarted with backoff, and each crash is recorded.
 #[test]
+#[ignore = "needs Go"]
 fn a_program_that_exits_is_restarted_as_in_a_deployment() {
     let hosting =
         Hosting { is_restarted: true, start_at: std::time::Duration::from_secs(5), ..Hosting::default() };
@@ -315,6 +325,7 @@ fn a_program_that_exits_is_restarted_as_in_a_deployment() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_panic_is_reported_despite_a_long_stack_or_a_recovery() {
     for (command, reason) in [("deep", "panic: at the bottom"), ("recovered", "ERROR Observed a panic")] {
         let Some((cluster, logged)) =

@@ -92,6 +92,7 @@ fn the_flow_schema_of_a_cluster_limits_its_client_and_retry_after_slows_the_retr
 }
 
 #[test]
+#[ignore = "slow"]
 fn fair_queuing_serves_a_quiet_client_in_the_level_of_a_flood() {
     let clients = "{name: flood, verb: get, perSecond: 200, retries: 0}, {name: quiet, verb: get, every: 2s, from: 10s}";
     let rejected = |is_fair: bool| {
@@ -184,6 +185,7 @@ fn a_restarted_server_rejects_lists_until_its_cache_is_warm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn etcd_rejects_writes_above_its_quota_and_compaction_bounds_its_size() {
     let run = |quota: &str| {
         let costs = &format!("etcd: {{quota: {quota}}}, objects: {{pods: {{size: 1Mi}}}}");

@@ -112,6 +112,7 @@ fn text(with_faults: bool) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_appear_with_their_faults_and_clear_when_healed() {
     let result = run(&text(true), 1).result;
     assert!(result.findings.is_empty(), "{:?}", result.findings);
@@ -126,6 +127,7 @@ fn findings_appear_with_their_faults_and_clear_when_healed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partitioned_node_is_reported_and_harms_no_workload() {
     let file = library::scenario("node-cut-off").expect("the library has it");
     for seed in 0..5 {

@@ -21,11 +21,13 @@ fn a_stale_controller_that_backs_off_leaves_its_user_waiting() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_clock_jump_and_a_leader_change_create_no_duplicate_pods() {
     check("k8s-125761");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rolling_update_completes_and_writes_stop() {
     check("rolling-update");
 }

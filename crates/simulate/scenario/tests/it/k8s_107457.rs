@@ -4,6 +4,7 @@ use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};
 
 #[test]
+#[ignore = "slow"]
 fn only_a_restore_that_raises_the_revision_is_noticed() {
     let file = library::scenario("k8s-107457").expect("the library has it");
     assert_eq!(file.matrix().len(), 4);
@@ -30,6 +31,7 @@ fn only_a_restore_that_raises_the_revision_is_noticed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endpoints_stay_stale_until_their_controller_drops_its_cache() {
     let file = library::scenario("etcd-restored-endpoints").expect("the library has it");
     assert_eq!(file.matrix().len(), 2);

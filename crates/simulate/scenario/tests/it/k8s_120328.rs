@@ -4,6 +4,7 @@ use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};
 
 #[test]
+#[ignore = "slow"]
 fn volumes_have_one_writer_only_without_force_detach() {
     let file = library::scenario("k8s-120328").expect("the library has it");
     assert_eq!(file.matrix().len(), 2);

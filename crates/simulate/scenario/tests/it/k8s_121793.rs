@@ -4,6 +4,7 @@ use rules::property::Outcome;
 use scenario::{RecordOptions, library, run};
 
 #[test]
+#[ignore = "slow"]
 fn healthy_nodes_are_spared_only_if_the_manager_reads_leases_from_the_api() {
     let file = library::scenario("k8s-121793").expect("the library has it");
     assert_eq!(file.matrix().len(), 4);

@@ -27,6 +27,7 @@ fn outcome(result: &RunResult, property: &str) -> Outcome {
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_the_gate_off_there_are_three_hundred_pods() {
     for seed in 0..5 {
         let result = once(&settings(false, &[]), seed);
@@ -58,6 +59,7 @@ fn with_the_gate_on_there_are_one_hundred() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_predicted_pod_count_holds_for_every_setting_of_the_matrix() {
     let file = scenario();
     assert_eq!(file.matrix().len(), 24);

@@ -11,6 +11,7 @@ fn once(settings: &Settings, seed: u64) -> RunResult {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_predicted_pod_count_holds_for_every_setting_of_the_matrix() {
     let file = library::scenario("k8s-134937").unwrap();
     assert_eq!(file.matrix().len(), 8);

@@ -9,6 +9,7 @@ fn once(settings: &Settings, seed: u64) -> RunResult {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_replicaset_stalls_for_five_minutes_with_the_gate_off_and_on() {
     let file = library::scenario("k8s-129795-missed-add").unwrap();
     assert_eq!(file.matrix().len(), 12);

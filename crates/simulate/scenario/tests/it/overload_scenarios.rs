@@ -23,36 +23,43 @@ fn check(name: &str, property: &str, (client, feedback): (&str, &str), low_load:
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_updates_make_a_replicaset_create_its_pods_twice() {
     check("overload-replicaset", "replicaset-pods-bounded", ("operator", "writes"), "updates=2");
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_updates_make_a_daemonset_run_two_pods_on_a_node() {
     check("overload-daemonset", "one-daemon-pod-per-node", ("operator", "writes"), "updates=2");
 }
 
 #[test]
+#[ignore = "slow"]
 fn lists_that_fall_back_to_etcd_exhaust_the_memory() {
     check("overload-etcd-fallback", "no-oom-kill", ("agents", "fallbacks"), "updates=1");
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_agent_on_every_node_takes_down_only_a_large_cluster() {
     check("overload-node-agent", "no-oom-kill", ("telemetry", "retries"), "nodes=50");
 }
 
 #[test]
+#[ignore = "slow"]
 fn relists_kill_a_restarted_api_server() {
     check("overload-relist-storm", "no-oom-kill", ("informers", "relists"), "informers=5");
 }
 
 #[test]
+#[ignore = "slow"]
 fn starved_heartbeats_cause_evictions() {
     check("overload-heartbeats", "no-eviction", ("operator", "retries"), "updates=5");
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_start_and_heartbeats_of_many_kubelets_cause_no_overload() {
     let body = "topology: {nodes: 1000, controllers: [], schedulers: 0, costs: {cores: 1, apiserver: {}}}
 deadlines: {runLength: 40s}

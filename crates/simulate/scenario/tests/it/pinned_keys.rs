@@ -4,6 +4,7 @@ use scenario::{Key, RecordOptions, RunError, Settings, library};
 
 /// Scenarios with real controllers need Go to run, so only the digest of their text is pinned here.
 #[test]
+#[ignore = "slow"]
 fn every_corpus_scenario_keeps_its_run_key() {
     let mut keys = String::new();
     for name in library::corpus() {

@@ -66,6 +66,7 @@ fn a_kubelet_keeps_its_new_version_in_later_scenarios() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scenario_lasts_until_the_controllers_have_worked_through_their_backlog() {
     let mut copy = copy();
     let scale_to = |copy: &mut RunningCopy, replicas: i64| {

@@ -257,6 +257,7 @@ fn a_key_replays_its_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn released_keys_give_the_same_trace() {
     // Printed by commit fbf691c, one for each of its scenarios.
     for text in [

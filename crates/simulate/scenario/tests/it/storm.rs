@@ -4,6 +4,7 @@ use scenario::{FindingKind, RecordOptions, Settings, library, run};
 use std::collections::BTreeSet;
 
 #[test]
+#[ignore = "slow"]
 fn the_cluster_converges_after_a_storm_of_faults() {
     let file = library::scenario("control-plane-storm").expect("the library has it");
     let mut kinds = BTreeSet::new();

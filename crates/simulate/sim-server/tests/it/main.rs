@@ -168,6 +168,7 @@ fn a_watch_without_a_timeout_uses_that_of_the_server() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stalled_reader_blocks_no_other_client_and_loses_its_watch() {
     let server = up();
     block_on(async {

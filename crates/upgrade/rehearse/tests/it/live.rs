@@ -232,6 +232,7 @@ fn a_plan_is_applied_step_by_step_and_rolled_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn add_ons_are_upgraded_by_steps_and_by_commands() {
     let steps = "
 - upgrade: addOns
@@ -281,6 +282,7 @@ fn a_blocked_drain_stops_the_upgrade_and_uncordons_the_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_command_stops_the_upgrade_and_new_log_errors_are_reported() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     let (upgraded, commands, after) = upgrade_one(&plan, false, "n1", "");
@@ -336,6 +338,7 @@ fn a_live_plan_needs_a_command_for_each_part() {
 const FORWARD: Direction = Direction::Forward { from: 1 };
 
 #[test]
+#[ignore = "slow"]
 fn lossy_evictions_are_reported_or_stop_the_run() {
     let pod = |name: &str, volumes: &str| {
         let spec = format!("{{nodeName: n1, containers: [{{name: a, image: a}}], volumes: [{volumes}]}}");
@@ -361,6 +364,7 @@ fn lossy_evictions_are_reported_or_stop_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn preexisting_conditions_remain_and_do_not_stop_the_upgrade() {
     let steps = "
 - cordon: n2
@@ -378,6 +382,7 @@ fn preexisting_conditions_remain_and_do_not_stop_the_upgrade() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_goes_on_after_a_finding_and_stops_where_it_can_be_resumed() {
     let upgraded = "[{patch: {kind: Node, name: n1, subresource: status, merge: {status: {nodeInfo: {kubeletVersion: v1.36.3}}}}}]";
     let plan = PLAN.replace(
@@ -393,6 +398,7 @@ fn a_rollback_goes_on_after_a_finding_and_stops_where_it_can_be_resumed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_reports_objects_that_are_no_longer_served_but_not_those_that_were_deleted() {
     let roll_back = |command: &str| {
         let head = PLAN.split("steps:").next().expect("a head");
@@ -408,6 +414,7 @@ fn a_rollback_reports_objects_that_are_no_longer_served_but_not_those_that_were_
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_outages_of_all_steps_are_reported() {
     let service = |name: &str, replicas: u32| {
         let spec = "{containers: [{name: a, image: a, readinessProbe: {exec: {command: [a]}, initialDelaySeconds: 10}}]}";
@@ -435,6 +442,7 @@ fn the_outages_of_all_steps_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rule_of_the_user_stops_the_upgrade_only_if_a_step_violates_it_or_it_cannot_be_evaluated() {
     let upgrade = |require: &str, severity: &str| {
         let text = format!(

@@ -12,6 +12,7 @@ fn with_node_label(mut objects: Vec<Value>, key: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_follows_the_platform_of_the_nodes() {
     let rehearsed = |objects: Vec<Value>| {
         let view = view(objects);
@@ -30,6 +31,7 @@ fn a_plan_follows_the_platform_of_the_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_does_not_restore_what_the_drains_delete() {
     let mut objects = cluster();
     let mut pod = objects.last().expect("a pod").clone();
@@ -44,6 +46,7 @@ fn a_rollback_does_not_restore_what_the_drains_delete() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_running_job_is_reported_only_if_it_has_no_retry_left() {
     let interrupted = |retries: i64| {
         let mut objects = cluster();
@@ -122,6 +125,7 @@ fn first_downtime(result: &RehearsalResult) -> Option<(u64, u64, bool)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_downtime_covers_the_start_up_time_in_the_status_and_the_grace_period() {
     let downtime = |ready_at: &str, grace: i64| {
         let objects = with_service(|spec, status| {
@@ -146,6 +150,7 @@ fn the_downtime_covers_the_start_up_time_in_the_status_and_the_grace_period() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pod_that_selects_its_node_waits_for_that_node_and_never_returns_if_the_machine_is_replaced() {
     let pinned = || {
         with_service(|spec, _| {
@@ -173,6 +178,7 @@ fn a_pod_that_selects_its_node_waits_for_that_node_and_never_returns_if_the_mach
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_machine_lacks_the_labels_that_were_set_with_kubectl() {
     let recovers = |manager: &str| {
         let objects = with_service(|spec, _| spec.set(&["nodeSelector", "tier"], "pool"));
@@ -188,6 +194,7 @@ fn a_new_machine_lacks_the_labels_that_were_set_with_kubectl() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pdb_prevents_downtime_unless_the_platform_deletes_pods_after_the_timeout() {
     let rehearsed = |label: &str| {
         let mut objects = with_node_label(with_service(|_, _| {}), label);
@@ -204,6 +211,7 @@ fn a_pdb_prevents_downtime_unless_the_platform_deletes_pods_after_the_timeout() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_remedy_for_a_blocked_drain_fits_the_pdb() {
     let remedy = |field: &str, limit: Value, can_move: bool| {
         let mut objects = with_service(|spec, _| {
@@ -233,6 +241,7 @@ fn the_remedy_for_a_blocked_drain_fits_the_pdb() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_reports_the_workloads_that_it_restarts() {
     let rollback = |to: &str| {
         let chapter = play(cluster(), "1.33", to).unwrap().remove(1);

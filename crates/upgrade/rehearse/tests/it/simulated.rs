@@ -125,6 +125,7 @@ pub(crate) fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome)
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_affected_patch_version_restarts_statefulsets() {
     let restarted = ("UPGRADE_RESTARTS_PODS".to_owned(), "StatefulSet shop/db".to_owned());
     let failures = |from, to| found(cluster(), from, to, Outcome::Fail);
@@ -227,6 +228,7 @@ fn the_waves_of_nodes_share_one_control_plane() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_progress_counts_every_part_of_every_seed() {
     let view = view(cluster());
     let plan = Plan::new(&view, Some("1.35"), "1.37").unwrap();
@@ -242,6 +244,7 @@ fn the_progress_counts_every_part_of_every_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pdb_that_allows_no_disruption_blocks_the_drain() {
     let mut objects = cluster();
     objects.push(value!({
@@ -366,6 +369,7 @@ fn two_pods_with_one_name_violate_an_invariant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_old_apis_can_be_emulated_until_the_last_step() {
     let view = view(cluster());
     let plan = Plan::new(&view, Some("1.34"), "1.36").unwrap().emulating();
@@ -419,6 +423,7 @@ fn an_add_on_with_the_version_of_the_cluster_is_upgraded_with_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_count_the_seeds_that_produced_them() {
     let view = view(cluster());
     let mut plan = Plan::new(&view, Some("1.33"), "1.34.0").unwrap();

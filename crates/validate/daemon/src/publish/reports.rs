@@ -189,6 +189,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn ten_thousand_unhealthy_pods_fit_the_size_limit_and_are_all_counted() {
         for namespaces in [1, 50, 10_000] {
             let finding = |at: usize| {

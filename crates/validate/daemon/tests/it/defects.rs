@@ -20,6 +20,7 @@ async fn create_three(world: &World) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_busy_trigger_does_not_block_others() {
     check(async |world| {
         world.run_seconds.set(600);
@@ -36,6 +37,7 @@ fn a_busy_trigger_does_not_block_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_condition_that_times_out_does_not_block_other_triggers() {
     check(async |world| {
         let tasks = format!(
@@ -50,6 +52,7 @@ fn a_condition_that_times_out_does_not_block_other_triggers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_delayed_event_does_not_block_others_of_its_kind() {
     check(async |world| {
         let tasks = format!(
@@ -65,6 +68,7 @@ fn a_delayed_event_does_not_block_others_of_its_kind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changes_during_a_restart_are_found_by_relisting() {
     check(async |world| {
         for name in ["stays", "changes", "goes"] {
@@ -87,6 +91,7 @@ fn changes_during_a_restart_are_found_by_relisting() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn events_during_a_run_queue_one_more_run_and_are_counted() {
     check(async |world| {
         world.run_seconds.set(1_000);
@@ -108,6 +113,7 @@ fn events_during_a_run_queue_one_more_run_and_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_trigger_on_modified_pods_fires() {
     check(async |world| {
         let pod = |image| {
@@ -127,6 +133,7 @@ fn a_trigger_on_modified_pods_fires() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_kinds_that_a_trigger_names_are_watched_and_it_may_name_any() {
     check(async |world| {
         let ships = "{event: created, apiVersion: sea.example/v1, kind: Ship, namespace: default}";

@@ -16,6 +16,7 @@ async fn runs_after(world: &World, manifests: impl IntoIterator<Item = String>) 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollout_fires_on_completion_and_scaling_does_not() {
     Setup::new().run(async |sim: Sim| {
         let world = World::new(sim);

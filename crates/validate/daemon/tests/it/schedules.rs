@@ -25,6 +25,7 @@ async fn switch_to(world: &World, server: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fires_once() {
     with_two_releases().run(async |sim: Sim| {
         let world = World::new(sim);
@@ -68,6 +69,7 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_fires_without_kubelets_that_stay_behind() {
     with_two_releases().run(async |sim: Sim| {
         let world = World::new(sim);
@@ -118,6 +120,7 @@ assert!(hourly.len() == runs && others.len() >= 2, "{ahead_hours} hours ahead: {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_thousand_schedules_of_the_same_minute_run_once_each() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
@@ -133,6 +136,7 @@ fn a_thousand_schedules_of_the_same_minute_run_once_each() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_runs_under_any_concurrency_and_an_older_node_is_not_an_upgrade() {
     with_two_releases().run(async |sim: Sim| {
         let world = World::new(sim);

@@ -58,6 +58,7 @@ fn files(directory: &Path, found: &mut Vec<PathBuf>) {
 }
 
 #[test]
+#[ignore = "needs third-party data"]
 fn plans_have_the_commands_of_their_files_in_order() {
     let Some(directory) = testkit::third_party_data("testkube") else { return };
     let mut paths = Vec::new();

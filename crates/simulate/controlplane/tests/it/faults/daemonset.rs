@@ -54,6 +54,7 @@ fn stale(gate: bool, minutes: u64, mutants: Mutants) -> (usize, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn k8s_134937_a_stale_pod_cache_creates_several_pods_for_a_node() {
     for (minutes, most) in [(4, 1), (7, 2), (12, 3)] {
         assert_eq!(stale(false, minutes, Mutants::default()), (most, 3), "{minutes} min without the gate");

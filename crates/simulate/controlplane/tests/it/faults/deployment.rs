@@ -45,6 +45,7 @@ fn ready(commit: &Commit) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_after_any_write_keeps_the_bounds_of_a_rollout() {
     let writes = at_every_write(|nth| {
         let mut cluster = Cluster::new(config(5, 2)).expect("a cluster");

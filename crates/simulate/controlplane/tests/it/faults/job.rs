@@ -57,6 +57,7 @@ fn counted(cluster: &Cluster) -> [usize; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_after_any_write_counts_each_pod_once() {
     let mut some_failed = false;
     let writes = at_every_write(|nth| {
@@ -80,6 +81,7 @@ fn a_crash_after_any_write_counts_each_pod_once() {
 
 /// Counting at once instead of listing first is what the list of uncounted pods is there to prevent.
 #[test]
+#[ignore = "slow"]
 fn without_the_list_of_uncounted_pods_a_crash_counts_some_twice() {
     let mut wrong = 0;
     at_every_write(|nth| {

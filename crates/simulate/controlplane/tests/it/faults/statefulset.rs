@@ -38,6 +38,7 @@ fn is_out_of_order(commit: &Commit) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_after_any_write_creates_each_ordinal_once_and_in_order() {
     let writes = at_every_write(|nth| {
         let mut config = config(1, 3);

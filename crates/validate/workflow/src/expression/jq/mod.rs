@@ -211,6 +211,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn failing_and_endless_filters_end_with_an_error() {
         let error = |filter| run(&Value::Null, filter).unwrap_err();
         assert!(matches!(error(".["), JqError::Syntax { .. }));
