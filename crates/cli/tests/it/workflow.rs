@@ -521,3 +521,40 @@ fn lint_does_not_assume_that_the_dashboard_url_is_empty() {
         Some("No errors in 1 workflow")
     );
 }
+
+#[test]
+fn show_masks_sensitive_numbers_and_overridden_defaults() {
+    let cli = cli();
+    let file = "apiVersion: testworkflows.testkube.io/v1
+kind: TestWorkflow
+metadata: {name: own}
+spec:
+  config: {pin: {type: integer, sensitive: true, default: 918273}}
+  container: {env: [{name: NUMBER, value: '{{ config.pin }}'}]}
+  pod: {securityContext: {runAsUser: 4567}}
+";
+    cli.write("own.yaml", file);
+
+    let ran = cli.run(["workflow", "show", "own.yaml", "--yaml", "--config", "pin=564738"]);
+    let shown = ran.exits(0);
+    assert!(!shown.contains("918273") && !shown.contains("564738"), "{shown}");
+    assert!(shown.contains("value: '*****'") && shown.contains("runAsUser: 4567"), "{shown}");
+}
+
+#[test]
+fn a_default_can_read_a_secret_when_the_step_runs() {
+    let spec = r#"
+  config: {password: {type: string, minLength: 4, default: '{{ secret("login", "password") }}'}}
+  steps: [{name: it, shell: 'word={{ config.password }}; echo "[$word ${#word}]"'}]
+---
+{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {password: open-sesame}}
+"#;
+    let (ran, _) = run(&cli(), spec, &[]);
+
+    ran.exits(0);
+    assert!(
+        ran.stderr.contains("[***** 11]") && !ran.transcript().contains("sesame"),
+        "{}",
+        ran.transcript()
+    );
+}

@@ -51,7 +51,7 @@ pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
         if args.yaml {
             let mut whole = workflow.value.clone();
             whole.set(&["spec"], plan.spec);
-            output += &format!("---\n{}", yaml::to_string(&redact::value(&whole)));
+            output += &format!("---\n{}", yaml::to_string(&redact::value(&mask_numbers(&whole))));
         } else {
             output += &format!("{} ({})\n", plan.name, workflow.file);
             let mut listed = String::new();
@@ -60,6 +60,16 @@ pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
         }
     }
     Ok(CommandOutput::Text(output))
+}
+
+/// Masks the numbers that are secrets, such as a sensitive `integer` parameter. Redaction searches only strings.
+fn mask_numbers(value: &Value) -> Value {
+    match value {
+        Value::Int(_) | Value::Float(_) if redact::text(&text(value)) == redact::MASK => redact::MASK.into(),
+        Value::List(list) => list.iter().map(mask_numbers).collect(),
+        Value::Map(map) => map.iter().map(|(key, item)| (key.clone(), mask_numbers(item))).collect(),
+        other => other.clone(),
+    }
 }
 
 fn write_steps(steps: &[Step], depth: usize, out: &mut String) {
