@@ -153,7 +153,8 @@ fn cargo_test(summary: &mut Summary) -> Result<(), Failure> {
 /// Runs the determinism tests of `sim` again with optimizations, which must not change a run. They are not counted twice.
 fn determinism_in_release() -> Result<(), Failure> {
     let mut command = cargo(&["test", "--release", "--locked", "--package", "seaworthy-sim", "--test", "*"]);
-    let output = steps::output(command.args(["determinism::", "--", "--include-ignored"]).stderr(Stdio::inherit()))?;
+    let output =
+        steps::output(command.args(["determinism::", "--", "--include-ignored"]).stderr(Stdio::inherit()))?;
     let stdout = String::from_utf8_lossy(&output.stdout);
     print!("{stdout}");
 
