@@ -213,8 +213,7 @@ pub(crate) fn namespace_hint(misspelled: &str, view: &View) -> Option<String> {
 /// Joins the first names with commas, and counts the rest.
 pub(crate) fn sample(names: &[&str]) -> String {
     const SHOWN_MAX: usize = 10;
-    let (shown, rest) = names.split_at(names.len().min(SHOWN_MAX));
-    if rest.is_empty() { shown.join(", ") } else { format!("{} and {} more", shown.join(", "), rest.len()) }
+    report::abbreviate(names, SHOWN_MAX)
 }
 
 /// Returns the kubeconfigs that kubectl would read.

@@ -167,7 +167,7 @@ pub(crate) fn count(view: &View, without: &[&str]) -> BTreeMap<ObjectRef, (usize
     for pod in view.list("pods").filter(|pod| rules::property::is_live(pod, true)) {
         if !pod.controller_of().is_some_and(|owner| without.contains(&owner.kind)) {
             let count = counts.entry(rules::workload_of(view, pod)).or_default();
-            count.0 += usize::from(rules::property::is_ready(pod));
+            count.0 += usize::from(pod.is_ready());
             count.1 += 1;
         }
     }

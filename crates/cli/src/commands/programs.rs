@@ -263,9 +263,8 @@ impl Programs {
 /// Lists the stand-ins of a copy, if it has any.
 pub(crate) fn stand_ins_note(stand_ins: &controlplane::StandIns) -> Option<String> {
     let describe = |(stand_in, subjects): (&controlplane::StandIn, &std::collections::BTreeSet<String>)| {
-        let more =
-            if subjects.len() > 1 { format!(" and {} more", subjects.len() - 1) } else { String::new() };
-        Some(format!("{} ({}{more})", stand_in.description(), subjects.first()?))
+        (!subjects.is_empty())
+            .then(|| format!("{} ({})", stand_in.description(), report::abbreviate(subjects, 1)))
     };
     let used: Vec<String> = stand_ins.used().iter().filter_map(describe).collect();
     (!used.is_empty()).then(|| {

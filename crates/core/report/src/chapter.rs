@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
+use crate::phrase::plural;
 use crate::{Chart, Figure, Finding, Gap, Note, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
@@ -342,10 +343,4 @@ pub(crate) fn counted(count: usize, resource: &str) -> String {
     };
     let name = if count == 1 { &one } else { name };
     format!("{} {name}", number(count as f64))
-}
-
-/// Formats a count with its noun: `1 check`, `2 checks`.
-pub fn plural(count: usize, noun: &str) -> String {
-    let ending = if count == 1 { "" } else { "s" };
-    format!("{} {noun}{ending}", number(count as f64))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::{Chapter, Finding, Outcome, Problem, Standing, Unread};
 
 /// The number of subjects that the summary names for each kind. The others are counted.

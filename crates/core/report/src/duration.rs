@@ -17,8 +17,7 @@ fn in_one_unit(duration: Duration, count_min: u64) -> String {
     let seconds = duration.as_secs();
     let mut units = [(86_400, "day"), (3_600, "hour"), (60, "minute")].into_iter();
     let (size, unit) = units.find(|(size, _)| seconds / size >= count_min).unwrap_or((1, "second"));
-    let count = seconds / size;
-    format!("{count} {unit}{}", if count == 1 { "" } else { "s" })
+    crate::count_of(seconds / size, unit)
 }
 
 /// Formats whole seconds exactly: `45 s`, `2 min`, `2 min 5 s`.

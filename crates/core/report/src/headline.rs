@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::chapter::{counted, plural};
+use crate::chapter::counted;
+use crate::phrase::plural;
 use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict};
 
 /// How a command words its last line. The default is "3 failures, 2 warnings" or "No problems found".

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::chapter::plural;
 use crate::headline::{KINDS_MAX, LastLine, Terms, checked, listed};
+use crate::phrase::plural;
 use crate::{Chapter, CheckResult, Outcome};
 
 /// The overall result of a report.

@@ -18,7 +18,7 @@ pub(crate) struct Successes<'a>(BTreeMap<Task, &'a Value>);
 impl<'a> Successes<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
         let pods = view.list("pods").filter(|pod| pod.phase() == "Succeeded");
-        let jobs = view.list("jobs.batch").filter(|job| job.condition("Complete")["status"] == "True");
+        let jobs = view.list("jobs.batch").filter(|job| job.is_condition_true("Complete"));
 
         let mut successes: Vec<&Value> = pods.chain(jobs).collect();
         successes.sort_by_cached_key(|success| created_at(success));

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Code, Evidence, ObjectRef, Rule};
+use report::{Code, Evidence, ObjectRef, Rule, count_of};
 use view::View;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 use crate::indexes::ViewIndexes;
 use crate::property::is_live;
 
@@ -142,7 +142,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
 /// Returns whether a node accepts any pod.
 fn is_ordinary(node: &Value) -> bool {
     let repels = |taint: &Value| taint["effect"] != "PreferNoSchedule";
-    node.condition("Ready")["status"] == "True"
+    node.is_ready()
         && !node["spec"]["unschedulable"].bool()
         && !node["spec"]["taints"].items().iter().any(repels)
 }
@@ -196,7 +196,7 @@ fn losses(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) {
         let zone = worst[0].node.label(ZONE).unwrap_or_default();
         let title = format!(
             "not enough spare capacity if zone {zone} ({}) fails: {what}",
-            plural(worst.len() as u64, "node")
+            count_of(worst.len() as u64, "node")
         );
         let finding = context
             .finding(Code::ZONE_LOSS_NO_ROOM, worst[0].node, title)
@@ -292,7 +292,7 @@ fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> 
     let requested: Vec<String> = requested.collect();
     let more = match stuck.len() {
         1 => String::new(),
-        count => format!("; also affects {}", plural(count as u64 - 1, "other Deployment")),
+        count => format!("; also affects {}", count_of(count as u64 - 1, "other Deployment")),
     };
     let title = format!(
         "the next rollout will stall: no node has capacity for one extra pod, which requests \

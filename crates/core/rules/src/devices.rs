@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Code, Evidence, ObjectRef, Rule};
+use report::{Code, Evidence, ObjectRef, Rule, count_of};
 use view::placement::{matches_node, requests};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 use crate::workload;
 
 pub(crate) const CHECK: Check = Check {
@@ -174,7 +174,7 @@ fn lost(context: &mut CheckContext<'_>, node: &Value) {
         if usable < there {
             let title = format!(
                 "node has {} ({name}: capacity {there}, allocatable {usable})",
-                plural(there.saturating_sub(usable).unsigned_abs(), "unusable device")
+                count_of(there.saturating_sub(usable).unsigned_abs(), "unusable device")
             );
             let pointer = format!("/status/allocatable/{}", name.replace('/', "~1"));
             let finding = context
@@ -202,7 +202,7 @@ fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
         }
         let title = format!(
             "node has {}, but advertises {advertised} {name} to pods",
-            plural(found.unsigned_abs(), "GPU")
+            count_of(found.unsigned_abs(), "GPU")
         );
         let evidence =
             Evidence::new(format!("/metadata/labels/{}", label.replace('/', "~1")), found.to_string());
@@ -233,7 +233,7 @@ fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
         let Some((_, fewest)) = drivers.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
         let versions: Vec<String> = drivers
             .iter()
-            .map(|(driver, nodes)| format!("{driver} on {}", plural(nodes.len() as u64, "node")))
+            .map(|(driver, nodes)| format!("{driver} on {}", count_of(nodes.len() as u64, "node")))
             .collect();
         let title = format!("nodes with {product} GPUs run different driver versions: {}", listed(&versions));
         let finding = context

@@ -6,9 +6,9 @@ mod lists;
 mod updates;
 
 use crate::equivalence::{GeneratedNames, is_sign_of_life};
-use crate::format::plural;
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
 use object::{FieldPath, ObjectExt, Text, Value, json, name_fits};
+use report::count_of;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -398,7 +398,9 @@ impl Tally {
                 object: Subject { kind, namespace, name, uid, part },
                 observed: first.observed.clone(),
                 allowed: format!("{} (as in the run without faults)", first.faultless),
-                evidence: listed.chain((more > 0).then(|| plural(more as u64, "more difference"))).collect(),
+                evidence: listed
+                    .chain((more > 0).then(|| count_of(more as u64, "more difference")))
+                    .collect(),
             }
         });
         Verdict::of_run(property, Some(violation))

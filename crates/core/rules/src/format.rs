@@ -43,11 +43,6 @@ pub(crate) fn cause(text: &str) -> String {
     format!("{beginning} … {end}")
 }
 
-/// Formats a count with its noun: `1 pod`, `2 pods`.
-pub(crate) fn plural(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 /// Returns the form of a word that agrees with a count.
 pub(crate) fn agreeing<'w>(count: usize, one: &'w str, many: &'w str) -> &'w str {
     if count == 1 { one } else { many }

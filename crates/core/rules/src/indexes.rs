@@ -88,8 +88,7 @@ impl<'a> ViewIndexes<'a> {
     }
 
     pub(crate) fn is_ready_node(&self, name: &str) -> bool {
-        let is_ready = |node: &&Value| node.condition("Ready")["status"] == "True";
-        let all = || self.view.list("nodes").filter(is_ready).map(|node| node.name()).collect();
+        let all = || self.view.list("nodes").filter(|node| node.is_ready()).map(|node| node.name()).collect();
         self.ready_nodes.get_or_init(all).contains(name)
     }
 

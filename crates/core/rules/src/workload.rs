@@ -155,7 +155,7 @@ fn daemon_wants(set: &Value) -> DesiredState {
 }
 
 pub(crate) fn job_wants(job: &Value) -> DesiredState {
-    let is_true = |kind| job.condition(kind)["status"] == "True";
+    let is_true = |kind| job.is_condition_true(kind);
     if is_true("Complete") || is_true("Failed") {
         DesiredState::Ended
     } else if job["spec"]["suspend"].bool() {
@@ -200,7 +200,7 @@ fn later_sibling<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str>
     let is_later = |other: &&&Value| {
         other.controller_of().is_some_and(|owner| owner.uid == cron_job.uid)
             && created_at(other).is_some_and(|at| at > since)
-            && other.condition("Complete")["status"] == "True"
+            && other.is_condition_true("Complete")
     };
     let indexes = context.indexes();
     let jobs = indexes.controlled_by(job.namespace(), cron_job.kind, cron_job.name);

@@ -139,9 +139,7 @@ fn join(blockers: &[DrainBlocker]) -> String {
 }
 
 fn summarize(problems: &[String]) -> String {
-    let more = problems.len().saturating_sub(PROBLEMS_SHOWN_MAX);
-    let rest = if more > 0 { format!("; and {more} more") } else { String::new() };
-    format!("{}{rest}", problems[..problems.len() - more].join("; "))
+    report::first_items(problems, PROBLEMS_SHOWN_MAX).join("; ")
 }
 
 #[cfg(test)]

@@ -282,7 +282,7 @@ fn holds(condition: &Condition, found: Result<&Value, &ApiError>) -> bool {
     match (found, condition) {
         (Ok(_), Condition::Exists) => true,
         (Err(error), Condition::Gone) => error.is_not_found(),
-        (Ok(object), Condition::True(kind)) => object.condition(kind)["status"] == "True",
+        (Ok(object), Condition::True(kind)) => object.is_condition_true(kind),
         (Ok(object), Condition::Field(path, wanted)) => at(object, path) == wanted,
         (Ok(object), Condition::Selects(query, wanted)) => {
             let values = query.path.all(object);

@@ -494,7 +494,5 @@ fn count_note(names: &[String], what: &str) -> Option<String> {
 
 /// Lists the first names and counts the rest. Returns `None` if there are none.
 fn listed(names: &[String]) -> Option<String> {
-    let (named, rest) = names.split_at(names.len().min(NAMED_MAX));
-    let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
-    (!names.is_empty()).then(|| format!("{}{more}", named.join(", ")))
+    (!names.is_empty()).then(|| report::abbreviate(names, NAMED_MAX))
 }

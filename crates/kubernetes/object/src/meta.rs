@@ -34,6 +34,14 @@ pub trait ObjectExt {
     fn owners(&self) -> impl Iterator<Item = OwnerReference<'_>>;
     /// Returns the condition of `status.conditions` with this type, null when absent.
     fn condition(&self, kind: &str) -> &Value;
+    /// Returns whether the condition of this type has the status `True`.
+    fn is_condition_true(&self, kind: &str) -> bool {
+        self.condition(kind)["status"] == "True"
+    }
+    /// Returns whether the `Ready` condition is `True`. It is not if it is `Unknown` or absent.
+    fn is_ready(&self) -> bool {
+        self.is_condition_true("Ready")
+    }
     /// Returns `namespace/name`, or the name alone of a cluster-scoped object.
     fn full_name(&self) -> String;
     /// Returns `status.phase`, or an empty string.

@@ -152,9 +152,7 @@ impl<'a> Scope<'a> {
         let named = findings.flat_map(|finding| finding.affected.iter().chain([&finding.object]));
         let reported: BTreeSet<Key> = named.map(key_of_reference).collect();
         let is_unready = |pod: &&Value| {
-            matches!(pod.phase(), "Pending" | "Running")
-                && !pod.is_deleting()
-                && !rules::property::is_ready(pod)
+            matches!(pod.phase(), "Pending" | "Running") && !pod.is_deleting() && !pod.is_ready()
         };
         let unready = self.view.list("pods").filter(is_unready).map(key_of);
         let unreported: Vec<Key> =

@@ -258,8 +258,7 @@ fn newborn(shop: &Shop) -> Lookalike {
         ],
         move |view| {
             let pod = pods(view, namespace, name).next()?;
-            let is_ready = pod.condition("Ready")["status"] == "True";
-            (!is_ready).then(|| "a pod that is not ready".to_owned())
+            (!pod.is_ready()).then(|| "a pod that is not ready".to_owned())
         },
     )
 }

@@ -171,7 +171,7 @@ fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
         let named = alone.map(|(name, of)| {
             if of.is_empty() || of.starts_with(['{', '[']) { name.clone() } else { format!("{name} ({of})") }
         });
-        Some(listed(named.collect(), ", "))
+        Some(report::first_items(named, NAMED_MAX).join(", "))
             .filter(|named| !named.is_empty())
             .map(|named| format!("only in {cluster}: {named}"))
     };
@@ -192,7 +192,8 @@ fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
         };
         Some(format!("{field} is {old} in {} and {new} in {}{more}", one.0, other.0))
     });
-    let changed = Some(listed(changed.collect(), "; ")).filter(|changed| !changed.is_empty());
+    let changed =
+        Some(report::first_items(changed, NAMED_MAX).join("; ")).filter(|changed| !changed.is_empty());
     [only(one, other.1), only(other, one.1), changed].into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
@@ -201,14 +202,6 @@ fn excerpt(value: &Value) -> String {
     text.char_indices()
         .nth(VALUE_CHARS_MAX)
         .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
-}
-
-/// Joins the first few texts, and counts the others.
-fn listed(mut texts: Vec<String>, separator: &str) -> String {
-    let more = texts.len().saturating_sub(NAMED_MAX);
-    texts.truncate(NAMED_MAX);
-    texts.extend((more > 0).then(|| format!("and {more} more")));
-    texts.join(separator)
 }
 
 fn not_ready(of: &Loaded) -> Option<Inventory> {

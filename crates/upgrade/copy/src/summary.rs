@@ -78,14 +78,10 @@ impl Anonymised {
         chapter.prose.extend((self.dropped_rules > 0).then(|| {
         format!("Removed from CRDs, because pseudonyms would not satisfy them: {} pattern and x-kubernetes-validations fields.", self.dropped_rules)
     }));
-        let kept = self.kept_names.len();
-        let named: Vec<&str> = self.kept_names.iter().take(LISTED_MAX).map(String::as_str).collect();
-        let more =
-            if kept > named.len() { format!(" and {} more", kept - named.len()) } else { String::new() };
-        chapter.prose.extend((kept > 0).then(|| {
+        chapter.prose.extend((!self.kept_names.is_empty()).then(|| {
             format!(
-                "These names were kept, because they consist only of Kubernetes terms: {}{more}.",
-                named.join(", ")
+                "These names were kept, because they consist only of Kubernetes terms: {}.",
+                report::abbreviate(&self.kept_names, LISTED_MAX)
             )
         }));
         chapter

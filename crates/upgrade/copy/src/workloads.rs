@@ -15,7 +15,7 @@ pub(crate) const CONTROLLERS: [&str; 5] = [
 pub(crate) fn ready_and_desired(workload: &Value) -> (i64, i64) {
     let status = &workload["status"];
     match workload.kind() {
-        "Pod" => (i64::from(workload.condition("Ready")["status"] == "True"), 1),
+        "Pod" => (i64::from(workload.is_ready()), 1),
         // The status of a DaemonSet that its controller has never synced shows zero desired pods.
         "DaemonSet"
             if status["observedGeneration"].int() == 0 && status["desiredNumberScheduled"].int() == 0 =>

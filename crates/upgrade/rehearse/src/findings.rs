@@ -4,7 +4,7 @@ use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
-use rules::property::{Subject, Violation, is_ready};
+use rules::property::{Subject, Violation};
 use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -225,7 +225,7 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
 pub(crate) fn has_ready_pod(view: &View, service: &ObjectRef) -> bool {
     let found = view.get("services", &service.namespace, &service.name);
     let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
-    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(is_ready))
+    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(Value::is_ready))
 }
 
 /// Returns the longest measured outage of each Service, the longest first.
@@ -254,13 +254,10 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Fi
     let (back, unavailable): (Vec<_>, Vec<_>) = downtimes.partition(|downtime| downtime.recovers);
     let of = |silent: Vec<ServiceDowntime>, outcome: Outcome, impact: Impact, words: &str| {
         let first = silent.first()?.service.clone();
-        let named = silent.iter().take(NAMED_MAX).map(|ServiceDowntime { service, duration, recovers }| {
+        let named = silent.iter().map(|ServiceDowntime { service, duration, recovers }| {
             if *recovers { format!("{} for {duration}", service.full_name()) } else { service.full_name() }
         });
-        let mut named: Vec<String> = named.collect();
-        if silent.len() > NAMED_MAX {
-            named.push(format!("and {} more", silent.len() - NAMED_MAX));
-        }
+        let named = report::first_items(named, NAMED_MAX);
         let mut finding = Finding::new(
             Code::UPGRADE_SERVICE_SILENT,
             outcome,

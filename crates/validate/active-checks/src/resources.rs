@@ -171,8 +171,7 @@ impl<'a> TestResources<'a> {
     /// Starts a long-running pod and waits until it is ready and has an IP address.
     pub(crate) async fn start_server(&self, pod: &CanaryPod<'_>) -> Result<Value, ActiveCheckError> {
         self.create_pod(&self.namespace, pod).await?;
-        let is_ready =
-            |pod: &Value| pod.condition("Ready")["status"] == "True" && !pod["status"]["podIP"].is_null();
+        let is_ready = |pod: &Value| pod.is_ready() && !pod["status"]["podIP"].is_null();
         let ready = self.wait_for((PODS, &self.namespace, pod.name), is_ready).await;
         ready.map_err(|pod| ActiveCheckError::PodTimeout { pod })
     }

@@ -75,7 +75,7 @@ const EVENTS: [EventType; 9] = [
         name: "node-added",
         words: "was added",
         kinds: &[("v1", "Node")],
-        of: |node| (node.condition("Ready")["status"].str() == "True").then_some(Value::Null),
+        of: |node| node.is_ready().then_some(Value::Null),
         of_old: Some(|_| Some(Value::Null)),
         counts_first: true,
     },

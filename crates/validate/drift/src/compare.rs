@@ -106,11 +106,7 @@ type ByReason = BTreeMap<String, Vec<String>>;
 
 /// Returns, for each message, the first name with a count of the others, and the message.
 fn summarize(reasons: &ByReason) -> impl Iterator<Item = (String, &str)> {
-    reasons.iter().map(|(reason, names)| {
-        let more = names.len() - 1;
-        let objects = if more == 0 { names[0].clone() } else { format!("{} and {more} more", names[0]) };
-        (objects, reason.as_str())
-    })
+    reasons.iter().map(|(reason, names)| (report::abbreviate(names, 1), reason.as_str()))
 }
 
 fn is_elsewhere(object: &Value, only: &str) -> bool {

@@ -51,8 +51,7 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
     let mut chapter = Chapter::of_checks("probe", "Probes", checks);
     let healthy =
         results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
-    chapter.headline =
-        format!("{healthy} of {} healthy", crate::format::counted(results.len() as u64, "server"));
+    chapter.headline = format!("{healthy} of {} healthy", report::count_of(results.len() as u64, "server"));
     if !not_checked.rows.is_empty() {
         chapter.headline += &format!("; {} not checked", report::plural(not_checked.rows.len(), "item"));
     }

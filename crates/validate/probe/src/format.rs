@@ -1,16 +1,13 @@
 //! Formats values for messages.
 
-/// Formats a count with a singular or plural noun.
-pub(crate) fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
+use report::count_of;
 
 /// Formats a byte count in its largest unit.
 pub(crate) fn bytes(count: u64) -> String {
     const UNITS: [(u32, &str); 4] = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
     match UNITS.into_iter().find(|(shift, _)| count >> shift > 0) {
         Some((shift, unit)) => format!("{:.1} {unit}", count as f64 / (1_u64 << shift) as f64),
-        None => counted(count, "byte"),
+        None => count_of(count, "byte"),
     }
 }
 

@@ -7,10 +7,10 @@
 mod driver;
 
 use crate::chapter::{FACTS_TABLE, finding_on};
-use crate::format::{bytes, counted};
+use crate::format::bytes;
 use crate::result::{ProbeFinding, ProbeResult};
 use driver::{Driver, DriverError};
-use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table};
+use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table, count_of};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -72,13 +72,13 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
         devices.iter().enumerate().map(|(number, device)| check(number, device)).collect();
     let count = devices.len() as u64;
     if count < wanted.unwrap_or(1) {
-        let title = format!("found {}, expected {}", counted(count, "GPU"), wanted.unwrap_or(1));
+        let title = format!("found {}, expected {}", count_of(count, "GPU"), wanted.unwrap_or(1));
         let mut result = ProbeResult::default();
         result.add_finding(Code::DEVICE_UNUSABLE, title);
         checks.push(check(devices.len(), &Device { name: "missing".to_owned(), result, time: None }));
     }
     let mut chapter = Chapter::of_checks("gpu", "GPUs", checks);
-    chapter.headline = format!("{}; the driver supports CUDA {}", counted(count, "GPU"), driver.version());
+    chapter.headline = format!("{}; the driver supports CUDA {}", count_of(count, "GPU"), driver.version());
     let mut facts = Table::new(FACTS_TABLE, ["device", "details"]);
     for (number, device) in devices.iter().enumerate() {
         if !device.result.facts.is_empty() {
@@ -118,7 +118,7 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
             } else {
                 device.result.add_fact(format!(
                     "{} correct",
-                    counted(u64::from(THREADS) * ROUNDS as u64, "test result")
+                    count_of(u64::from(THREADS) * ROUNDS as u64, "test result")
                 ));
             }
         }

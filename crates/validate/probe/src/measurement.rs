@@ -2,11 +2,10 @@
 
 use crate::chapter::finding;
 use crate::compare::{MetricComparison, Verdict, compare};
-use crate::format::counted;
 use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
 use crate::result::ProbeFinding;
 use crate::target::Target;
-use report::{Chapter, Chart, ChartKind, Code, Figure, Outcome, Report, Table};
+use report::{Chapter, Chart, ChartKind, Code, Figure, Outcome, Report, Table, count_of};
 
 /// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";
@@ -55,7 +54,7 @@ impl Measurement {
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();
         let answered = sum(|block| block.answered);
         let failed = sum(|block| block.failed);
-        let requests = counted((answered + failed) as u64, "request");
+        let requests = count_of((answered + failed) as u64, "request");
         chapter.headline = format!("{requests}; latency is measured from each request's scheduled start");
         chapter.figures.push(Figure::new(RATE, self.rate, ""));
         let mut times = Chart::new("Latency", ChartKind::Line, "block", "milliseconds");

@@ -1,8 +1,6 @@
 //! The result of probing one server.
 
-use crate::format::counted;
-
-use report::{Code, Outcome};
+use report::{Code, Outcome, count_of};
 use std::fmt;
 use std::time::Duration;
 
@@ -127,7 +125,7 @@ impl ProbeResult {
     /// Fails if less than 5 % of a connection limit is left, and warns below 20 %.
     pub(crate) fn check_connections(&mut self, used: u64, limit: u64, whose: &str) {
         let left = limit.saturating_sub(used);
-        let text = format!("{left} of {} available{whose}", counted(limit, "connection"));
+        let text = format!("{left} of {} available{whose}", count_of(limit, "connection"));
         match left * 100 {
             few if few < limit * 5 => self.add_finding(Code::SERVER_CONNECTIONS, text),
             few if few < limit * 20 => self.add_finding_as(Code::SERVER_CONNECTIONS, Outcome::Warn, text),

@@ -3,12 +3,11 @@
 use crate::chapter::{LAYER, finding};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::counted;
 use crate::protocols::{Session, TEST_VALUE, random_suffix};
 use crate::result::ProbeFinding;
 use crate::target::Target;
 use report::duration::largest_unit;
-use report::{Chapter, CheckResult, Code, Figure, Outcome};
+use report::{Chapter, CheckResult, Code, Figure, Outcome, count_of};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -72,7 +71,7 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
                 let title = format!(
                     "the database lost {} of {}",
                     ledger.missing,
-                    counted(ledger.taken, "acknowledged write")
+                    count_of(ledger.taken, "acknowledged write")
                 );
                 found(Code::SERVER_WRITES_LOST, title)
             });
@@ -86,7 +85,7 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
             });
             check = check.with_findings(lost.into_iter().chain(late).map(|found| finding(&target, &found)));
             let mut chapter = Chapter::of_checks("writes", "Writes", vec![check]);
-            chapter.headline = format!("{} acknowledged and then looked up", counted(ledger.taken, "write"));
+            chapter.headline = format!("{} acknowledged and then looked up", count_of(ledger.taken, "write"));
             chapter.figures.push(Figure::new("longest pause", ledger.longest_pause.as_secs_f64(), "s"));
             chapter
         }

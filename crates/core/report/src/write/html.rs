@@ -15,8 +15,8 @@ use super::{
     WriteError, decisive_gaps, errors, gap_details, is_command, remarks, sentence, source_facts,
     unread_by_reason,
 };
-use crate::chapter::plural;
 use crate::figure::number;
+use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::{Chapter, Code, Decision, Figure, Finding, Outcome, Report, Standing};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::outline::{Outline, cause_text};
 use super::{coverage_lines, errors, remarks, source_facts};
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::{Outcome, Report};
 

@@ -17,7 +17,7 @@ mod runbook;
 mod sarif;
 mod text;
 
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::{Evidence, Finding, Outcome, Report, verdict};
 use std::collections::BTreeSet;
 

@@ -42,7 +42,7 @@ fn aggregated(context: &mut CheckContext<'_>, service: &Value) {
     // The consequences: namespaces stuck in Terminating, and HPAs without metrics.
     let namespaces = view
         .list("namespaces")
-        .filter(|namespace| namespace.condition("NamespaceDeletionDiscoveryFailure")["status"] == "True");
+        .filter(|namespace| namespace.is_condition_true("NamespaceDeletionDiscoveryFailure"));
     let group = service["spec"]["group"].str();
     let autoscalers = view.list("horizontalpodautoscalers.autoscaling").filter(|autoscaler| {
         let message = autoscaler.condition("ScalingActive")["message"].str();

@@ -13,7 +13,6 @@ use view::View;
 use super::{pods_of, since};
 use crate::events;
 use crate::indexes::ViewIndexes;
-use crate::property::is_ready;
 
 /// Restarts that follow each other within this time belong to one event, such as an installation or a reboot.
 const RESTART_GAP: Duration = Duration::from_mins(5);
@@ -57,7 +56,7 @@ fn with_code<'f>(findings: &[&'f Finding], code: Code) -> impl Iterator<Item = (
 fn network_plugins<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &[&Finding]) -> Vec<Link> {
     let mut broken: BTreeMap<&str, usize> = BTreeMap::new();
     for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| finding.outcome == Outcome::Fail) {
-        for agent in pods_of(view, finding).filter(|pod| is_network_agent(pod) && !is_ready(pod)) {
+        for agent in pods_of(view, finding).filter(|pod| is_network_agent(pod) && !pod.is_ready()) {
             broken.entry(agent.node_name()).or_insert(at);
         }
     }

@@ -10,7 +10,6 @@ use view::View;
 use super::{pods_of, since};
 use crate::age::Age;
 use crate::indexes::ViewIndexes;
-use crate::property::is_ready;
 
 /// The kubelet resets the back-off of a container that has run this long.
 const STABLE_AFTER: Duration = Duration::from_mins(10);
@@ -75,7 +74,7 @@ fn is_stable(view: &View, pod: &Value) -> bool {
     };
 
     let lists = ["initContainerStatuses", "containerStatuses"];
-    is_ready(pod) && lists.into_iter().flat_map(|list| pod["status"][list].items()).all(is_stable)
+    pod.is_ready() && lists.into_iter().flat_map(|list| pod["status"][list].items()).all(is_stable)
 }
 
 /// Returns the label keys of the ready pods that no Service selects.
@@ -93,7 +92,7 @@ fn label_keys_without_service<'a>(
         .collect();
 
     view.list_in("pods", namespace)
-        .filter(|pod| is_ready(pod) && !selected.contains(pod.name()))
+        .filter(|pod| pod.is_ready() && !selected.contains(pod.name()))
         .flat_map(|pod| pod["metadata"]["labels"].entries().map(|(key, _)| key.as_str()))
         .collect()
 }

@@ -8,7 +8,7 @@ use report::{Finding, ObjectRef};
 use view::View;
 
 use crate::indexes::ViewIndexes;
-use crate::property::{is_live, is_ready};
+use crate::property::is_live;
 use crate::workload;
 
 /// The namespace and name of a Service.
@@ -56,7 +56,7 @@ impl<'a, 'i> Topology<'a, 'i> {
             pods.extend(self.view.pods_on_node(&object.name).filter(|pod| is_live(pod, true)));
         }
         let stopped =
-            pods.into_iter().filter(|pod| !is_ready(pod)).map(|pod| workload::of_pod(self.view, pod));
+            pods.into_iter().filter(|pod| !pod.is_ready()).map(|pod| workload::of_pod(self.view, pod));
         stopped.chain(workload::resource_of(&object.kind).map(|_| object.clone())).collect()
     }
 
@@ -183,7 +183,7 @@ impl<'a, 'i> Topology<'a, 'i> {
 }
 
 fn is_serving(pod: &Value) -> bool {
-    is_live(pod, false) && is_ready(pod)
+    is_live(pod, false) && pod.is_ready()
 }
 
 /// Names a route as users know it: by host and path, or by its object if it has no host.

@@ -1,13 +1,13 @@
 //! Nodes that are being removed on purpose, and removals that do not finish.
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding};
+use report::{Code, Evidence, Finding, count_of};
 
 use super::taint_of;
 use crate::age::Age;
 use crate::context::CheckContext;
 use crate::events;
-use crate::format::{cause, listed, plural};
+use crate::format::{cause, listed};
 
 /// The value of this taint is the time when the scale-down began, in seconds since 1970. The taint
 /// `DeletionCandidateOfClusterAutoscaler` only marks an idle node, which keeps running pods.
@@ -61,7 +61,7 @@ pub(super) fn stuck<'a>(
     let pods = remaining_pods(context, node);
     let mut title = format!("node has been in deletion {} ({})", lasted.lasted(), deletion.marker);
     if !pods.is_empty() {
-        title.push_str(&format!(", and still runs {}", plural(pods.len() as u64, "pod")));
+        title.push_str(&format!(", and still runs {}", count_of(pods.len() as u64, "pod")));
     }
     let is_of_drain = |event: &Value| {
         matches!(event["reason"].str(), "FailedDraining" | "ScaleDownFailed" | "DisruptionBlocked")

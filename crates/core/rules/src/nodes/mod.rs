@@ -6,11 +6,11 @@ mod deletion;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Rule};
+use report::{Code, Evidence, ObjectRef, Rule, count_of};
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -291,7 +291,7 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
 
         let counts: Vec<String> = values
             .iter()
-            .map(|(value, nodes)| format!("{value} on {}", plural(nodes.len() as u64, "node")))
+            .map(|(value, nodes)| format!("{value} on {}", count_of(nodes.len() as u64, "node")))
             .collect();
         let finding = context
             .finding(

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{GroupResource, ObjectExt, Value};
-use report::{Code, Evidence, Finding, Outcome};
+use report::{Code, Evidence, Finding, Outcome, count_of};
 
 use super::status::{self, Problem};
 use super::words::ends_with;
 use super::{DELETION_GRACE, GRACE, is_paused, runs};
 use crate::context::CheckContext;
-use crate::format::{agreeing, plural, quoted_names, span};
+use crate::format::{agreeing, quoted_names, span};
 
 /// The last words of kinds whose status is data about other objects.
 const REPORTS: &[&str] = &["event", "log", "report", "result", "review"];
@@ -114,7 +114,7 @@ fn recent_runs(
     if old > 0 {
         context.note(format!(
             "{} of {resource} {} not reported: older than {}, or followed by a later run",
-            plural(old as u64, "failed run"),
+            count_of(old as u64, "failed run"),
             agreeing(old, "is", "are"),
             span(runs::WINDOW)
         ));

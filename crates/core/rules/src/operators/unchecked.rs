@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use report::{CheckResult, Code, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef};
+use report::{CheckResult, Code, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef, count_of};
 use view::{Unread, UnreadCause};
 
 use crate::context::CheckContext;
-use crate::format::{agreeing, cause, listed, plural};
+use crate::format::{agreeing, cause, listed};
 
 /// Returns the notes that say what was not checked. A report shows them even without `--verbose`.
 pub fn not_checked(results: &[CheckResult]) -> impl Iterator<Item = String> {
@@ -71,12 +71,12 @@ pub(super) fn without_status(context: &mut CheckContext<'_>, mut counts: Vec<(St
     for (resource, count) in &counts {
         let reason = format!(
             "{} without a rule or a status that Seaworthy understands",
-            plural(*count as u64, "object")
+            count_of(*count as u64, "object")
         );
         context.not_covered(Gap::new(GapKind::Unmatched, resource, reason));
     }
 
-    let total = plural(counts.iter().map(|(_, count)| *count as u64).sum(), "custom resource");
+    let total = count_of(counts.iter().map(|(_, count)| *count as u64).sum(), "custom resource");
     let names: Vec<String> = counts.iter().map(|(resource, count)| format!("{resource} ({count})")).collect();
     let shown = listed(&names);
     let all = names.join(", ");

@@ -153,7 +153,7 @@ pub(super) fn unready_since(pod: &Value) -> Option<Time> {
 
 /// Returns how long the pod has not been Ready, or `None` if it is Ready.
 pub(super) fn unready(context: &CheckContext<'_>, pod: &Value) -> Option<Age> {
-    (pod.condition("Ready")["status"] != "True").then(|| context.since(unready_since(pod)))
+    (!pod.is_ready()).then(|| context.since(unready_since(pod)))
 }
 
 /// Formats the exit code and the reason of a `terminated` state: `code 1 (Error)`.

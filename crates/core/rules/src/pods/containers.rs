@@ -56,7 +56,7 @@ pub(super) fn judge<'a>(
 
 /// Returns the init container or sidecar that blocks the pod's start.
 fn blocking_init<'a>(pod: &Value, all: &[Container<'a>]) -> Option<Container<'a>> {
-    if pod.condition("Initialized")["status"] == "True" {
+    if pod.is_condition_true("Initialized") {
         return None;
     }
     all.iter().copied().find(|container| match container.role {
@@ -341,7 +341,7 @@ fn gates<'a>(
         return None;
     }
 
-    let is_unmet = |gate: &&str| pod.condition(gate)["status"] != "True";
+    let is_unmet = |gate: &&str| !pod.is_condition_true(gate);
     let gates = pod["spec"]["readinessGates"].items().iter().map(|gate| gate["conditionType"].str());
     let unmet: Vec<&str> = gates.filter(is_unmet).collect();
     let title = format!("pod has not been Ready {}", waited.lasted());

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Note, ObjectRef, Outcome};
+use report::{Code, Evidence, Note, ObjectRef, Outcome, count_of};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
 use crate::age::created_at;
 use crate::context::{CheckContext, Lookup};
-use crate::format::{cause, kubectl, plural};
+use crate::format::{cause, kubectl};
 use crate::workload::{self, DesiredState};
 
 /// Controllers that replace a pod that failed.
@@ -109,7 +109,7 @@ fn of_job<'a>(
     name: &str,
     pods: &[&'a Value],
 ) -> Vec<Symptom<'a>> {
-    let count = plural(pods.len() as u64, "failed pod");
+    let count = count_of(pods.len() as u64, "failed pod");
     let consequence =
         || format!("could not check whether Job {namespace}/{name}, which has failed pods, succeeded");
     let job = match context.get("jobs.batch", namespace, name, consequence) {
@@ -128,7 +128,7 @@ fn of_job<'a>(
         Lookup::Found(job) => job,
     };
 
-    if job.condition("Failed")["status"] != "True" {
+    if !job.is_condition_true("Failed") {
         let state = match workload::job_wants(job) {
             DesiredState::Ended => "completed successfully",
             DesiredState::Suspended => "is suspended",
@@ -186,7 +186,7 @@ fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a 
         let reasons: BTreeSet<&str> = pods.iter().map(|pod| pod["status"]["reason"].str()).collect();
         let reasons: Vec<&str> = reasons.into_iter().filter(|reason| !reason.is_empty()).collect();
         let reasons = if reasons.is_empty() { "Failed".to_owned() } else { reasons.join(", ") };
-        let count = plural(pods.len() as u64, "failed pod");
+        let count = count_of(pods.len() as u64, "failed pod");
         context.note(Note::about(
             [owner.clone()],
             format!("{owner} has {count} ({reasons}), but its controller creates replacements"),
@@ -240,7 +240,7 @@ fn rejected<'a>(
     let is_isolated = pods.len() == 1 && view.readable_in("pods", &controller.namespace).is_ok();
 
     if has_recovered || is_isolated {
-        let count = plural(pods.len() as u64, "pod");
+        let count = count_of(pods.len() as u64, "pod");
         let explanation =
             if has_recovered { "a newer pod has not failed" } else { "the controller creates a replacement" };
         context.note(Note::about(

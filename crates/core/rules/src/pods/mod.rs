@@ -18,12 +18,12 @@ mod symptom;
 use std::cell::OnceCell;
 
 use object::{ObjectExt, Value};
-use report::{Code, ObjectRef, Rule};
+use report::{Code, ObjectRef, Rule, count_of};
 
 use crate::check::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;
 use crate::context::CheckContext;
-use crate::format::{kubectl, plural};
+use crate::format::kubectl;
 use crate::{Parameter, workload};
 use symptom::Symptom;
 
@@ -177,7 +177,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     if with_status.len() < pods.len() {
         let count = (pods.len() - with_status.len()) as u64;
-        context.note(format!("skipped {} without a status", plural(count, "pod")));
+        context.note(format!("skipped {} without a status", count_of(count, "pod")));
     }
     let mut symptoms = Vec::new();
     let mut ended = failed::FailedPods::default();

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Outcome};
+use report::{Code, Evidence, Outcome, count_of};
 
 use super::container::{
     Container, ContainerRef, ContainerRole, containers, exit_status, unready, unready_since,
@@ -18,7 +18,7 @@ use super::{
 };
 use crate::context::CheckContext;
 use crate::events;
-use crate::format::{cause, plural, span};
+use crate::format::{cause, span};
 
 /// The kubelet resets the back-off after a container has run this long (`kubelet.go`: twice
 /// `MaxContainerBackOff`, which is 5 minutes).
@@ -144,7 +144,7 @@ fn out_of_memory<'a>(
     let title = format!("{} was OOMKilled {}", place.named(), history.ago(context));
     let mut symptom = place
         .symptom(Code::POD_OOM_KILLED, outcome, title)
-        .detail(format!(" ({}){now}", plural(history.total, "restart")))
+        .detail(format!(" ({}){now}", count_of(history.total, "restart")))
         .since(history.finished)
         .because(
             "each OOM kill drops the requests in progress, although the pod looks healthy between \
@@ -224,7 +224,7 @@ fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, las
     let state = if is_backing_off { "is in CrashLoopBackOff" } else { "is in a crash loop" };
     let mut symptom = place
         .symptom(Code::POD_CRASH_LOOP, Outcome::Fail, format!("{} {state}", place.named()))
-        .detail(format!(" ({}){last_exit}{killed}", plural(container.restarts(), "restart")))
+        .detail(format!(" ({}){last_exit}{killed}", count_of(container.restarts(), "restart")))
         .because(
             "the container runs only briefly between crashes, and the kubelet delays each restart \
              longer",
@@ -283,7 +283,7 @@ pub(super) fn judge_rate<'a>(
 
     let threshold = if history.is_counted { warn } else { 1 };
     if history.in_window < threshold {
-        let restarts = plural(history.total, "restart");
+        let restarts = count_of(history.total, "restart");
         let last = history.ago(context);
         context.note_on(
             pod,
@@ -296,7 +296,7 @@ pub(super) fn judge_rate<'a>(
     let counted = if history.is_counted { "" } else { "at least " };
     let detail = format!(
         ": {counted}{} in the last {window} ({} in total); last exit: {}",
-        plural(history.in_window, "restart"),
+        count_of(history.in_window, "restart"),
         history.total,
         exit_status(history.end)
     );

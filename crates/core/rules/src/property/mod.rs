@@ -48,7 +48,7 @@ pub use library::{Definition, LIBRARY, Property, PropertyError, definition};
 pub use monitor::{Commit, Monitor};
 pub(crate) use once::judge_all;
 pub use once::{Evaluation, EvaluationError, judge_once};
-pub use pods::{is_live, is_ready};
+pub use pods::is_live;
 pub use rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Fact, Judge, Judgement};
 pub use subject::Subject;
 pub use verdict::{Outcome, Verdict, Violation};

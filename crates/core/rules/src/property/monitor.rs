@@ -259,7 +259,7 @@ impl Tracked {
             let verb = if more == 1 { "violates" } else { "violate" };
             evidence.push(format!(
                 "{} {verb} the rule at this time",
-                crate::format::plural(more as u64, "other object")
+                report::count_of(more as u64, "other object")
             ));
         }
         self.violations.push(Violation {

@@ -1,9 +1,9 @@
 //! Incremental counts of pods by controller.
 
-use crate::property::pods::{is_live, is_ready};
+use crate::property::pods::is_live;
 use crate::property::rule::{AffectedSubjects, Change};
 use crate::property::subject::{Subject, controller_reference};
-use object::{Text, Value};
+use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -59,6 +59,6 @@ impl PodCounts {
             return None;
         }
         controller_reference(pod)
-            .map(|owner| ([owner["kind"].str(), owner["name"].str(), owner["uid"].str()], is_ready(pod)))
+            .map(|owner| ([owner["kind"].str(), owner["name"].str(), owner["uid"].str()], pod.is_ready()))
     }
 }

@@ -7,10 +7,6 @@ pub fn is_live(pod: &Value, count_deleting: bool) -> bool {
     !is_terminal(pod) && (count_deleting || !pod.is_deleting())
 }
 
-pub fn is_ready(pod: &Value) -> bool {
-    pod.condition("Ready")["status"] == "True"
-}
-
 pub(crate) fn is_terminal(pod: &Value) -> bool {
     pod.is_finished()
 }

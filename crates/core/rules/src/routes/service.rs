@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, ObjectRef, Outcome, count_of};
 
 use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
 use crate::age::created_at;
 use crate::context::{CheckContext, Lookup};
-use crate::format::{listed, plural};
-use crate::property::is_ready;
+use crate::format::listed;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 /// A cache of results, because many routes share a Service.
@@ -181,7 +180,7 @@ fn behind_port(context: &mut CheckContext<'_>, service: &Value, port: &Value) ->
                 format!(
                     "Service {:?} has no ready endpoints, only {}",
                     object.name,
-                    plural(count, "terminating endpoint")
+                    count_of(count, "terminating endpoint")
                 ),
             )
             .because("requests to this route will fail when the terminating pods exit")
@@ -196,7 +195,7 @@ fn not_serving(object: &ObjectRef, count: u64) -> RouteProblem {
     let title = format!(
         "Service {:?} has no ready endpoints; publishNotReadyAddresses sends traffic to {}",
         object.name,
-        plural(count, "unready endpoint"),
+        count_of(count, "unready endpoint"),
     );
     RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
         .evidence(
@@ -279,21 +278,21 @@ fn without_endpoints(
     }
 
     let (terminating, live): (Vec<&Value>, Vec<&Value>) = pods.into_iter().partition(|pod| pod.is_deleting());
-    let (ready, unready): (Vec<&Value>, Vec<&Value>) = live.iter().partition(|pod| is_ready(pod));
+    let (ready, unready): (Vec<&Value>, Vec<&Value>) = live.iter().partition(|pod| pod.is_ready());
     let name = &object.name;
     let (since, pods, title) = if !ready.is_empty() {
         let since =
             ready.iter().filter_map(|pod| pod.condition("Ready")["lastTransitionTime"].as_time()).min();
-        let count = plural(ready.len() as u64, "ready pod");
+        let count = count_of(ready.len() as u64, "ready pod");
         let title = format!("Service {name:?} has no ready endpoints, although it has had {count}");
         (since, ready, title)
     } else if !unready.is_empty() {
         let since = unready.iter().filter_map(|pod| unready_since(pod)).max();
-        let count = plural(unready.len() as u64, "pod");
+        let count = count_of(unready.len() as u64, "pod");
         (since, unready, format!("Service {name:?} has no ready endpoints: {count} not Ready"))
     } else {
         let since = terminating.iter().filter_map(|pod| pod["metadata"]["deletionTimestamp"].as_time()).max();
-        let count = plural(terminating.len() as u64, "pod");
+        let count = count_of(terminating.len() as u64, "pod");
         (since, terminating, format!("Service {name:?} has no ready endpoints: {count} Terminating"))
     };
 
@@ -307,7 +306,7 @@ fn without_endpoints(
     for pod in pods.iter().take(3) {
         problem = problem.evidence(readiness(pod));
     }
-    if pods.iter().any(|pod| !pod.is_deleting() && is_ready(pod)) {
+    if pods.iter().any(|pod| !pod.is_deleting() && pod.is_ready()) {
         problem = problem.remedy(
             "the pods are Ready, so check the log of kube-controller-manager for errors of the \
              EndpointSlice controller",

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use cel::{EvalError, Val};
 use object::{GroupResource, ObjectExt, Value};
-use report::{Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome, count_of};
 use view::{Unread, View};
 
 use super::cluster::{Cluster, Gap};
@@ -13,7 +13,7 @@ use super::expression::{Expression, Template};
 use super::functions::{Evaluator, namespace_of, time_of, wrong_type};
 use super::{FileRule, Grace};
 use crate::age::{Age, created_at};
-use crate::format::{cause, listed, plural, span};
+use crate::format::{cause, listed, span};
 use crate::indexes::ViewIndexes;
 use crate::waivers::matches;
 
@@ -149,7 +149,7 @@ impl FileRule {
 
     fn error(&self, object: &ObjectRef, others: u64, Failure(field, error): &Failure) -> String {
         let others =
-            if others == 0 { String::new() } else { format!(" and {}", plural(others, "other object")) };
+            if others == 0 { String::new() } else { format!(" and {}", count_of(others, "other object")) };
         let reason = cause(&error.to_string());
         let advice = match error {
             EvalError::CostLimitExceeded => "; use a selector so that the expression reads fewer objects",

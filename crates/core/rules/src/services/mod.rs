@@ -3,13 +3,13 @@
 pub(crate) mod dns;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, Note, ObjectRef, Rule};
+use report::{Code, Evidence, Note, ObjectRef, Rule, count_of};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{cause, listed, plural};
-use crate::property::{is_live, is_ready};
+use crate::format::{cause, listed};
+use crate::property::is_live;
 use crate::routes::endpoints::{self, EndpointState};
 use crate::workload::{DesiredState, WITH_TEMPLATES, with_templates};
 use crate::{condition, events};
@@ -193,14 +193,14 @@ fn left_out(context: &mut CheckContext<'_>, service: &Value) {
     let grace = context.duration(&GRACE);
     missing.retain(|pod| {
         is_live(pod, true)
-            && is_ready(pod)
+            && pod.is_ready()
             && !context.since(condition::since(pod, "Ready")).is_within(grace)
             && !endpoints.contains(pod.name())
     });
     if missing.is_empty() {
         return;
     }
-    let title = format!("the EndpointSlices are missing {}", plural(missing.len() as u64, "ready pod"));
+    let title = format!("the EndpointSlices are missing {}", count_of(missing.len() as u64, "ready pod"));
     let known: Vec<&str> = endpoints.into_iter().collect();
     let finding = context
         .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
@@ -214,11 +214,11 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     let selector = Selector::from_map(&service["spec"]["selector"]);
     let mut pods = context.indexes().pods(namespace, &selector);
     pods.retain(|pod| is_live(pod, true));
-    let is_serving = |pod: &&&Value| is_ready(pod) && !pod.is_deleting();
+    let is_serving = |pod: &&&Value| pod.is_ready() && !pod.is_deleting();
     let ready = pods.iter().filter(is_serving).count() as u64;
     let selected = object::json::to_string(&service["spec"]["selector"]);
     if ready > 0 {
-        let title = format!("has no endpoints, although it selects {}", plural(ready, "ready pod"));
+        let title = format!("has no endpoints, although it selects {}", count_of(ready, "ready pod"));
         let evidence = Evidence::new("/spec/selector", selected);
         return context
             .report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
@@ -227,7 +227,10 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     if !pods.is_empty() {
         return context.note_on(
             service,
-            format!("Service {name} has no ready endpoints: {} not Ready", plural(pods.len() as u64, "pod")),
+            format!(
+                "Service {name} has no ready endpoints: {} not Ready",
+                count_of(pods.len() as u64, "pod")
+            ),
         );
     }
     if let Some(template) = context.indexes().templates(namespace, &selector).first() {

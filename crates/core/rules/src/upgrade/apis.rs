@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value, json};
-use report::{Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, count_of};
 use schema::{KubernetesVersion, Schema, split_api_version};
 
 use super::Upgrade;
 use super::removed::removed_in;
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 
 /// Field managers that are upgraded with the control plane. Their entries in `managedFields` keep the API version of the day
 /// on which they were written, and the user has nothing to change.
@@ -91,7 +91,7 @@ fn report_lost(
     lost: BTreeMap<(String, String), Vec<ObjectRef>>,
 ) {
     for ((api_version, kind), objects) in lost {
-        let count = plural(objects.len() as u64, "object");
+        let count = count_of(objects.len() as u64, "object");
         let title = format!("Kubernetes {} cannot read {count} stored as {kind} {api_version}", upgrade.to);
         let evidence = Evidence::new("/apiVersion", api_version.as_str());
         let finding =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef};
+use report::{Code, Evidence, Finding, ObjectRef, count_of};
 use view::View;
 
 use super::Upgrade;
@@ -12,7 +12,7 @@ use super::data::{Change, Row, UpgradeData};
 use super::platforms::NodePlatforms;
 use super::version_range::{Version, VersionRange};
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 use crate::rule_file::{Gap, RuleResult};
 use crate::workload;
 
@@ -139,8 +139,8 @@ pub(super) fn regressions(context: &mut CheckContext<'_>, release: &str, data: U
         let mut finding =
             context.finding_on(Code::UPGRADE_KNOWN_REGRESSION, object, title).evidence(row.evidence());
         if count > 0 {
-            finding =
-                finding.evidence(Evidence::new(regression.resource.as_str(), plural(count as u64, "object")));
+            finding = finding
+                .evidence(Evidence::new(regression.resource.as_str(), count_of(count as u64, "object")));
         }
         let remedy = format!("upgrade to {} or later instead", regression.fixed_in);
         context.report(finding.about([row.name.as_str()]).remedy(remedy));

@@ -10,7 +10,6 @@ use view::View;
 use super::{Upgrade, is_static};
 use crate::context::CheckContext;
 use crate::format::{kubectl, listed, quoted_names};
-use crate::property::is_ready;
 
 const CLUSTER_ROLES: &str = "clusterroles.rbac.authorization.k8s.io";
 const ROLES: &str = "roles.rbac.authorization.k8s.io";
@@ -221,7 +220,7 @@ fn pod_on_only_node<'a>(context: &CheckContext<'a>, webhook: &Value) -> Option<&
     let namespace = service["namespace"].str();
     let service = context.view().get("services", namespace, service["name"].str())?;
     let pods = context.indexes().pods(namespace, &Selector::from_map(&service["spec"]["selector"]));
-    let mut ready = pods.into_iter().filter(|pod| is_ready(pod));
+    let mut ready = pods.into_iter().filter(|pod| pod.is_ready());
     ready.next().filter(|first| ready.all(|pod| pod.node_name() == first.node_name()))
 }
 

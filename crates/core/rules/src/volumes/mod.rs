@@ -15,12 +15,12 @@ mod users;
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule, count_of};
 
 use crate::age::created_at;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{listed, plural};
+use crate::format::listed;
 use crate::workload::with_templates;
 use crate::{Parameter, pods};
 use users::ClaimUsers;
@@ -167,7 +167,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
     let without_status = claims.iter().filter(|claim| claim["status"]["phase"].is_null()).count();
     if without_status > 0 {
-        let count = plural(without_status as u64, "PVC");
+        let count = count_of(without_status as u64, "PVC");
         context
             .note(format!("binding was not checked for {count} without a status (manifests have no status)"));
     }

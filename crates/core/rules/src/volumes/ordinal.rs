@@ -1,6 +1,5 @@
 //! PVCs of StatefulSets: `<template>-<set>-<ordinal>` (`apps/statefulset/stateful_set_utils.go`).
 
-use crate::property::is_ready;
 use object::{ObjectExt, Time, Value};
 use view::View;
 
@@ -26,7 +25,7 @@ impl StatefulSetSlot<'_> {
 
     /// Describes the desired replicas: `3 replicas`, `2 replicas starting at ordinal 5`.
     pub(super) fn wanted(&self) -> String {
-        let count = crate::format::plural(self.replicas().unsigned_abs(), "replica");
+        let count = report::count_of(self.replicas().unsigned_abs(), "replica");
         if self.start() == 0 { count } else { format!("{count} starting at ordinal {}", self.start()) }
     }
 
@@ -38,7 +37,7 @@ impl StatefulSetSlot<'_> {
     pub(super) fn is_held_back(&self, view: &View) -> bool {
         let is_ready = |ordinal: i64| {
             let pod = view.get("pods", self.set.namespace(), &format!("{}-{ordinal}", self.set.name()));
-            pod.is_some_and(is_ready)
+            pod.is_some_and(Value::is_ready)
         };
         self.set["spec"]["podManagementPolicy"] != "Parallel" && !(self.start()..self.ordinal).all(is_ready)
     }

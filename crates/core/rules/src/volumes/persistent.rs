@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome, count_of};
 
 use super::users::{ClaimUsers, is_waiting};
 use super::{PENDING_GRACE, RELEASED_WARN};
 use crate::age::created_at;
 use crate::context::CheckContext;
-use crate::format::plural;
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, volumes: &[&'a Value], users: &ClaimUsers<'a>) {
     let mut released: BTreeMap<(&str, &str), Vec<(&Value, Time)>> = BTreeMap::new();
@@ -73,7 +72,7 @@ fn is_overdue(context: &CheckContext<'_>, policy: &str, since: Time) -> bool {
 fn report_released(context: &mut CheckContext<'_>, policy: &str, class: &str, volumes: &[(&Value, Time)]) {
     let Some((first, since)) = volumes.iter().min_by_key(|(_, since)| *since) else { return };
     let claim = &first["spec"]["claimRef"];
-    let count = plural(volumes.len() as u64, "PV");
+    let count = count_of(volumes.len() as u64, "PV");
     let count = if class.is_empty() { count } else { format!("{count} of StorageClass {class:?}") };
     let has = if volumes.len() == 1 { "has" } else { "have" };
     let longest = context.since(*since).lasted();

@@ -14,7 +14,7 @@ const ERRORS: [&str; 2] = ["ControllerResizeError", "NodeResizeError"];
 
 pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
     let state = claim["status"]["allocatedResourceStatuses"]["storage"].str();
-    let error = ERRORS.iter().find(|kind| claim.condition(kind)["status"] == "True");
+    let error = ERRORS.iter().find(|kind| claim.is_condition_true(kind));
     if state.ends_with("Infeasible") || error.is_some() {
         let detail =
             error.map_or(String::new(), |kind| format!(": {}", condition::message(claim.condition(kind))));
@@ -27,7 +27,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
         let lasted = context.since(condition::since(claim, kind));
         // The filesystem grows when a pod mounts it.
         let waits_for_pod = kind == "FileSystemResizePending" && users.of_claim(claim).is_empty();
-        if claim.condition(kind)["status"] == "True"
+        if claim.is_condition_true(kind)
             && !waits_for_pod
             && lasted.has_reached(context.duration(&RESIZE_GRACE))
         {

@@ -32,7 +32,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
     let Some(mut outcome) = severity(context, since) else { return };
 
     // The creation time is only a bound: a pod that no longer exists may have used the PVC a minute ago.
-    let is_recorded = claim.condition("Unused")["status"] == "True";
+    let is_recorded = claim.is_condition_true("Unused");
     let since = since.filter(|since| is_recorded || Some(*since) != created_at(claim));
     let mut finding_title = match since {
         Some(since) => format!("is Bound, but no pod has used it {}", context.since(since).lasted()),

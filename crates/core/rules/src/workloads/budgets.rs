@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, count_of};
 use view::externally_managed::{OnCordon, on_cordon};
 
 use crate::context::CheckContext;
-use crate::format::{kubectl, plural, quoted_names};
+use crate::format::{kubectl, quoted_names};
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let mut by_namespace: BTreeMap<&str, Vec<(&Value, Selector)>> = BTreeMap::new();
@@ -57,7 +57,7 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
 
     let title = format!(
         "PDB allows 0 disruptions ({}, {desired} required), so a node drain will hang",
-        plural(healthy.unsigned_abs(), "healthy pod")
+        count_of(healthy.unsigned_abs(), "healthy pod")
     );
     let mut finding = context
         .finding(Code::BUDGET_BLOCKS_DRAIN, budget, title)
@@ -116,7 +116,7 @@ fn is_unblocked_by_operator(context: &CheckContext<'_>, budget: &Value) -> bool 
         let owner = view.pods_matching(budget.namespace(), &selector).next()?.controller_of()?;
         let mut others =
             view.owned_by(owner.uid).map(|(_, pod)| pod).filter(|pod| !selector.matches(pod.labels()));
-        Some(others.any(|pod| pod.kind() == "Pod" && crate::property::is_ready(pod)))
+        Some(others.any(|pod| pod.kind() == "Pod" && pod.is_ready()))
     };
     on_cordon(budget).is_some_and(|action| action == OnCordon::Release || has_replica() == Some(true))
 }

@@ -18,12 +18,12 @@ const LATE: Duration = Duration::from_mins(10);
 const EXPORT_DURATION_MAX: Duration = Duration::from_hours(12);
 
 pub(super) fn has_ended(job: &Value) -> bool {
-    ["Complete", "Failed"].iter().any(|kind| job.condition(kind)["status"] == "True")
+    ["Complete", "Failed"].iter().any(|kind| job.is_condition_true(kind))
 }
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
-    for job in view.list("jobs.batch").filter(|job| job.condition("Failed")["status"] == "True") {
+    for job in view.list("jobs.batch").filter(|job| job.is_condition_true("Failed")) {
         failed(context, job);
     }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, count_of};
 
 use crate::context::CheckContext;
-use crate::format::{cause, plural};
+use crate::format::cause;
 use crate::{condition, events, workload};
 
 /// Rejection messages, which `pkg/controller/controller_utils.go` copies into `FailedCreate`, and their
@@ -118,7 +118,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         let reason = REASONS.iter().find(|(pattern, _)| refused.message.contains(pattern));
         let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
-        let pods = missing.map_or("pods".to_owned(), |count| plural(count.unsigned_abs(), "pod"));
+        let pods = missing.map_or("pods".to_owned(), |count| count_of(count.unsigned_abs(), "pod"));
         let title = format!("cannot create {pods} (FailedCreate): {}", cause(&refused.message));
         let quota =
             refused.message.split_once("exceeded quota: ").and_then(|(_, rest)| rest.split(',').next());

@@ -1,13 +1,13 @@
 //! Stalled rollouts, and workloads with too few Ready pods.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, count_of};
 
 use super::PROGRESS_GRACE;
 use crate::age::created_at;
 use crate::condition;
 use crate::context::CheckContext;
-use crate::format::{kubectl, plural};
+use crate::format::kubectl;
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
@@ -95,7 +95,7 @@ fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
     let current = status["replicas"].int();
     let title = format!(
         "StatefulSet has 0/{wanted} replicas ready ({} created)",
-        plural(current.unsigned_abs(), "pod")
+        count_of(current.unsigned_abs(), "pod")
     );
     let finding = context
         .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
@@ -110,8 +110,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
     }
 
     // A pod on an unreachable node counts as misscheduled, because it does not tolerate that taint.
-    let unready =
-        context.view().list("nodes").filter(|node| node.condition("Ready")["status"] != "True").count();
+    let unready = context.view().list("nodes").filter(|node| !node.is_ready()).count();
     let misplaced = status["numberMisscheduled"].int().saturating_sub(unready as i64);
     if misplaced > 0 {
         let finding = context
@@ -120,7 +119,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
                 set,
                 format!(
                     "DaemonSet has misscheduled pods on {} where it should not run",
-                    plural(misplaced.unsigned_abs(), "node")
+                    count_of(misplaced.unsigned_abs(), "node")
                 ),
             )
             .evidence(

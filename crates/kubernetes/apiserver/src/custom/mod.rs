@@ -209,7 +209,7 @@ impl CustomResource {
 
 /// Returns whether a CRD serves a version.
 fn is_served(definition: &Value, version: &str) -> bool {
-    let is = |name: &str| definition.condition(name)["status"] == "True";
+    let is = |name: &str| definition.is_condition_true(name);
     let versions = definition["spec"]["versions"].items();
     (is("NamesAccepted") || is("Established"))
         && versions.iter().any(|found| found["name"] == *version && found["served"].bool())

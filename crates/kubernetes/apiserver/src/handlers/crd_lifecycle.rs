@@ -75,7 +75,7 @@ impl Server {
     /// Deletes a CRD's objects and removes its finalizer once none remain.
     async fn empty(&self, driver: &impl Driver, definition: &Value) -> bool {
         let now = driver.now();
-        let is_established = definition.condition("Established")["status"] == "True";
+        let is_established = definition.is_condition_true("Established");
         let (reason, message) = if is_established {
             if !self.delete_objects(driver, definition).await {
                 return false;
@@ -156,7 +156,7 @@ fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
     if new != *definition {
         return Some(CrdAction::Write(new));
     }
-    let is = |name: &str| definition.condition(name)["status"] == "True";
+    let is = |name: &str| definition.is_condition_true(name);
     if is("NamesAccepted") && !is("Established") {
         let message = "the initial names have been accepted";
         set_condition(&mut new, "Established", true, "InitialNamesAccepted", message, now);

@@ -3,7 +3,7 @@
 use super::summaries::Summaries;
 use crate::hashed::Map;
 use crate::indexes::text;
-use crate::machinery::{is_pod_ready, is_pod_terminal};
+use crate::machinery::is_pod_terminal;
 use object::{ObjectExt, Text, Time, Value, value};
 use std::cell::LazyCell;
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl Backends {
             Some(Backend {
                 uid: text(&pod["metadata"]["uid"]),
                 ip: text(ip),
-                is_ready: is_pod_ready(pod),
+                is_ready: pod.is_ready(),
                 is_deleting: pod.is_deleting(),
                 ports: ports.of(pod).clone(),
                 entry: entry(pod, last.unwrap_or(&Value::Null)),
@@ -87,7 +87,7 @@ pub(super) fn endpoint_changed(old: &Value, new: &Value) -> bool {
     fn shown(pod: &Value) -> impl PartialEq {
         let spec = &pod["spec"];
         let status = &pod["status"];
-        (&status["podIPs"], &spec["nodeName"], &spec["hostname"], is_pod_ready(pod), is_pod_terminal(pod))
+        (&status["podIPs"], &spec["nodeName"], &spec["hostname"], pod.is_ready(), is_pod_terminal(pod))
     }
     let is_untouched = old["status"].same(&new["status"]) && old["spec"].same(&new["spec"]);
     old.is_deleting() != new.is_deleting() || !is_untouched && shown(old) != shown(new)

@@ -12,7 +12,7 @@ use crate::constants::CRONJOB_WORKERS;
 use crate::indexes::Grouping;
 use crate::kinds::{CRONJOBS, JOBS};
 use crate::machinery::{ApiError, Client, EventType, Lister, Notification, ObjectKey, WorkQueue};
-use history::{has_condition, is_finished};
+use history::is_finished;
 use object::{ObjectExt, OwnerReference, Schedule, Time, Value, Zone, value};
 use std::rc::Rc;
 use std::time::Duration;
@@ -229,7 +229,7 @@ impl CronJobController {
 
             if is_active_now {
                 work.remove_active(job.uid());
-                let condition = if has_condition(job, "Complete") { "Complete" } else { "Failed" };
+                let condition = if job.is_condition_true("Complete") { "Complete" } else { "Failed" };
                 let message = format!("Saw completed job: {}, condition: {condition}", job.name());
                 self.client.record(work.cronjob(), "", EventType::Normal, "SawCompletedJob", message);
             }
@@ -237,7 +237,7 @@ impl CronJobController {
             let completed = &job["status"]["completionTime"];
             let last = work.cronjob()["status"]["lastSuccessfulTime"].str().to_owned();
             let is_later = last.is_empty() || Time::parse(completed.str()).ok() > Time::parse(&last).ok();
-            if has_condition(job, "Complete") && !completed.is_null() && is_later {
+            if job.is_condition_true("Complete") && !completed.is_null() && is_later {
                 work.cronjob_mut().set(&["status", "lastSuccessfulTime"], completed);
                 work.is_dirty = true;
             }

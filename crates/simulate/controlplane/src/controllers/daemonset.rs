@@ -18,7 +18,7 @@ use crate::indexes::Group;
 use crate::kinds::{DAEMONSETS, NODES, PODS, REVISIONS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
-    WorkQueue, is_pod_ready,
+    WorkQueue,
 };
 use backoff::FailedPodBackoff;
 use object::{ObjectExt, Selector, Value, value};
@@ -193,7 +193,7 @@ impl DaemonSetController {
     fn check_availability_later(&self, old: &Value, new: &Value) {
         let Some(ds) = self.owner_of(new) else { return };
         let wait_s = ds["spec"]["minReadySeconds"].int().unsigned_abs();
-        if !is_pod_ready(old) && is_pod_ready(new) && wait_s > 0 {
+        if !old.is_ready() && new.is_ready() && wait_s > 0 {
             // One extra second, because the compared timestamps have no fractions.
             self.queue.add_after(ObjectKey::of(&ds), Duration::from_secs(wait_s + 1));
         }
@@ -320,7 +320,7 @@ impl DaemonSetController {
             current += 1;
             oldest_first(pods);
             let pod = &pods[0];
-            ready += i64::from(is_pod_ready(pod));
+            ready += i64::from(pod.is_ready());
             available += i64::from(sync.is_available(pod, now));
             updated += i64::from(is_updated(pod, sync.ds, sync.hash));
         }

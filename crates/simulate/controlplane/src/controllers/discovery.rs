@@ -67,7 +67,7 @@ pub(super) fn defined_mapping(
 
 /// Lists the served versions of an established CRD.
 fn served_versions(definition: &Value) -> impl Iterator<Item = &str> {
-    let is_established = definition.condition("Established")["status"] == "True";
+    let is_established = definition.is_condition_true("Established");
     let versions = definition["spec"]["versions"].items().iter();
     versions
         .filter(move |version| is_established && version["served"].bool())

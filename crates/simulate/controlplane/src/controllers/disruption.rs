@@ -8,9 +8,7 @@ use crate::constants::{DISRUPTED_POD_TIMEOUT, STALE_DISRUPTION_TIMEOUT};
 use crate::hashed::Map;
 use crate::indexes::controller;
 use crate::kinds::{BUDGETS, DEPLOYMENTS, PODS, REPLICASETS, STATEFULSETS};
-use crate::machinery::{
-    ApiError, Client, Lister, Notification, ObjectKey, WorkQueue, is_pod_ready, is_pod_terminal,
-};
+use crate::machinery::{ApiError, Client, Lister, Notification, ObjectKey, WorkQueue, is_pod_terminal};
 use object::{ObjectExt, Selector, Time, Value, int_or_percent, value};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -136,7 +134,7 @@ impl DisruptionController {
                 if owner != *controller(pod) {
                     owner = controller(pod).clone();
                 }
-                PodSummary { owner: owner.clone(), is_healthy: !pod.is_deleting() && is_pod_ready(pod) }
+                PodSummary { owner: owner.clone(), is_healthy: !pod.is_deleting() && pod.is_ready() }
             };
             self.pods.read_matching(budget.namespace(), &selector, |now| pods.refresh(now, false, summarize));
             let pods = pods.entries();
@@ -293,7 +291,7 @@ fn find<'a>(pods: &'a [Selected], name: &str) -> Option<&'a Selected> {
 
 /// Returns all that the status of a PDB takes from a pod.
 fn counted_as(pod: &Value) -> impl PartialEq {
-    (pod.uid(), pod.labels(), controller(pod), pod.is_deleting(), is_pod_ready(pod))
+    (pod.uid(), pod.labels(), controller(pod), pod.is_deleting(), pod.is_ready())
 }
 
 /// Returns the pods whose eviction was granted but that are not yet deleted, and when to recheck. `pods` are ordered by name.

@@ -13,7 +13,7 @@ use crate::hashed::Map;
 use crate::indexes::Grouping;
 use crate::kinds::{ENDPOINTSLICES, NODES, PODS, SERVICES};
 use crate::machinery::{
-    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, StoreIndex, WorkQueue, is_pod_ready,
+    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, StoreIndex, WorkQueue,
 };
 use object::{ObjectExt, Selector, Value};
 use reconcile::SliceChanges;
@@ -128,14 +128,14 @@ impl EndpointSliceController {
                 if !labels_changed && !endpoint_changed(old, new) {
                     return;
                 }
-                let serves = is_pod_ready(old) || is_pod_ready(new);
+                let serves = old.is_ready() || new.is_ready();
                 self.enqueue_services_of(new, serves);
                 if labels_changed || new["status"]["podIP"].is_empty() {
                     self.enqueue_services_of(old, serves);
                 }
             }
             Notification::Add(pod) | Notification::Delete(pod) => {
-                self.enqueue_services_of(pod, is_pod_ready(pod))
+                self.enqueue_services_of(pod, pod.is_ready())
             }
         }
     }

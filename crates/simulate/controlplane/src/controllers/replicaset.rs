@@ -16,7 +16,7 @@ use crate::indexes::{Orphans, controller};
 use crate::kinds::{PODS, REPLICASETS, REPLICATIONCONTROLLERS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
-    WorkQueue, is_pod_ready, is_pod_terminating, selector_of, slow_start,
+    WorkQueue, is_pod_terminating, selector_of, slow_start,
 };
 use futures_util::future::join_all;
 use object::{GroupVersionResource, ObjectExt, Value};
@@ -190,7 +190,7 @@ impl ReplicaSetController {
             if let Some(rs) = self.replicasets.controller_of(new, self.kind.name) {
                 self.queue.add(ObjectKey::of(&rs));
                 let wait_s = rs["spec"]["minReadySeconds"].int();
-                if wait_s > 0 && !is_pod_ready(old) && is_pod_ready(new) {
+                if wait_s > 0 && !old.is_ready() && new.is_ready() {
                     // One extra second, because the compared timestamps have no fractions.
                     let wait = std::time::Duration::from_secs(wait_s.unsigned_abs() + 1);
                     self.queue.add_after(ObjectKey::of(&rs), wait);

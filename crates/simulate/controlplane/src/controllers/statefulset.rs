@@ -16,7 +16,7 @@ use crate::constants::WORKERS;
 use crate::kinds::{CLAIMS, PODS, REVISIONS, STATEFULSETS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Lister, Notification, ObjectKey, WorkQueue,
-    is_pod_ready, next_availability_check,
+    next_availability_check,
 };
 use object::{ObjectExt, Selector, Time, Value};
 use status::Status;
@@ -115,7 +115,7 @@ impl StatefulSetController {
         let key = ObjectKey::of(&set);
         self.queue.add(key.clone());
         let wait_s = set["spec"]["minReadySeconds"].int().unsigned_abs();
-        if !is_pod_ready(old) && is_pod_ready(new) && wait_s > 0 {
+        if !old.is_ready() && new.is_ready() && wait_s > 0 {
             self.queue.add_after(key, Duration::from_secs(wait_s));
         }
     }

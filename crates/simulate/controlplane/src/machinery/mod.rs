@@ -29,8 +29,8 @@ pub use expectations::Expectations;
 pub(crate) use informer::selector_of;
 pub use informer::{Informer, Lister, Notification, PENDING_MAX};
 pub use pods::{
-    by_deletion_order, is_pod_active, is_pod_available, is_pod_ready, is_pod_terminal,
-    next_availability_check, pod_ready_since, slow_start, slow_start_within,
+    by_deletion_order, is_pod_active, is_pod_available, is_pod_terminal, next_availability_check,
+    pod_ready_since, slow_start, slow_start_within,
 };
 pub(crate) use pods::{is_pod_terminating, with_condition};
 pub use ratelimit::{ExponentialBackoff, TokenBucket};

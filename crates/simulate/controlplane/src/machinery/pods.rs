@@ -21,11 +21,6 @@ pub(crate) fn is_pod_terminating(pod: &Value) -> bool {
     pod.is_deleting() && !is_pod_terminal(pod)
 }
 
-/// Returns whether a pod's condition `Ready` is true.
-pub fn is_pod_ready(pod: &Value) -> bool {
-    pod.condition("Ready")["status"] == "True"
-}
-
 /// Returns a list of conditions with one replaced, or added at its end.
 pub(crate) fn with_condition(conditions: &Value, condition: &Value) -> Value {
     let present = conditions.items();
@@ -37,12 +32,12 @@ pub(crate) fn with_condition(conditions: &Value, condition: &Value) -> Value {
 
 /// Returns the time since when a pod is ready, if it is and the time is known.
 pub fn pod_ready_since(pod: &Value) -> Option<Time> {
-    is_pod_ready(pod).then(|| Time::parse(pod.condition("Ready")["lastTransitionTime"].str()).ok()).flatten()
+    pod.is_ready().then(|| Time::parse(pod.condition("Ready")["lastTransitionTime"].str()).ok()).flatten()
 }
 
 /// Returns whether a pod has been ready for `min_ready_s` seconds at `now` (`IsPodAvailable`).
 pub fn is_pod_available(pod: &Value, min_ready_s: i64, now: Time) -> bool {
-    if !is_pod_ready(pod) {
+    if !pod.is_ready() {
         return false;
     }
     if min_ready_s <= 0 {
@@ -73,7 +68,7 @@ pub fn by_deletion_order(a: &Value, b: &Value) -> Ordering {
     is_bound(a)
         .cmp(&is_bound(b))
         .then_with(|| phase(a).cmp(&phase(b)))
-        .then_with(|| is_pod_ready(a).cmp(&is_pod_ready(b)))
+        .then_with(|| a.is_ready().cmp(&b.is_ready()))
         .then_with(|| latest_first(pod_ready_since(a), pod_ready_since(b)))
         .then_with(|| restarts(b).cmp(&restarts(a)))
         .then_with(|| latest_first(created(a), created(b)))

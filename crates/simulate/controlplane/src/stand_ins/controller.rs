@@ -8,7 +8,7 @@ use crate::indexes::{Grouping, text};
 use crate::kinds::{BUDGETS, CLAIMS, NAMESPACES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, ObjectKey, Transport,
-    WorkQueue, is_pod_active, is_pod_ready, is_pod_terminal, run_workers,
+    WorkQueue, is_pod_active, is_pod_terminal, run_workers,
 };
 use apiserver::{PatchType, Request, Verb};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
@@ -77,7 +77,7 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
             namespace_queue.add(namespace);
         }
         let is_gone = pod.is_deleting() || matches!(notification, Notification::Delete(_));
-        if is_gone || !is_pod_ready(pod) {
+        if is_gone || !pod.is_ready() {
             pod_queue.add(ObjectKey::of(pod));
         }
     });
@@ -176,12 +176,12 @@ impl Controller {
             return Ok(());
         }
         let Some(pod) = self.pods.get(wanted.namespace(), wanted.name()) else {
-            let has_node = wanted.node_name().is_empty()
-                || self.node_of(wanted).condition("Ready")["status"] == "True" && !self.is_cordoned(wanted);
+            let has_node =
+                wanted.node_name().is_empty() || self.node_of(wanted).is_ready() && !self.is_cordoned(wanted);
             self.ctx.sleep(RECREATE_AFTER).await;
             return if has_node { idempotent(self.client.create(&PODS, wanted).await) } else { Ok(()) };
         };
-        let is_lost = pod.is_deleting() && self.node_of(&pod).condition("Ready")["status"] != "True";
+        let is_lost = pod.is_deleting() && !self.node_of(&pod).is_ready();
         if !is_lost && (pod.is_deleting() || !is_pod_terminal(&pod)) {
             return Ok(());
         }
@@ -233,7 +233,7 @@ impl Controller {
         let now = Time::from_nanos(self.ctx.wall());
         let conditions: Value =
             unset.map(|gate| value!({"type": gate, "status": "True", "lastTransitionTime": now})).collect();
-        if conditions.is_empty() || pod.condition("ContainersReady")["status"] != "True" {
+        if conditions.is_empty() || !pod.is_condition_true("ContainersReady") {
             return Ok(());
         }
         let patch = value!({"status": {"conditions": conditions}});

@@ -4,7 +4,7 @@ use super::{NamespaceStandIns, ObservedImages, Roles, StandIn, StandIns, workloa
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
 use crate::by_labels::BySelector;
 use crate::hashed::Set;
-use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
+use crate::machinery::{ObjectKey, is_pod_active};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -181,12 +181,12 @@ impl StandIns {
             self.note(StandIn::Scheduler, scheduler);
         }
         for gate in spec["readinessGates"].items().iter().map(|gate| gate["conditionType"].str()) {
-            if is_pod_ready(pod) || pod.condition(gate)["status"] == "True" {
+            if pod.is_ready() || pod.is_condition_true(gate) {
                 self.readiness_gates.insert(gate.into());
                 self.note(StandIn::ReadinessGate, gate);
             }
         }
-        if !is_pod_ready(pod) || spec["restartPolicy"] != "Always" {
+        if !pod.is_ready() || spec["restartPolicy"] != "Always" {
             return;
         }
         for container in spec["containers"].items() {
@@ -240,7 +240,7 @@ impl StandIns {
 
     /// The simulator has no aggregation layer, so the status of an APIService stays as it is.
     fn learn_api_service(&mut self, service: &Value) {
-        if !service["spec"]["service"].is_null() && service.condition("Available")["status"] == "True" {
+        if !service["spec"]["service"].is_null() && service.is_condition_true("Available") {
             self.has_resource_metrics |= service["spec"]["group"] == "metrics.k8s.io";
             self.note(StandIn::ApiService, service.name());
         }
@@ -328,7 +328,7 @@ fn adapt_pod(dump: &View, pod: &mut Value) {
         && statuses
             .iter()
             .all(|status| status["restartCount"].int() == 0 && !status["state"]["running"].is_null());
-    if has_not_failed && (is_cron_run || is_young && !is_pod_ready(pod)) {
+    if has_not_failed && (is_cron_run || is_young && !pod.is_ready()) {
         let scheduled = Some(pod.condition("PodScheduled").clone()).filter(|condition| !condition.is_null());
         pod.set(
             &["status"],

@@ -2,7 +2,6 @@
 //! `spilo-role`, `cnpg.io/instanceRole`.
 
 use super::workload_name;
-use crate::machinery::is_pod_ready;
 use object::{ObjectExt, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -44,7 +43,7 @@ impl Roles {
         let selected = selectors.iter().flat_map(Selector::requirements).map(|requirement| requirement.key());
         let selected: BTreeSet<&str> = selected.filter(|key| !SET_BY_CONTROLLERS.contains(key)).collect();
         let mut workloads: BTreeMap<String, (Vec<&Value>, BTreeSet<&str>)> = BTreeMap::new();
-        for pod in pods.iter().filter(|pod| is_pod_ready(pod) && pod.owners().next().is_some()) {
+        for pod in pods.iter().filter(|pod| pod.is_ready() && pod.owners().next().is_some()) {
             let template = template_labels(dump, pod);
             let is_role = |(key, value): &(&str, &Value)| {
                 // Without a template, only the value shows that a label is a role.
@@ -123,7 +122,7 @@ impl Roles {
         pods: impl Iterator<Item = &'a Value>,
         is_cordoned: impl Fn(&Value) -> bool,
     ) -> Vec<(&'a Value, &'a Value)> {
-        let mut members: Vec<&Value> = pods.filter(|pod| is_pod_ready(pod) && !pod.is_deleting()).collect();
+        let mut members: Vec<&Value> = pods.filter(|pod| pod.is_ready() && !pod.is_deleting()).collect();
         let is_leader = |role: &&Value| self.leader.as_ref().is_some_and(|(leader, _)| leader == *role);
         let mut leaders = 0;
         if let Some((role, count)) = &self.leader {

@@ -1,7 +1,7 @@
 //! The work that idle nodes skip has no observable effect.
 
 use controlplane::{Cluster, ClusterConfig, NodeConfig, kinds};
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, value};
 use schema::KubernetesVersion;
 use sim::{CrashKind, Instant};
 use std::cell::RefCell;
@@ -39,7 +39,7 @@ fn create(cluster: &mut Cluster, user: &str) {
 fn ready_pods(cluster: &Cluster, app: &str) -> usize {
     let state = cluster.world.snapshot();
     let pods = state.list("pods", None).filter(|pod| pod.label("app") == Some(app) && !pod.is_deleting());
-    pods.filter(|pod| pod.condition("Ready")["status"] == "True").count()
+    pods.filter(|pod| pod.is_ready()).count()
 }
 
 /// Returns when a dead node is marked unreachable, and when its first pod is deleted.
@@ -101,6 +101,5 @@ fn an_idle_day_costs_nothing_and_ends_with_the_first_write() {
     cluster.sim.run_until(Instant::from_secs(24 * HOUR + 60));
     assert_eq!((ready_pods(&cluster, "web"), ready_pods(&cluster, "shop")), (6, 6));
     let state = cluster.world.snapshot();
-    let is_ready = |node: &Value| node.condition("Ready")["status"] == "True";
-    assert_eq!(state.list("nodes", None).filter(|node| is_ready(node)).count(), 3);
+    assert_eq!(state.list("nodes", None).filter(|node| node.is_ready()).count(), 3);
 }

@@ -50,7 +50,7 @@ fn process(cluster: &Cluster, name: &str) -> ProcessId {
 /// Returns the number of pods, and of those that are ready.
 fn pods(cluster: &Cluster) -> (usize, usize) {
     let state = cluster.world.snapshot();
-    let ready = state.list("pods", None).filter(|pod| pod.condition("Ready")["status"] == "True");
+    let ready = state.list("pods", None).filter(|pod| pod.is_ready());
     (state.count("pods"), ready.count())
 }
 

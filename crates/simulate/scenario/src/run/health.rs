@@ -171,7 +171,7 @@ impl Health {
         let is_starting = |pod: &Value| {
             let created = pod["metadata"]["creationTimestamp"].as_time();
             let is_young = created.is_some_and(|created| (self.epoch + at).since(created) < PATIENCE);
-            is_young && !pod.is_finished() && pod.condition("Ready")["status"] != "True"
+            is_young && !pod.is_finished() && !pod.is_ready()
         };
         self.changes.by_others + GRACE <= at && !self.state.list("pods", None).any(is_starting)
     }

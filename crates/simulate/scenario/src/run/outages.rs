@@ -2,7 +2,6 @@
 
 use controlplane::Commit;
 use object::{Key, ObjectExt, Text, Value};
-use rules::property::is_ready;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
@@ -77,7 +76,7 @@ impl OutageTracker {
 
     /// Records that a pod was created, changed or deleted.
     pub fn note(&mut self, before: Option<&Value>, after: Option<&Value>, at: Duration) {
-        let [before, after] = [before, after].map(|pod| pod.filter(|pod| is_ready(pod)));
+        let [before, after] = [before, after].map(|pod| pod.filter(|pod| pod.is_ready()));
         if before.map(ObjectExt::labels) == after.map(ObjectExt::labels) {
             return;
         }

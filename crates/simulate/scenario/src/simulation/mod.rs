@@ -210,7 +210,5 @@ pub const STAND_INS: &str = "Stand-ins for software that does not run in the sim
 
 /// Names the first few of a list, and counts the others.
 pub fn abbreviate(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let more = names.len().saturating_sub(NAMES_MAX);
-    let named = names.take(NAMES_MAX).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
-    if more == 0 { named } else { format!("{named} and {more} more") }
+    report::abbreviate(names, NAMES_MAX)
 }

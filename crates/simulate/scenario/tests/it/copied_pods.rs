@@ -72,7 +72,7 @@ fn starts(image: &str, pull_secrets: Value, mut objects: Vec<Value>) -> bool {
 
     let pods = pods_after(&view(objects), ScenarioBuilder::new("idle", ""));
     let new = pods.iter().find(|pod| pod.label("app").is_some()).unwrap();
-    new.condition("Ready")["status"] == "True"
+    new.is_ready()
 }
 
 #[test]

@@ -183,7 +183,7 @@ impl ClusterLoader<'_> {
     async fn wait_for_crds(&self) {
         let all_established = async || {
             let crds = self.client.list("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").await;
-            let is_established = |crd: &Value| crd.condition("Established")["status"] == "True";
+            let is_established = |crd: &Value| crd.is_condition_true("Established");
             if crds.is_ok_and(|crds| crds.iter().all(is_established)) {
                 ControlFlow::Break(())
             } else {

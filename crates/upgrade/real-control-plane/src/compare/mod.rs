@@ -144,12 +144,7 @@ fn counted(count: usize, noun: &str) -> String {
 
 /// Formats the first names of a list: `a, b, c and 2 more`.
 fn examples(names: impl IntoIterator<Item = impl ToString>) -> String {
-    let mut names = names.into_iter();
-    let shown: Vec<String> = names.by_ref().take(EXAMPLES_MAX).map(|name| name.to_string()).collect();
-    match names.count() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    report::abbreviate(names, EXAMPLES_MAX)
 }
 
 /// Formats the old and the new value of a change, with secrets masked.

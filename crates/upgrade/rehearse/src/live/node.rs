@@ -92,6 +92,5 @@ fn is_upgraded(node: &Value, release: Release) -> Result<(), UpgradeError> {
     if !release.is(version) {
         return Err(UpgradeError::KubeletVersion { expected: release, reported: version.to_owned() });
     }
-    let is_ready = node.condition("Ready")["status"] == "True";
-    if is_ready { Ok(()) } else { Err(UpgradeError::NodeNotReady) }
+    if node.is_ready() { Ok(()) } else { Err(UpgradeError::NodeNotReady) }
 }

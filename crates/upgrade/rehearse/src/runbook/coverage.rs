@@ -118,7 +118,7 @@ fn of_nodes(view: &View, plan: &Plan) -> Vec<Gap> {
         gaps.push(match drainable.contains(node.name()) {
             true if plan.upgrades_nodes() => Gap::new(GapKind::NotPlanned, subject, incomplete(plan)),
             true => Gap::new(GapKind::NotPlanned, subject, "the plan upgrades only the control plane"),
-            false if node.condition("Ready")["status"] == "True" => Gap::new(
+            false if node.is_ready() => Gap::new(
                 GapKind::NotSimulated,
                 subject,
                 "the only Ready node cannot be drained without downtime",

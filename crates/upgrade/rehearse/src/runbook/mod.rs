@@ -285,7 +285,5 @@ fn describe_own_add_ons(step: &mut Step, planned: &PlanStep) {
 }
 
 fn named(names: &[impl AsRef<str>]) -> String {
-    let first: Vec<&str> = names.iter().take(NAMED_MAX).map(AsRef::as_ref).collect();
-    let others = names.len() - first.len();
-    if others == 0 { first.join(", ") } else { format!("{} and {others} more", first.join(", ")) }
+    report::abbreviate(names.iter().map(AsRef::<str>::as_ref), NAMED_MAX)
 }

@@ -10,7 +10,6 @@ use crate::pod_times::{PodTimes, UNMEASURED_START};
 use crate::{ClusterPart, DurationRange, ServiceDowntime, StepForecast};
 use object::{ObjectExt, Selector, Value};
 use report::{ObjectRef, duration, plural};
-use rules::property::is_ready;
 use rules::{NodeUpgrade, Platform};
 use scenario::ServiceOutage;
 use std::collections::BTreeMap;
@@ -69,7 +68,7 @@ impl Runner<'_> {
             let mut duration = DurationRange::exactly(outage.lasted.max(Duration::from_secs(1)))
                 + extra.fold(DurationRange::default(), DurationRange::later);
             let mut now =
-                after.pods_matching(&outage.namespace, &selector).filter(|pod| is_ready(pod)).peekable();
+                after.pods_matching(&outage.namespace, &selector).filter(|pod| pod.is_ready()).peekable();
             let recovers = now.peek().is_some();
             // A pod that is back on its node had to wait for the upgrade of that node.
             if recovers && now.all(|pod| nodes.iter().any(|node| node == pod.node_name())) {

@@ -396,7 +396,7 @@ fn report_restore(
 
 /// Returns the entry for drains that were not rehearsed, with the reason.
 pub fn skipped_drain(view: &View) -> CheckResult {
-    let is_drainable = |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
+    let is_drainable = |node: &&Value| !is_virtual_node(node) && node.is_ready();
     let reason = match view.list("nodes").filter(is_drainable).count() {
         _ if view.count("nodes") == 0 => "the input has no Nodes",
         0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods have no other node",

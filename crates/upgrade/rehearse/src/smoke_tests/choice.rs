@@ -121,9 +121,7 @@ pub(super) fn image_and_command<'a>(view: &'a View, deployment: &'a Value) -> (&
         let secrets = &pod["spec"]["imagePullSecrets"];
         secrets.is_empty() || pod.namespace() == deployment.namespace() && *secrets == own["imagePullSecrets"]
     };
-    let pods = view
-        .list("pods")
-        .filter(|pod| pod.phase() == "Running" && pod.condition("Ready")["status"] == "True");
+    let pods = view.list("pods").filter(|pod| pod.phase() == "Running" && pod.is_ready());
     let specs = [own].into_iter().chain(pods.filter(can_pull).map(|pod| &pod["spec"]));
     let containers =
         specs.flat_map(|spec| ["containers", "initContainers"].map(|list| spec[list].items())).flatten();

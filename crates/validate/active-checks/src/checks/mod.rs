@@ -86,9 +86,8 @@ impl CheckResults {
 /// Returns up to `count_max` ready and schedulable nodes, sampled evenly from the list.
 async fn nodes(resources: &TestResources<'_>, count_max: usize) -> Result<Vec<String>, ActiveCheckError> {
     let takes_pods = |node: &Value| {
-        let is_ready = node.condition("Ready")["status"] == "True";
         let keeps_off = |taint: &Value| taint["effect"] != "PreferNoSchedule";
-        is_ready
+        node.is_ready()
             && !node["spec"]["unschedulable"].bool()
             && !node["spec"]["taints"].items().iter().any(keeps_off)
     };

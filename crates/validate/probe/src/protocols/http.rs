@@ -11,7 +11,6 @@ use super::{Protocol, Session, scheme};
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::{Target, TlsMode};
 use async_trait::async_trait;
@@ -20,7 +19,7 @@ use http::header::{ACCEPT_ENCODING, HeaderMap, HeaderValue};
 use object::json;
 use query::Query;
 use redirect::{REDIRECTS_MAX, Route};
-use report::Code;
+use report::{Code, count_of};
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -177,7 +176,7 @@ fn describe(response: &HttpResponse, result: &mut ProbeResult) {
     let counts = counts.map(|line| line.split_whitespace().filter_map(|word| word.parse::<u64>().ok()));
     if let Some([accepted, handled, _]) = counts.map(Iterator::collect::<Vec<_>>).as_deref() {
         let dropped = accepted.saturating_sub(*handled);
-        let text = format!("nginx dropped {dropped} of {}", counted(*accepted, "connection"));
+        let text = format!("nginx dropped {dropped} of {}", count_of(*accepted, "connection"));
         if dropped > 0 {
             result.add_finding_as(Code::SERVER_CONNECTIONS, report::Outcome::Warn, text);
         } else {

@@ -7,7 +7,6 @@ use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, Target, TlsMode};
@@ -17,7 +16,7 @@ use futures_util::future::join_all;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::MetadataResponse;
 use kafka_protocol::messages::metadata_response::{MetadataResponseBroker, MetadataResponsePartition};
-use report::{Code, Outcome};
+use report::{Code, Outcome, count_of};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -109,11 +108,11 @@ impl Kafka {
         let blocked = lacking.iter().filter(|(topic, partition)| partition.isr_nodes.len() < minimum(topic));
         let (outcome, title) = match blocked.count() as u64 {
             0 => {
-                let count = counted(lacking.len() as u64, "under-replicated partition");
+                let count = count_of(lacking.len() as u64, "under-replicated partition");
                 (Outcome::Warn, format!("{count}, such as {}", partition_name(&lacking[0])))
             }
             blocked => {
-                let count = counted(blocked, "partition");
+                let count = count_of(blocked, "partition");
                 (Outcome::Fail, format!("{count} below min.insync.replicas, so writes with acks=all fail"))
             }
         };
@@ -156,7 +155,7 @@ impl Session for Kafka {
         self.metadata = None;
         let metadata = self.metadata.insert(self.client.metadata(None).await?);
         if topic.is_empty() {
-            return Ok(counted(metadata.brokers.len() as u64, "broker"));
+            return Ok(count_of(metadata.brokers.len() as u64, "broker"));
         }
         match partitions(metadata).filter(|(name, _)| *name == topic).count() {
             0 if self.client.is_hidden(topic).await? => Err(ProbeError::Server {
@@ -196,8 +195,9 @@ impl Session for Kafka {
         let Some(metadata) = self.metadata.take() else { return Ok(()) };
         let target = &context.target;
         let result = &mut context.result;
-        let brokers = counted(metadata.brokers.len() as u64, "broker");
-        result.add_fact(format!("{brokers}, {}", counted(partitions(&metadata).count() as u64, "partition")));
+        let brokers = count_of(metadata.brokers.len() as u64, "broker");
+        result
+            .add_fact(format!("{brokers}, {}", count_of(partitions(&metadata).count() as u64, "partition")));
         if let Some(wanted) = target.number::<usize>("brokers").filter(|n| metadata.brokers.len() < *n) {
             let title = format!("the Kafka cluster has {brokers}, expected {wanted}");
             result.add_finding(Code::SERVER_MEMBERS, title);
@@ -212,7 +212,7 @@ impl Session for Kafka {
         if !offline.is_empty() {
             let names: Vec<String> = offline.iter().take(NAMED_MAX).map(partition_name).collect();
             let more = if offline.len() > NAMED_MAX { " and others" } else { "" };
-            let count = counted(offline.len() as u64, "partition");
+            let count = count_of(offline.len() as u64, "partition");
             let title = format!("{count} with no leader: {}{more}", names.join(", "));
             result.add_finding(Code::SERVER_PARTITIONS, title);
         }

@@ -8,12 +8,11 @@ use super::http::{HttpClient, path};
 use super::{Protocol, Session};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::Target;
 use async_trait::async_trait;
 use object::{Value, json, yaml};
-use report::Code;
+use report::{Code, count_of};
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -206,7 +205,7 @@ impl Session for OpenApiSession {
                 0 if breaks.is_empty() => result.add_fact("no breaking changes"),
                 0 => {}
                 more => {
-                    result.add_finding(Code::SERVER_CONTRACT, counted(more as u64, "more breaking change"))
+                    result.add_finding(Code::SERVER_CONTRACT, count_of(more as u64, "more breaking change"))
                 }
             }
         }
@@ -215,7 +214,7 @@ impl Session for OpenApiSession {
             tried += 1;
             self.check_operation(&url, &operation, result).await?;
         }
-        result.add_fact(format!("{} tested", counted(tried, "GET operation")));
+        result.add_fact(format!("{} tested", count_of(tried, "GET operation")));
         Ok(())
     }
 }

@@ -159,7 +159,5 @@ fn listed(items: &[String], separator: &str) -> String {
         let cut: String = item.chars().take(NAMED_LENGTH_MAX).collect();
         if cut.len() < item.len() { cut + "…" } else { cut }
     };
-    let mut named: Vec<String> = items.iter().take(NAMED_MAX).map(shorten).collect();
-    named.extend((items.len() > NAMED_MAX).then(|| format!("and {} more", items.len() - NAMED_MAX)));
-    named.join(separator)
+    report::first_items(items.iter().map(shorten), NAMED_MAX).join(separator)
 }

@@ -155,10 +155,7 @@ impl WorkflowResult {
         );
         chapter.headline = format!("{}, {:.1}s", parts.join(", "), self.root.duration.as_secs_f64());
         if !self.artifacts.is_empty() {
-            let shown = self.artifacts.iter().take(10).cloned().collect::<Vec<_>>().join(", ");
-            let more = self.artifacts.len().saturating_sub(10);
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            chapter.prose.push(format!("Artifacts: {shown}{more}."));
+            chapter.prose.push(format!("Artifacts: {}.", report::abbreviate(&self.artifacts, 10)));
         }
         if !self.tests.is_empty() {
             let mut table = Table::new("JUnit test reports", ["report", "tests", "failed", "skipped"]);

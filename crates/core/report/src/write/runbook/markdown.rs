@@ -69,9 +69,7 @@ fn finding(finding: &Finding) -> String {
         detail("Why it matters", &finding.why);
     }
     let objects = affected(finding);
-    let mut names: Vec<String> = objects.iter().take(AFFECTED_MAX).map(ToString::to_string).collect();
-    names
-        .extend((objects.len() > AFFECTED_MAX).then(|| format!("and {} more", objects.len() - AFFECTED_MAX)));
+    let names = crate::first_items(objects, AFFECTED_MAX);
     if !names.is_empty() {
         detail("Affects", &names.join(", "));
     }

@@ -8,7 +8,7 @@ use askama::Template;
 use super::html::cards;
 use super::outline::Outline;
 use super::{WriteError, decisive_gaps, errors, sentence, source_facts};
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::runbook::Runbook;
 use crate::{Decision, Outcome, Report};

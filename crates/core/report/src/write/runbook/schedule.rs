@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::chapter::plural;
 use crate::duration::rounded_up;
+use crate::phrase::plural;
 use crate::runbook::{Runbook, Step};
 
 /// The number of Services that the timeline lists for one step. The others are counted.

@@ -6,7 +6,7 @@ mod summary;
 
 use super::outline::{Cause, Outline, affected, cause_text};
 use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason};
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::{Chapter, Code, Outcome, ProblemKind, Report, Standing, Verdict};
 use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
@@ -284,8 +284,7 @@ impl Page {
 }
 
 /// Lists the first items and counts the rest, unless `whole`. A DaemonSet can have hundreds of pods.
-fn shortened<T: ToString>(items: &[T], whole: bool) -> Vec<String> {
+fn shortened(items: &[impl std::fmt::Display], whole: bool) -> Vec<String> {
     let shown = if whole { items.len() } else { LISTED_MAX };
-    let more = (items.len() > shown).then(|| format!("and {} more", items.len() - shown));
-    items.iter().take(shown).map(T::to_string).chain(more).collect()
+    crate::first_items(items, shown)
 }

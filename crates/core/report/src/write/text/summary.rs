@@ -2,7 +2,7 @@
 
 use super::TextOptions;
 use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
-use crate::chapter::plural;
+use crate::phrase::plural;
 use crate::write::outline::{Cause, Outline, more};
 use crate::write::{decisive_gaps, errors, runbook, source_facts};
 use crate::{Chapter, Decision, Outcome, Report};

@@ -130,7 +130,7 @@ impl ReplicasConverge {
 
 /// A running Job should have as many pods as its parallelism and remaining completions allow.
 fn job_gap(job: &Value, live: i64) -> Option<CountMismatch> {
-    let is = |kind: &str| job.condition(kind)["status"] == "True";
+    let is = |kind: &str| job.is_condition_true(kind);
     if is("Complete") || is("Failed") {
         return None;
     }

@@ -92,7 +92,7 @@ impl Strategy for CrdStrategy {
 
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut Vec<FieldError>) {
         self.validate(new, errors);
-        let established = old.condition("Established")["status"] == "True";
+        let established = old.is_condition_true("Established");
         let spec = FieldPath::new("spec");
         let fixed: [(&[&str], bool); 4] = [
             (&["scope"], established),

@@ -5,14 +5,9 @@ use crate::kinds::JOBS;
 use crate::machinery::{DeleteOptions, EventType};
 use object::{ObjectExt, Value};
 
-/// Returns whether a Job has a condition.
-pub(super) fn has_condition(job: &Value, kind: &str) -> bool {
-    job.condition(kind)["status"] == "True"
-}
-
 /// Returns whether a Job has finished.
 pub(super) fn is_finished(job: &Value) -> bool {
-    has_condition(job, "Complete") || has_condition(job, "Failed")
+    job.is_condition_true("Complete") || job.is_condition_true("Failed")
 }
 
 impl CronJobController {
@@ -22,7 +17,7 @@ impl CronJobController {
             [("Complete", "successfulJobsHistoryLimit"), ("Failed", "failedJobsHistoryLimit")]
         {
             let Some(kept) = work.cronjob()["spec"][limit].as_i64() else { continue };
-            let mut ended: Vec<&Value> = jobs.iter().filter(|job| has_condition(job, kind)).collect();
+            let mut ended: Vec<&Value> = jobs.iter().filter(|job| job.is_condition_true(kind)).collect();
             let started = |job: &Value| job["status"]["startTime"].str().to_owned();
             // Jobs that never started come last.
             ended.sort_by_key(|job| (started(job).is_empty(), started(job), job.name().to_owned()));

@@ -5,7 +5,7 @@ use super::placement::{HASH, Placement, pod_for};
 use super::rolling::max_surge;
 use super::{DaemonSetController, DaemonSetSync, SyncError, oldest_first};
 use crate::constants::DAEMONSET_BURST;
-use crate::machinery::{ObjectKey, is_pod_ready, slow_start};
+use crate::machinery::{ObjectKey, slow_start};
 use futures_util::future::join_all;
 use object::{ObjectExt, Time, Value};
 
@@ -131,7 +131,7 @@ fn prune_surge(sync: &DaemonSetSync<'_>, running: &[Value], now: Time, to_delete
         running.iter().partition(|pod| pod.label(HASH) == Some(sync.hash));
     to_delete.extend(new.iter().skip(1).chain(old.iter().skip(1)).map(|pod| (*pod).clone()));
     if let (Some(new), Some(old)) = (new.first(), old.first())
-        && (!is_pod_ready(old) || sync.is_available(new, now))
+        && (!old.is_ready() || sync.is_available(new, now))
     {
         to_delete.push((*old).clone());
     }

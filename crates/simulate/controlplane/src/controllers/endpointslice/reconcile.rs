@@ -5,7 +5,6 @@ use super::{MANAGED_BY, MANAGER_LABEL, SERVICE_LABEL};
 use crate::controllers::backends::{Backend, Backends, has_texts, refers_to};
 use crate::controllers::controller_reference;
 use crate::hashed::Map;
-use crate::machinery::is_pod_ready;
 use object::{ObjectExt, Time, Value, value};
 
 /// The maximum number of endpoints of one slice (`--max-endpoints-per-slice`).
@@ -22,7 +21,7 @@ pub(super) struct SliceChanges {
 
 /// Returns the endpoint of a pod: `held` if that is up to date, so that the slice shares it with its predecessor.
 pub(super) fn endpoint(pod: &Value, service: &Value, zone: &Value, held: &Value) -> Value {
-    let serving = is_pod_ready(pod);
+    let serving = pod.is_ready();
     let terminating = pod.is_deleting();
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let ready = publishes || (serving && !terminating);

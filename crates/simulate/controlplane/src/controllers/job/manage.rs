@@ -9,7 +9,7 @@ use super::state::{JobSync, is_suspended};
 use super::{JobController, policy};
 use crate::constants::{JOB_BURST, JOB_SYNC_BATCH_PERIOD};
 use crate::controllers::pod_from_template;
-use crate::machinery::{ApiError, ObjectKey, by_deletion_order, is_pod_ready, slow_start};
+use crate::machinery::{ApiError, ObjectKey, by_deletion_order, slow_start};
 use futures_util::future::join_all;
 use object::{ObjectExt, Time, Value, value};
 use std::collections::BTreeMap;
@@ -123,7 +123,7 @@ impl JobController {
                     continue;
                 }
             }
-            state.ready -= i64::from(is_pod_ready(pod));
+            state.ready -= i64::from(pod.is_ready());
             removed += 1;
         }
         state.terminating += removed;
@@ -140,7 +140,7 @@ impl JobController {
                 Err(error) if !error.is_not_found() => first_error = first_error.and(Err(error)),
                 _ => deleted += 1,
             }
-            state.ready -= i64::from(is_pod_ready(pod));
+            state.ready -= i64::from(pod.is_ready());
         }
         state.terminating += deleted;
         (deleted, first_error)

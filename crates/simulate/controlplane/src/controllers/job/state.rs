@@ -6,7 +6,7 @@ use super::pods::{
     FINALIZER, has_limit_per_index, index_of, is_failed, is_indexed, replaces_only_failed, valid_index_of,
 };
 use super::{pods, policy};
-use crate::machinery::{is_pod_active, is_pod_ready, is_pod_terminating};
+use crate::machinery::{is_pod_active, is_pod_terminating};
 use object::{ObjectExt, Text, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,7 +106,7 @@ impl JobSync {
             uncounted: Uncounted::of(&job),
             kept_failed: BTreeMap::new(),
             terminating: pods.iter().filter(|pod| is_pod_terminating(pod)).count() as i64,
-            ready: active.iter().filter(|pod| is_pod_ready(pod)).count() as i64,
+            ready: active.iter().filter(|pod| pod.is_ready()).count() as i64,
             finished: None,
             active,
             pods,

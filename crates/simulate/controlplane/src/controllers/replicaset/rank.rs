@@ -1,7 +1,7 @@
 //! The order in which surplus pods are deleted (`ActivePodsWithRanks` in
 //! `pkg/controller/controller_utils.go`).
 
-use crate::machinery::{is_pod_active, is_pod_ready, pod_ready_since};
+use crate::machinery::{is_pod_active, pod_ready_since};
 use object::{ObjectExt, Time, Value};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ fn rank(pod: &Value, neighbours: usize, now: Time) -> impl Ord {
     (
         !pod.node_name().is_empty(),
         phase,
-        is_pod_ready(pod),
+        pod.is_ready(),
         deletion_cost(pod),
         Reverse(neighbours),
         age(pod_ready_since(pod), now),

@@ -1,6 +1,6 @@
 //! The status of a ReplicaSet (`pkg/controller/replicaset/replica_set_utils.go`).
 
-use crate::machinery::{ApiError, is_pod_available, is_pod_ready};
+use crate::machinery::{ApiError, is_pod_available};
 use object::{ObjectExt, Time, Value, value};
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ impl PodCounts {
         Self {
             active: pods.len(),
             fully_labelled: count(&|pod| Self::is_fully_labelled(rs, pod.labels())),
-            ready: count(&is_pod_ready),
+            ready: count(&Value::is_ready),
             available: count(&|pod| is_pod_available(pod, min_ready_s, now)),
             terminating,
         }

@@ -1,12 +1,12 @@
 //! The status of a StatefulSet (`pkg/controller/statefulset/stateful_set_control.go`).
 
 use super::identity::{SetAtRevision, is_created, replicas, revision_of};
-use crate::machinery::{is_pod_available, is_pod_ready};
+use crate::machinery::is_pod_available;
 use object::{ObjectExt, Time, Value, value};
 
 /// Returns whether a pod runs and is ready.
 pub(super) fn is_running_and_ready(pod: &Value) -> bool {
-    pod.phase() == "Running" && is_pod_ready(pod)
+    pod.phase() == "Running" && pod.is_ready()
 }
 
 /// Returns whether a pod is unavailable or terminating.

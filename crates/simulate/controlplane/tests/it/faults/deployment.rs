@@ -40,7 +40,7 @@ fn desired_replicas(commit: &Commit) -> usize {
 }
 
 fn ready(commit: &Commit) -> usize {
-    let is_ready = |pod: &&Value| pod.condition("Ready")["status"] == "True" && !pod.is_deleting();
+    let is_ready = |pod: &&Value| pod.is_ready() && !pod.is_deleting();
     pods_after(commit).iter().filter(is_ready).count()
 }
 

@@ -32,7 +32,7 @@ fn is_out_of_order(commit: &Commit) -> bool {
     let pods = pods_after(commit);
     let is_ready = |n: u32| {
         let pod = pods.iter().find(|pod| pod.name() == format!("db-{n}"));
-        pod.is_some_and(|pod| pod.condition("Ready")["status"] == "True")
+        pod.is_some_and(Value::is_ready)
     };
     (1..3).any(|n| pods.iter().any(|pod| pod.name() == format!("db-{n}")) && !is_ready(n - 1))
 }

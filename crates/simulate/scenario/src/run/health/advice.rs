@@ -118,9 +118,7 @@ pub(super) fn of_resource(
     let name = format!("{} {}", object.kind(), object.full_name());
     // A pod with the name of a program is only a placeholder for it.
     let is_unready = |pod: &&Value| {
-        !pod.is_finished()
-            && pod.condition("Ready")["status"] != "True"
-            && !scenario.topology.places.contains_key(pod.name())
+        !pod.is_finished() && !pod.is_ready() && !scenario.topology.places.contains_key(pod.name())
     };
     let fix = match state.list("pods", Some(object.namespace())).find(is_unready) {
         Some(pod) => for_pod(scenario, pod),
@@ -154,7 +152,7 @@ fn for_pod(scenario: &Scenario, pod: &Value) -> String {
     let is_initializing =
         status["initContainerStatuses"].items().iter().any(|it| !it["state"]["running"].is_null());
     let has_replacing_rules = !scenario.behaviours.is_empty() && !scenario.topology.merge_behaviours;
-    if is_initializing && has_replacing_rules && pod.condition("Initialized")["status"] != "True" {
+    if is_initializing && has_replacing_rules && !pod.is_condition_true("Initialized") {
         return format!(
             "an init container of Pod {name} does not exit; set `topology.mergeBehaviours: true`"
         );

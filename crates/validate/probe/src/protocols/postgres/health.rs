@@ -6,10 +6,10 @@
 use super::{Postgres, PostgresError, Row};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::{bytes, counted};
+use crate::format::bytes;
 use crate::result::ProbeResult;
 use report::duration::largest_unit;
-use report::{Code, Outcome};
+use report::{Code, Outcome, count_of};
 use std::time::Duration;
 
 /// Replication lag above this causes a warning (`docs/guides/probes.md` lists all limits).
@@ -114,7 +114,7 @@ fn check_replicas(replicas: &[Row], wanted: u64, synchronous: u64, result: &mut 
     let count = |at, value| replicas.iter().filter(|row| text(row, at) == value).count() as u64;
     let hidden = count(1, "hidden");
     let usable = hidden + count(1, "streaming");
-    let found = counted(usable, if hidden > 0 { "connected replica" } else { "streaming replica" });
+    let found = count_of(usable, if hidden > 0 { "connected replica" } else { "streaming replica" });
     if usable < wanted {
         result.add_finding(Code::SERVER_REPLICATION, format!("the primary has {found}, expected {wanted}"));
     } else if usable > 0 {
@@ -125,7 +125,7 @@ fn check_replicas(replicas: &[Row], wanted: u64, synchronous: u64, result: &mut 
         result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
     }
     if count(3, "t") < synchronous {
-        let missing = counted(synchronous - count(3, "t"), "more synchronous replica");
+        let missing = count_of(synchronous - count(3, "t"), "more synchronous replica");
         let title = format!("commits hang, because synchronous_standby_names requires {missing}");
         result.add_finding(Code::SERVER_REPLICATION, title);
     }

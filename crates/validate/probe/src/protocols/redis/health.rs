@@ -3,9 +3,9 @@
 use super::{Node, is_unavailable, text};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::{bytes, counted};
+use crate::format::bytes;
 use crate::result::ProbeResult;
-use report::{Code, Outcome};
+use report::{Code, Outcome, count_of};
 
 const HASH_SLOTS: u64 = 16384;
 
@@ -73,7 +73,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
         let name = "min-replicas-to-write";
         let setting = read(node, context, &["CONFIG", "GET", name], name).await?;
         if good < setting.and_then(|setting| setting.lines().nth(1)?.parse().ok()).unwrap_or(1) {
-            let good = counted(good, "good replica");
+            let good = count_of(good, "good replica");
             let title = format!("the master rejects writes, because it has {good}, fewer than {name}");
             context.result.add_finding(Code::SERVER_REPLICATION, title);
         }
@@ -132,7 +132,7 @@ async fn examine_sentinel(
 
 fn check_replicas(context: &mut ProbeContext, master: &str, connected: u64) {
     if let Some(wanted) = context.target.number::<u64>("replicas").filter(|wanted| connected < *wanted) {
-        let title = format!("{master} has {}, expected {wanted}", counted(connected, "connected replica"));
+        let title = format!("{master} has {}, expected {wanted}", count_of(connected, "connected replica"));
         context.result.add_finding(Code::SERVER_REPLICATION, title);
     }
 }

@@ -119,9 +119,7 @@ impl Controller {
         let now = self.context.sim().now();
         let node = self.nodes.get("", &attached.node);
         let is_over = attached.detach_requested.is_some_and(|since| now.since(since) > FORCE_DETACH);
-        let is_lost = is_over
-            && self.context.force_detach
-            && !node.as_ref().is_some_and(|node| node.condition("Ready")["status"] == "True");
+        let is_lost = is_over && self.context.force_detach && !node.as_ref().is_some_and(Value::is_ready);
         attached.is_in_use && !is_lost && !is_out_of_service(node.as_ref())
     }
 
