@@ -254,7 +254,7 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
             draft.unread.push(entry.not_given());
         }
     }
-    for problem in &loaded.troubles {
+    for problem in &loaded.problems {
         draft.problems.push(Problem::new(ProblemKind::CouldNotLook, problem.to_string()));
     }
     draft

@@ -27,7 +27,7 @@ pub(crate) fn read(
             for namespace in others {
                 let other = load(&source.in_namespace(Some(namespace)))?;
                 append_new(&mut loaded.notes, other.notes);
-                append_new(&mut loaded.troubles, other.troubles);
+                append_new(&mut loaded.problems, other.problems);
                 views.push(other.view);
             }
             (loaded, views)

@@ -119,7 +119,7 @@ fn for_installed(
         return Err(Failure::unchecked(format!("--operators needs the CRDs, but {unread}"))
             .hint("run the command as a user who may list CRDs, or pass the CRDs with -f"));
     }
-    if let Some(problem) = loaded.troubles.first() {
+    if let Some(problem) = loaded.problems.first() {
         return Err(Failure::unchecked(format!("--operators cannot read all of the input: {problem}")));
     }
     if !is_live && view.count(CRDS) == 0 {

@@ -266,7 +266,7 @@ impl Pipeline {
         let input =
             &context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
         let (loaded, views, mut draft) = self.load(job, input, frontend)?;
-        if loaded.objects == 0 && !loaded.troubles.is_empty() {
+        if loaded.objects == 0 && !loaded.problems.is_empty() {
             // None of the input was usable, so the errors are the whole report.
             draft.unread.clear();
             return Ok((draft, Vec::new()));

@@ -120,7 +120,7 @@ pub fn read_new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
         return Ok(Vec::new());
     }
     let given = source::read_objects(paths, None)?;
-    if let Some(problem) = given.troubles.first() {
+    if let Some(problem) = given.problems.first() {
         return Err(Failure::usage(problem.to_string()).hint(
             "--with needs rendered manifests; render templates with helm template or kubectl kustomize",
         ));

@@ -417,7 +417,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     for (name, loaded) in clusters {
         let lacks = loaded.record.iter().flat_map(copy::missing_lists);
         chapter.errors.extend(lacks.map(|lack| format!("{name}: {lack}")));
-        draft.notes.extend(loaded.troubles.iter().map(|error| format!("{name}: {error}")));
+        draft.notes.extend(loaded.problems.iter().map(|error| format!("{name}: {error}")));
     }
     let result = if chapter.findings.is_empty() { "No differences found" } else { "The clusters differ" };
     draft.headline = Headline::default().passed(result);
@@ -432,7 +432,7 @@ fn damaged(loaded: &Loaded, source: &Input) -> Option<Report> {
         "nothing was done, because part of the input could not be read and the result would be incomplete"
             .to_owned(),
     ];
-    (!loaded.troubles.is_empty()).then(|| draft.conclude())
+    (!loaded.problems.is_empty()).then(|| draft.conclude())
 }
 
 fn write<'a>(

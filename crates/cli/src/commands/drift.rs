@@ -110,7 +110,7 @@ fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failur
         return Ok((Vec::new(), source::Origins::default()));
     }
     let given = source::read_objects(paths, None)?;
-    if let Some(error) = given.troubles.first() {
+    if let Some(error) = given.problems.first() {
         return Err(Failure::usage(error.to_string()).hint(
             "if the files are templates, render them first, for example: helm template ./chart | seaworthy drift -",
         ));
@@ -126,7 +126,7 @@ fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {
     let input = source.input();
     let options = Options { namespace: input.namespace(), ..Options::default() };
     let loaded = source::read_path(path, &options)?;
-    match loaded.troubles.first() {
+    match loaded.problems.first() {
         Some(error) => Err(Failure::usage(error.to_string())),
         None => Ok(loaded),
     }

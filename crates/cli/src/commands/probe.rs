@@ -183,7 +183,7 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     let fetch = |reference: &SecretRef| fetch(reference, &args.source);
     let built = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
     let mut targets: Vec<Target> = built.collect::<Result<_, _>>()?;
-    Target::number_namesakes(&mut targets);
+    Target::number_duplicates(&mut targets);
 
     let names: Vec<String> = targets.iter().map(Target::to_string).collect();
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));

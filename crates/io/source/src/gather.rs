@@ -121,8 +121,8 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         view = with_not_given(view, &given);
     }
 
-    let troubles = sorted(problems);
-    Ok(Loaded { view, origin, origins, now_from, objects, manifests, troubles, notes, record })
+    let problems = sorted(problems);
+    Ok(Loaded { view, origin, origins, now_from, objects, manifests, problems, notes, record })
 }
 
 /// Applies the record of a copy, which says which namespaces and resources the copy lacks.
@@ -166,7 +166,7 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let origins = Origins::new(&files, collector.places, &collector.kept);
     let placed = |given: ParsedObject| PlacedObject { place: given.place.text(&files), object: given.object };
     let objects = collector.kept.into_iter().map(placed).collect();
-    Objects { objects, origins, newest, troubles: sorted(problems), notes, record }
+    Objects { objects, origins, newest, problems: sorted(problems), notes, record }
 }
 
 fn sorted(mut problems: Vec<LoadProblem>) -> Vec<LoadProblem> {

@@ -15,7 +15,7 @@
 //! let loaded = source::read_stream(manifests.as_bytes(), &source::Options::default()).unwrap();
 //! assert_eq!(loaded.view.count("pods"), 1);
 //! assert_eq!(loaded.view.now().rfc3339(), "2026-01-31T09:30:00Z");
-//! assert_eq!((loaded.troubles[0].document, loaded.troubles[0].line), (Some(2), Some(5)));
+//! assert_eq!((loaded.problems[0].document, loaded.problems[0].line), (Some(2), Some(5)));
 //! assert!(loaded.view.readable("secrets").is_err(), "it is unknown whether there are any");
 //! ```
 //!

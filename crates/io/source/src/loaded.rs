@@ -75,7 +75,7 @@ pub struct Loaded {
     /// Secrets are masked.
     pub manifests: Vec<PlacedObject>,
     /// Input that could not be read or parsed, and so was not evaluated.
-    pub troubles: Vec<LoadProblem>,
+    pub problems: Vec<LoadProblem>,
     /// Informational notes, one sentence each. They never mean that input was lost.
     pub notes: Vec<String>,
     /// The metadata of a cluster copy. For a live cluster, the metadata that a copy of it would have.
@@ -110,7 +110,7 @@ pub struct Objects {
     /// The newest timestamp in the objects, which is a lower bound for when they were exported.
     pub newest: Option<Time>,
     /// Input that could not be read or parsed.
-    pub troubles: Vec<LoadProblem>,
+    pub problems: Vec<LoadProblem>,
     /// Informational notes, one sentence each. They never mean that input was lost.
     pub notes: Vec<String>,
     /// The metadata of a cluster copy.

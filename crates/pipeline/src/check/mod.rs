@@ -211,6 +211,6 @@ fn note_previous(draft: &mut Draft, previous: &Loaded) {
     ));
     let message = |problem: &LoadProblem| format!("--previous: {problem}");
     let problems =
-        previous.troubles.iter().map(|problem| Problem::new(ProblemKind::CouldNotLook, message(problem)));
+        previous.problems.iter().map(|problem| Problem::new(ProblemKind::CouldNotLook, message(problem)));
     draft.problems.extend(problems);
 }

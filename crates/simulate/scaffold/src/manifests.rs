@@ -97,7 +97,7 @@ fn read_as_written(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
 fn read_file(path: &Path) -> Result<Vec<Value>, ScaffoldError> {
     let read = source::read_objects(&[path.to_owned()], None)
         .map_err(|error| ScaffoldError::Source(Box::new(error)))?;
-    match read.troubles.into_iter().next() {
+    match read.problems.into_iter().next() {
         Some(first) => Err(ScaffoldError::Manifest(Box::new(first))),
         None => Ok(read.objects.into_iter().map(|placed| placed.object).collect()),
     }

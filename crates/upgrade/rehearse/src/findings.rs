@@ -23,7 +23,7 @@ impl ControlBaseline {
         let broken = [UNDISTURBED].into_iter().chain(INVARIANTS).flat_map(|property| {
             violations(run, property).into_iter().map(move |of| format!("{property} {}", of.object))
         });
-        let silent = run.silences.iter().map(|outage| service(outage).to_string());
+        let silent = run.outages.iter().map(|outage| service(outage).to_string());
         let failed =
             run.result.findings.iter().map(|finding| format!("{:?} {}", finding.kind, finding.subject));
         Self(broken.chain(silent).chain(failed).collect())
@@ -236,11 +236,11 @@ pub(crate) fn measured_downtimes(
     let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
     for outage in outages {
         let known = longest.entry(service(outage)).or_default();
-        *known = outage.lasted.max(*known);
+        *known = outage.duration.max(*known);
     }
-    let downtime = |(service, lasted)| ServiceDowntime {
+    let downtime = |(service, duration)| ServiceDowntime {
         recovers: has_ready_pod(end, &service),
-        duration: DurationRange::exactly(lasted),
+        duration: DurationRange::exactly(duration),
         service,
     };
     let mut downtimes: Vec<ServiceDowntime> = longest.into_iter().map(downtime).collect();

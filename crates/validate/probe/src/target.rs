@@ -85,7 +85,7 @@ pub struct Target {
     /// Whether someone else may have written the connection string. Such a target gets no credentials of this machine.
     pub(crate) is_untrusted: bool,
     /// The number of earlier targets with the same name.
-    namesakes: usize,
+    earlier_duplicates: usize,
     /// The query to send. Empty selects the protocol's default.
     pub query: String,
     pub expected: Option<Expected>,
@@ -186,7 +186,7 @@ impl Target {
             has_written_secret,
             has_empty_password: text.contains(":@"),
             is_untrusted: false,
-            namesakes: 0,
+            earlier_duplicates: 0,
             query: String::new(),
             expected: None,
             contract: None,
@@ -203,11 +203,11 @@ impl Target {
     }
 
     /// Makes the names of targets unique, so that reports and metrics can tell two probes of one server apart.
-    pub fn number_namesakes(targets: &mut [Self]) {
+    pub fn number_duplicates(targets: &mut [Self]) {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for target in targets {
             let count = counts.entry(target.to_string()).or_default();
-            target.namesakes = std::mem::replace(count, *count + 1);
+            target.earlier_duplicates = std::mem::replace(count, *count + 1);
         }
     }
 
@@ -339,7 +339,7 @@ impl fmt::Display for Target {
         }
         let slash = if self.hosts.is_empty() || self.path.is_empty() { "" } else { "/" };
         write!(out, "{slash}{}", self.path)?;
-        if self.namesakes == 0 { Ok(()) } else { write!(out, " ({})", self.namesakes + 1) }
+        if self.earlier_duplicates == 0 { Ok(()) } else { write!(out, " ({})", self.earlier_duplicates + 1) }
     }
 }
 

@@ -75,7 +75,7 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     if !written.has_steps() {
         let message =
             "nothing to search: the cluster has no Deployment, StatefulSet or DaemonSet with at least one desired pod".to_owned();
-        let hints = loaded.troubles.iter().take(3).map(ToString::to_string).collect();
+        let hints = loaded.problems.iter().take(3).map(ToString::to_string).collect();
         return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
     }
     draft.notes.extend(rules::cluster_version(&loaded.view).and_then(simulated_as));

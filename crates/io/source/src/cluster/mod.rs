@@ -239,7 +239,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         message,
         ..LoadProblem::default()
     };
-    let troubles = view.problems().iter().map(|problem| load_problem(problem.to_string())).collect();
+    let problems = view.problems().iter().map(|problem| load_problem(problem.to_string())).collect();
 
     let origin = Origin::Cluster { context: client.context().to_owned(), server: client.server() };
     let origins = Origins::default();
@@ -250,7 +250,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         now_from,
         objects: count,
         manifests: Vec::new(),
-        troubles,
+        problems,
         notes,
         record: None,
     }

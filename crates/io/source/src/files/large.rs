@@ -150,7 +150,7 @@ mod tests {
         assert!(read(text.as_bytes(), 1).is_none());
         let loaded = read_stream(text.as_bytes(), &Options::default()).expect("objects");
         assert_eq!(loaded.objects, 4_999, "all but the broken one");
-        let message = loaded.troubles[0].to_string();
+        let message = loaded.problems[0].to_string();
         assert!(
             message.contains("4002") && message.contains("the 4000 items before it were read"),
             "{message}"

@@ -52,7 +52,7 @@ pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceErr
 ///
 /// # Errors
 /// If a path does not exist, no path contains anything, or a limit is exceeded. Problems with part of the
-/// input are in [`Loaded::troubles`].
+/// input are in [`Loaded::problems`].
 pub fn read_paths(paths: &[PathBuf], options: &Options<'_>) -> Result<Loaded, SourceError> {
     let batch = read_all(paths, options.progress)?;
     let origin = Origin::Manifests { path: names(paths), files: batch.files() };

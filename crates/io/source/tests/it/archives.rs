@@ -57,7 +57,7 @@ fn read(bytes: &[u8]) -> Loaded {
 }
 
 fn error_text(loaded: &Loaded) -> String {
-    loaded.troubles.iter().map(|problem| format!("{problem}\n")).collect()
+    loaded.problems.iter().map(|problem| format!("{problem}\n")).collect()
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn summary(loaded: &Loaded, case: &Case) -> String {
     if case.has("now") {
         writeln!(text, "now: {}, {}", view.now().rfc3339(), loaded.now_from).unwrap();
     }
-    loaded.troubles.iter().for_each(|problem| writeln!(text, "trouble: {problem}").unwrap());
+    loaded.problems.iter().for_each(|problem| writeln!(text, "trouble: {problem}").unwrap());
     loaded.notes.iter().for_each(|note| writeln!(text, "note: {note}").unwrap());
     text
 }
@@ -130,8 +130,8 @@ fn links_are_followed_once() {
     std::os::unix::fs::symlink(folder.path().join("dump"), folder.path().join("dump/a/round")).unwrap();
     std::os::unix::fs::symlink("nowhere", folder.path().join("dump/gone.yaml")).unwrap();
     let loaded = read_path(&folder.path().join("dump"), &Options::default()).unwrap();
-    assert_eq!((loaded.objects, loaded.troubles.len()), (1, 1), "{:?}", loaded.troubles);
-    assert!(loaded.troubles[0].to_string().contains("gone.yaml: could not be read"));
+    assert_eq!((loaded.objects, loaded.problems.len()), (1, 1), "{:?}", loaded.problems);
+    assert!(loaded.problems[0].to_string().contains("gone.yaml: could not be read"));
 }
 
 #[test]

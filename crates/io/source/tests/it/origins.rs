@@ -26,7 +26,7 @@ fn check(name: &str, text: &str, expected: [usize; 2]) {
     let directory = TestDir::new();
     let path = directory.write(name, text.replace('A', &pod("a")).replace('B', &pod("b")));
     let loaded = read_path(&path, &Options::default()).unwrap();
-    assert_eq!(lines(&loaded.origins, ["a", "b"].map(finding)), expected.map(Some), "{:?}", loaded.troubles);
+    assert_eq!(lines(&loaded.origins, ["a", "b"].map(finding)), expected.map(Some), "{:?}", loaded.problems);
 }
 
 #[test]

@@ -82,7 +82,7 @@ impl PreparedRun {
 
         let state = self.cluster.world.snapshot();
         let steps = self.step_results();
-        let silences = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
+        let outages = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
         let waits = run_rules::waits(world);
         let history = self.history.as_ref().map(|history| history.borrow_mut().take());
 
@@ -93,7 +93,7 @@ impl PreparedRun {
             courses,
             state,
             steps,
-            silences,
+            outages,
             waits,
             load: load::series(world, at),
             history,

@@ -71,7 +71,7 @@ pub struct RecordOptions {
     /// The number of most recent trace entries to keep.
     pub trace_entries_max: usize,
     /// Record Service outages.
-    pub silences: bool,
+    pub outages: bool,
     /// End the run this long after its last step, if that is before its scheduled end. Time in which the controllers
     /// work through a backlog does not count.
     pub after_steps: Option<Duration>,
@@ -88,7 +88,7 @@ impl Default for RecordOptions {
         Self {
             trace: TraceLevel::Off,
             trace_entries_max: 0,
-            silences: false,
+            outages: false,
             after_steps: None,
             skip_idle: None,
             history: false,
@@ -111,7 +111,7 @@ pub struct Run {
     /// In the order of the scenario.
     pub steps: Vec<StepResult>,
     /// Service outages, if they were recorded.
-    pub silences: Vec<ServiceOutage>,
+    pub outages: Vec<ServiceOutage>,
     /// The wait times in each kind of queue.
     pub waits: Vec<TimeSeries>,
     /// What the capacity model measured, by subject.
@@ -271,7 +271,7 @@ impl PreparedRun {
         let figures = Rc::new(RefCell::new(measured));
         let commits = Rc::new(Cell::new(0));
         observe(&cluster, &monitor, &figures, &commits);
-        let outage_tracker = record.silences.then(|| {
+        let outage_tracker = record.outages.then(|| {
             let outage_tracker = Rc::new(RefCell::new(OutageTracker::begin(&state)));
             let observer = outage_tracker.clone();
             cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));

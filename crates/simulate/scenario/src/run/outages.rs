@@ -12,7 +12,7 @@ pub struct ServiceOutage {
     pub namespace: String,
     pub service: String,
     /// The longest outage. An ongoing outage counts until the end of the run.
-    pub lasted: Duration,
+    pub duration: Duration,
 }
 
 /// Tracks the ready pods of all Services.
@@ -106,11 +106,11 @@ impl OutageTracker {
     pub fn finish(self, end: Duration) -> Vec<ServiceOutage> {
         let outages = self.services.into_iter().filter_map(|mut service| {
             service.end_outage(end);
-            let Service { namespace, name, longest: lasted, .. } = service;
-            (!lasted.is_zero()).then(|| ServiceOutage {
+            let Service { namespace, name, longest: duration, .. } = service;
+            (!duration.is_zero()).then(|| ServiceOutage {
                 namespace: namespace.to_string(),
                 service: name.to_string(),
-                lasted,
+                duration,
             })
         });
         outages.collect()

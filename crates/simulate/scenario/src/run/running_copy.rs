@@ -58,7 +58,7 @@ impl RunningCopy {
                 running.followed_by(scenario, after_steps)
             } else {
                 self.kubelets.clear();
-                let record = RecordOptions { silences: true, after_steps, ..RecordOptions::default() };
+                let record = RecordOptions { outages: true, after_steps, ..RecordOptions::default() };
                 PreparedRun::set(&file, &scenario, Some(&self.state), &self.settings, self.seed, &record)?
             };
         if let Some(reason) = prepared.play() {

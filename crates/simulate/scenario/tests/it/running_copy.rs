@@ -45,7 +45,7 @@ fn each_scenario_has_its_own_times_and_outages() {
     let began = copy.state().now();
     let runs = [scale(&mut copy, &[0, 1]), scale(&mut copy, &[2])];
     let outages = |run: &Run| {
-        run.silences.iter().map(|of| (of.service.clone(), of.lasted.as_secs() / 10)).collect::<Vec<_>>()
+        run.outages.iter().map(|of| (of.service.clone(), of.duration.as_secs() / 10)).collect::<Vec<_>>()
     };
     assert_eq!(outages(&runs[0]), [("web".to_owned(), 3)]);
     assert_eq!(outages(&runs[1]), []);

@@ -360,8 +360,8 @@ fn read_manifests(paths: &[PathBuf]) -> Result<Objects, PlanError> {
         return Ok(Objects::default());
     }
     let mut given = source::read_objects(paths, None)?;
-    match given.troubles.len().checked_sub(1) {
+    match given.problems.len().checked_sub(1) {
         None => Ok(given),
-        Some(more) => Err(PlanError::Manifests { first: Box::new(given.troubles.swap_remove(0)), more }),
+        Some(more) => Err(PlanError::Manifests { first: Box::new(given.problems.swap_remove(0)), more }),
     }
 }

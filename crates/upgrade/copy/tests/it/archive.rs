@@ -93,7 +93,7 @@ fn a_copy_round_trips_with_its_record() {
     assert_eq!(loaded.view.kubernetes_version(), Some("v1.36.3"));
     // A resource that was listed is known to be empty; one that could not be read is not.
     assert!(loaded.view.readable("pods").is_ok() && loaded.view.readable("nodes").is_err());
-    assert_eq!((loaded.troubles.len(), loaded.notes.len()), (0, 0), "{:?}", loaded.notes);
+    assert_eq!((loaded.problems.len(), loaded.notes.len()), (0, 0), "{:?}", loaded.notes);
     let left: Vec<_> = std::fs::read_dir(path.parent().expect("a folder")).expect("it").collect();
     assert_eq!(left.len(), 1, "nothing is left beside it");
 }
@@ -190,16 +190,16 @@ fn newer_formats_and_truncated_copies_are_reported() {
     let later = Record { format: source::RECORD_FORMAT + 1, ..record() };
     write(&path, cluster().snapshot().iter(), &later).expect("it is written");
     let loaded = read(&path);
-    assert!(loaded.troubles[0].message.contains("upgrade Seaworthy"), "{:?}", loaded.troubles);
+    assert!(loaded.problems[0].message.contains("upgrade Seaworthy"), "{:?}", loaded.problems);
 
     write(&path, cluster().snapshot().iter(), &record()).expect("it is written");
     let whole = std::fs::read(&path).expect("bytes");
     std::fs::write(&path, &whole[..whole.len() * 2 / 3]).expect("cut off");
     let loaded = read(&path);
     assert!(
-        loaded.troubles.iter().any(|problem| problem.message.contains("truncated")),
+        loaded.problems.iter().any(|problem| problem.message.contains("truncated")),
         "{:?}",
-        loaded.troubles
+        loaded.problems
     );
 }
 

@@ -250,7 +250,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
 
         let mut outages = observed.services;
         outages.retain(|outage| !self.known_outages.contains(&findings::service(outage)));
-        let longest = outages.iter().map(|outage| outage.lasted).max();
+        let longest = outages.iter().map(|outage| outage.duration).max();
         self.outages.extend(outages);
 
         // A problem from before the upgrade may have outlasted its grace period since.

@@ -65,7 +65,7 @@ impl Runner<'_> {
             let pods = before.pods_matching(&outage.namespace, &selector);
             let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
 
-            let mut duration = DurationRange::exactly(outage.lasted.max(Duration::from_secs(1)))
+            let mut duration = DurationRange::exactly(outage.duration.max(Duration::from_secs(1)))
                 + extra.fold(DurationRange::default(), DurationRange::later);
             let mut now =
                 after.pods_matching(&outage.namespace, &selector).filter(|pod| pod.is_ready()).peekable();

@@ -165,8 +165,8 @@ impl<'a> MinorUpgrade<'a> {
             }
             _ => self.judge_control_plane(done, baseline),
         };
-        let outages = baseline.new_outages(&run.silences);
-        let longest = outages.iter().map(|outage| outage.lasted).max();
+        let outages = baseline.new_outages(&run.outages);
+        let longest = outages.iter().map(|outage| outage.duration).max();
         self.forecasts.push(self.runner.estimate(done, &outages));
         match longest {
             Some(longest) => format!("{seen}; {}", format::outage(longest)),

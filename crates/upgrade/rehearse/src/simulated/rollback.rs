@@ -124,7 +124,7 @@ impl Runner<'_> {
         let length = self.plan.drain_timeout * nodes + 2 * self.settle + self.plan.soak;
         let mut simulation = self.start(before);
         let run = simulation.run(&steps.collect(), &faults, length)?;
-        Ok((simulation.copy(), run.silences))
+        Ok((simulation.copy(), run.outages))
     }
 }
 

@@ -142,7 +142,7 @@ impl Simulation<'_> {
             .map(|pod| value!({"delete": {"kind": "Pod", "namespace": pod.namespace.as_str(), "name": pod.name.as_str()}}))
             .collect();
         if !deletes.is_empty() {
-            run.silences.extend(self.run(&deletes, &value!([]), length)?.silences);
+            run.outages.extend(self.run(&deletes, &value!([]), length)?.outages);
         }
         Ok(run)
     }

@@ -374,11 +374,11 @@ fn report_restore(
     outages: &[ServiceOutage],
 ) {
     let outages = control.baseline.new_outages(outages);
-    let longest = outages.iter().max_by_key(|outage| outage.lasted).map(|outage| {
+    let longest = outages.iter().max_by_key(|outage| outage.duration).map(|outage| {
         format!(
             "{} had no ready endpoints for {}",
             findings::service(outage),
-            duration::rounded_up(outage.lasted)
+            duration::rounded_up(outage.duration)
         )
     });
     back.prose.push(format!(

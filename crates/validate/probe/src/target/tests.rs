@@ -117,6 +117,6 @@ fn the_environment_fills_only_what_the_connection_string_omits() {
 fn two_probes_of_one_server_have_different_names() {
     let mut targets =
         ["redis://a", "redis://b", "redis://a?replicas=1"].map(|text| Target::parse(text).unwrap());
-    Target::number_namesakes(&mut targets);
+    Target::number_duplicates(&mut targets);
     assert_eq!(targets.map(|target| target.to_string()), ["redis://a", "redis://b", "redis://a (2)"]);
 }
