@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// Ends a command that hangs. It is generous, because the tests run an unoptimized binary, several at a time.
+/// Ends a command that hangs. It is generous, because the tests run a mostly unoptimized binary, several at a time.
 const TIMEOUT_SECONDS: u64 = 600;
 
 /// A program with a temporary working directory, which is kept between runs.
