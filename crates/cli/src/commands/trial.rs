@@ -155,8 +155,11 @@ pub(crate) fn run(
 
     if args.shared.lacks_source() {
         refuse_cluster_flags(matches)?;
-        let demo =
-            pipeline::demo::run("trial", *seed, without, &options.waivers.read_without_rules()?, console)?;
+
+        // On a slow machine, a line of progress would come before the notice that no cluster was read.
+        let console = console.without_progress();
+        let waivers = options.waivers.read_without_rules()?;
+        let demo = pipeline::demo::run("trial", *seed, without, &waivers, &console)?;
         return Ok(CommandOutput::Demo { demo: Box::new(demo), preface: NO_CLUSTER });
     }
     if !without.is_empty() {
