@@ -10,7 +10,7 @@ pub(crate) use summary::Summary;
 pub(crate) use tools::cache_directory;
 
 use crate::steps::{self, Steps, cargo};
-use crate::{Failure, guests, tidy};
+use crate::{Failure, guests, tidy, tier};
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
@@ -74,8 +74,8 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
         steps.step("system packages", tools::install_servers)?;
     }
     if let Selection::Nextest(arguments) = selection {
-        return steps
-            .step("selected tests", || Nextest::find_or_install()?.run("default", arguments, summary));
+        steps.step("selected tests", || Nextest::find_or_install()?.run("default", arguments, summary))?;
+        return tier::check_some_passed(summary);
     }
     steps.step("toolchain", tools::install_components)?;
 

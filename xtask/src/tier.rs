@@ -37,7 +37,7 @@ pub(crate) fn run_on_clusters(
 }
 
 /// To nextest, a test that skips itself has passed.
-fn check_some_passed(summary: &Summary) -> Result<(), Failure> {
+pub(crate) fn check_some_passed(summary: &Summary) -> Result<(), Failure> {
     if summary.passed() == 0 {
         return Err(Failure::new("all tests were skipped", "provide what the reasons above ask for"));
     }
