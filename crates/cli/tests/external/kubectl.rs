@@ -1,7 +1,7 @@
 //! The real kubectl against `seaworthy up`: whole sessions, each output that of a real cluster.
 //!
 //! A session is a file: lines `$ COMMAND` (`> ` goes on with the command), then what it answered. They were recorded on
-//! Kubernetes 1.36.3, and are again by `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo test -p seaworthy --test external kubectl::`
+//! Kubernetes 1.36.3. To record them again, run `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo xtask test --test external kubectl::`
 //! with the kubeconfig of a fresh control plane without nodes (`cargo xtask reference`).
 //!
 //! The sessions run with the newest kubectl that [`kubectls`] finds. `any-version.txt` runs with all of them.

@@ -1,6 +1,6 @@
 //! Random requests must not cause a panic, a hang or a response outside the protocol.
 //!
-//! For a long run: `PROPTEST_CASES=1000000 cargo test --release -p seaworthy-apiserver --test it fuzz`.
+//! For a long run: `PROPTEST_CASES=1000000 cargo test --release -p seaworthy-apiserver --test it fuzz -- --include-ignored`.
 
 use apiserver::{BODY_BYTES_MAX, MemoryDriver, Response, Server, ServerOptions, parse_request};
 use object::{FieldSelector, Selector, Time, Value, value};
