@@ -48,6 +48,7 @@ const RULES: &[Rule] = &[
     ("registry-hosts", text::registry_hosts),
     ("determinism", code::determinism),
     ("assertions", code::tests_assert),
+    ("debug-assertions", code::assertions_are_enabled),
     ("external-tests", code::external_tests_are_ignored),
     ("architecture", docs::architecture),
     ("links", docs::links),

@@ -58,7 +58,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
                 }
             }
         }
-        debug_assert!(rows.fields.values().all(|field| field.releases().and(all) == Some(field.releases())));
+        assert!(rows.fields.values().all(|field| field.releases().and(all) == Some(field.releases())));
     }
     let title = "The types of the Kubernetes API.";
     Ok(table::with_head(

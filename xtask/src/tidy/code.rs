@@ -102,6 +102,19 @@ fn tests_without_assertion(files: &[(&str, &str)]) -> Vec<Finding> {
         .collect()
 }
 
+/// Checks that nothing relies on debug assertions, which every profile turns off.
+pub(super) fn assertions_are_enabled(repo: &Repo) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    for (path, file) in repo.rust() {
+        for (at, _) in file.code().match_indices("debug_assert") {
+            let place = format!("{path}:{}", line_of(file.code(), at));
+            findings.push(Finding::error(place, "no profile enables debug assertions: use `assert!`"));
+        }
+    }
+    findings
+}
+
 /// Checks that `cargo test` runs none of the tests that install tools and start servers.
 pub(super) fn external_tests_are_ignored(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -201,5 +214,13 @@ mod tests {
         assert_eq!(count(external_tests_are_ignored, external, plain), 1);
         assert_eq!(count(external_tests_are_ignored, external, ignored), 0);
         assert_eq!(count(external_tests_are_ignored, "crates/cli/tests/it/a.rs", plain), 0);
+    }
+
+    #[test]
+    fn disabled_assertions_are_rejected() {
+        let path = "crates/cli/src/a.rs";
+
+        assert_eq!(count(assertions_are_enabled, path, "fn a() { debug_assert_eq!(1, 1); }"), 1);
+        assert_eq!(count(assertions_are_enabled, path, "fn a() { assert!(true); } // debug_assert!"), 0);
     }
 }

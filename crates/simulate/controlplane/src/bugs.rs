@@ -57,6 +57,6 @@ pub struct Mutants {
 
 /// Returns whether a bug is enabled in this run.
 pub(crate) fn has(ctx: &Ctx, name: &str) -> bool {
-    debug_assert!(BUGS.iter().any(|bug| bug.0 == name), "there is no bug {name}");
+    assert!(BUGS.iter().any(|bug| bug.0 == name), "there is no bug {name}");
     ctx.world::<World>().bugs.borrow().contains(name)
 }

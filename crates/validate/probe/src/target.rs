@@ -255,7 +255,7 @@ impl Target {
 
     /// Returns the value of an option, by its main name.
     pub(crate) fn option(&self, name: &str) -> Option<&str> {
-        debug_assert!(
+        assert!(
             name == "hostaddr" || self.protocol.all_options().any(|option| option.name == name),
             "{name}"
         );

@@ -322,7 +322,7 @@ impl Tracked {
             _ if is_open => Outcome::Undecided,
             _ => Outcome::Held,
         };
-        debug_assert!(self.violations.iter().all(|violation| violation.at <= at), "from the future");
+        assert!(self.violations.iter().all(|violation| violation.at <= at), "from the future");
         let mut violations = self.violations.into_iter();
         Verdict {
             property: self.property.name().to_owned(),

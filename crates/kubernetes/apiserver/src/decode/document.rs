@@ -203,7 +203,7 @@ impl Parser<'_> {
             if found != wanted {
                 let wanted = char::from(wanted);
                 let before = &word[..at];
-                debug_assert!(!before.is_empty(), "the first letter decided for the word");
+                assert!(!before.is_empty(), "the first letter decided for the word");
                 return Err(unexpected(found, &format!("in literal {word} (expecting '{wanted}')")));
             }
             self.at += 1;

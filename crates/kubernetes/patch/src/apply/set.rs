@@ -69,7 +69,7 @@ impl FieldSet {
                 tree.set(&steps, Value::map());
             }
             for end in 1..steps.len() {
-                debug_assert!(!tree.at(&steps[..end]).is_empty(), "a path leads through another");
+                assert!(!tree.at(&steps[..end]).is_empty(), "a path leads through another");
             }
         }
         Self(tree)

@@ -132,7 +132,7 @@ impl LeaderElector {
         }
         lease.set(&["spec", "leaseDurationSeconds"], LEASE_DURATION.as_secs());
         lease.set(&["spec", "renewTime"], now.rfc3339_micros());
-        debug_assert!(!lease.name().is_empty(), "a lease has a name");
+        assert!(!lease.name().is_empty(), "a lease has a name");
     }
 
     fn observe(&mut self, lease: Value) {

@@ -10,9 +10,9 @@ use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
 use async_trait::async_trait;
-use hickory_resolver::proto::op::{Message, Query, ResponseCode};
-use hickory_resolver::proto::rr::rdata::{CNAME, NS, PTR};
-use hickory_resolver::proto::rr::{Name, RData, RecordType};
+use hickory_proto::op::{Message, Query, ResponseCode};
+use hickory_proto::rr::rdata::{CNAME, NS, PTR};
+use hickory_proto::rr::{Name, RData, RecordType};
 use report::{Code, Outcome};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -48,7 +48,7 @@ struct DnsSession {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DnsError {
     #[error("cannot use /etc/resolv.conf: {0}")]
-    Configuration(hickory_resolver::net::NetError),
+    Configuration(hickory_proto::ProtoError),
     #[error("{}", document::unknown("record type", .kind, TYPES))]
     UnknownType { kind: String },
     #[error("{name:?} is not a valid DNS name; expected dns:NAME or dns://SERVER/NAME")]
@@ -84,9 +84,7 @@ fn read_resolv_conf() -> resolv_conf::Config {
 fn search_domains(settings: &resolv_conf::Config) -> Result<Vec<Name>, DnsError> {
     // Hickory ignores this invalid domain too.
     let domains = settings.get_last_search_or_domain().filter(|domain| *domain != "--");
-    domains
-        .map(|domain| Name::from_str_relaxed(domain).map_err(|error| DnsError::Configuration(error.into())))
-        .collect()
+    domains.map(|domain| Name::from_str_relaxed(domain).map_err(DnsError::Configuration)).collect()
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
