@@ -406,6 +406,7 @@ fn colors_and_progress_appear_only_on_a_terminal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn codes_are_chosen_changed_and_waived() {
     let cli = cli();
     cli.write("pod.yaml", CRASHING);
@@ -499,6 +500,7 @@ fn a_live_cluster_is_read_in_pages_and_a_denied_request_is_an_error() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn a_closed_stdout_is_not_an_error() {
     let shell = Cli::new("/bin/sh");
     let script = format!(

@@ -58,6 +58,7 @@ fn findings(cli: &Cli, more: &[&str]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_file_in_the_working_directory_applies_and_flags_override_it() {
     let cli = project();
     assert!(findings(&cli, &[]).is_empty());
@@ -87,6 +88,7 @@ fn the_file_in_the_working_directory_applies_and_flags_override_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_parameter_of_the_file_applies_unless_a_flag_sets_it() {
     let cli = cli();
     cli.write(

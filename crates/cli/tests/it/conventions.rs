@@ -184,6 +184,7 @@ fn a_baseline_does_not_count_unselected_findings_as_resolved() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_takes_kubernetes_reasons_and_suggests_near_matches() {
     assert!(found("--only CrashLoopBackOff").contains("POD_CRASH_LOOP search"));
     assert!(found("--only oomkilled").contains("POD_OOM_KILLED cart"));

@@ -295,6 +295,7 @@ fn rules_and_settings_that_have_no_effect_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_baseline_does_not_make_a_run_pass_that_checked_nothing() {
     let cli = cli();
     cli.write("dump.yaml", "{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}");

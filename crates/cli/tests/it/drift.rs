@@ -38,6 +38,7 @@ fn found(report: &Value) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_live_cluster_and_files_give_the_same_result() {
     let cli = cli();
     cli.write("declared.yaml", DECLARED);

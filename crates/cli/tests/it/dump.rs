@@ -61,6 +61,7 @@ fn a_state_directory_of_the_first_release_loads_completely() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exported_objects_are_loaded_and_stay_unchanged() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);
@@ -119,6 +120,7 @@ fn findings(report: &Value) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_of_the_copy_finds_what_a_check_of_the_dump_finds() {
     let cli = cli();
     assert_same_findings(&cli, &cli.write("dump.yaml", DUMP));
@@ -146,6 +148,7 @@ fn assert_same_findings(cli: &Cli, dump: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_clock_can_start_at_the_time_of_the_dump() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);

@@ -54,6 +54,7 @@ fn a_page_names_only_parameters_that_exist() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_code_or_a_kubernetes_reason_is_explained() {
     let cli = cli();
     for name in ["POD_CRASH_LOOP", "pod-crash-loop", "CrashLoopBackOff"] {

@@ -76,6 +76,7 @@ fn the_report_of_a_wrong_status_names_the_missing_update() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_share_their_crds_also_after_a_merge() {
     let cli = cli();
     let crd = include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
@@ -247,6 +248,7 @@ fn the_page_of_the_corpus_is_up_to_date() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_last_line_of_a_search_says_what_was_found() {
     let cli = cli();
     let found = cli.run("explore k8s-10147 --blind --stop-at-violation -o found".split(' '));

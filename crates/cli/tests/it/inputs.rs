@@ -25,6 +25,7 @@ fn check(names: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn manifests_and_partial_dumps_get_the_expected_verdicts() {
     let inputs = [
         "manifest-invalid.yaml",

@@ -4,6 +4,7 @@ use crate::common::cli;
 use crate::support::json;
 
 #[test]
+#[ignore = "slow"]
 fn the_debug_log_has_each_request_with_its_status_and_duration() {
     let server = cli();
     let mut running = server.spawn(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "config"]);

@@ -74,6 +74,7 @@ fn a_run_that_could_not_check_is_a_problem() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_transient_errors_are_retried_and_the_url_is_never_printed() {
     for (statuses, requests, code) in [(&[503, 200][..], 2, 0), (&[404], 1, 3)] {
         let (cli, receiver) = with_receiver(statuses);

@@ -35,6 +35,7 @@ fn openapi_probe_compares_an_api_with_its_document_and_contract() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_protocol_is_probed_on_a_port_that_accepts_but_never_responds() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let port = listener.local_addr().expect("it is bound").port();

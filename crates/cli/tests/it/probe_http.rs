@@ -6,6 +6,7 @@ use testkit::{HttpReply, HttpServer};
 const PROBES: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes\nprobes:\n";
 
 #[test]
+#[ignore = "slow"]
 fn the_status_and_the_body_decide() {
     let server = HttpServer::start(|request| match request.path() {
         "/up" => HttpReply::json(

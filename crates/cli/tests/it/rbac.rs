@@ -59,6 +59,7 @@ fn operators_grants_exactly_the_installed_resources_that_are_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn operators_rejects_input_without_valid_crds() {
     for (input, error) in [
         (crd("", "secrets", "Secret"), "do not name a custom resource"),

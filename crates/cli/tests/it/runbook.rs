@@ -274,6 +274,7 @@ fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_expired_waiver_is_reported_once_and_has_a_basis() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);

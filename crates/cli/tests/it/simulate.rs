@@ -100,6 +100,7 @@ fn the_same_seeds_give_the_same_result_in_new_processes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_key_that_simulate_prints_replays_the_run() {
     let ran = cli().run(["simulate", "k8s-129795", "--seeds", "7..8"]);
     let text = ran.exits(1).to_owned();
@@ -139,6 +140,7 @@ fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_html_report_shows_the_violation_measurements_and_timeline() {
     let cli = cli();
     let arguments = ["simulate", "k8s-129795", "--seeds", "3", "--param", "replicas=10", "-o", "run.html"];

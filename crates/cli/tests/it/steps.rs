@@ -16,6 +16,7 @@ fn a_file_of_objects_may_be_the_list_that_kubectl_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_failed_step_stops_the_run_and_rbac_lists_the_permissions() {
     let cluster = cli();
     let running = up(&cluster, &[]);

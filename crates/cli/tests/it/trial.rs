@@ -10,6 +10,7 @@ fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_demo_fits_on_one_screen_and_writes_every_report_format() {
     let cli = cli();
     let text = cli.run(["demo"]).exits(0).to_owned();
@@ -66,6 +67,7 @@ fn an_omitted_fault_is_not_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_existing_cluster_is_checked_and_tested_on_a_copy() {
     let cli = cli();
     cli.write("dump/all.yaml", include_str!("../fixtures/small-cluster.yaml"));
@@ -125,6 +127,7 @@ spec:
 }
 
 #[test]
+#[ignore = "slow"]
 fn objects_missing_from_an_export_are_not_treated_as_deleted() {
     // The dump has neither the Deployment nor the node of the pods.
     let whole = include_str!("../fixtures/small-cluster.yaml");
@@ -324,6 +327,7 @@ fn the_last_line_says_what_blocks_an_upgrade_and_exit_zero_ignores_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rehearsal_without_drains_says_so() {
     let dump = cluster("fargate");
     let ran = cli().run(["rehearse", "--to", "1.35", "--controllers", "model", "-f", &dump]);

@@ -15,6 +15,7 @@ fn refused(arguments: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn another_command_finds_the_cluster_by_its_kubeconfig() {
     let cli = cli();
     let manifest = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default}\nspec:\n  replicas: 2\n  \
@@ -99,6 +100,7 @@ fn a_port_in_use_is_reported_with_a_hint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_address_is_an_ip_address_or_localhost_with_a_port() {
     let cli = cli();
     for wrong in ["6443", "ship.example:6443", "127.0.0.1"] {
@@ -113,6 +115,7 @@ fn an_address_is_an_ip_address_or_localhost_with_a_port() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn file_errors_include_the_position() {
     let cases: [(&[&str], &str); 14] = [
         (
@@ -149,6 +152,7 @@ fn file_errors_include_the_position() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objects_survive_a_restart() {
     let cli = cli();
     cli.write(

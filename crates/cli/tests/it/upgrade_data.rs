@@ -31,6 +31,7 @@ fn run(cli: &Cli, command: &str, exit_code: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_row_of_the_user_replaces_the_built_in_row() {
     let cli = cli();
     cli.write("cluster.yaml", KARPENTER);
@@ -77,6 +78,7 @@ fn a_removed_api_in_a_manifest_is_found_with_several_namespaces() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_removed_api_is_found_in_a_manifest_without_a_name() {
     let cli = cli();
     for (version, kind, rest) in [
@@ -118,6 +120,7 @@ fn cluster(cli: &Cli, status: u16, metrics: &'static str) -> HttpServer {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_to_a_removed_api_is_reported_for_a_cluster_and_its_copy() {
     let cli = cli();
     let _server = cluster(

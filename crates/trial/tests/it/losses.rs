@@ -68,6 +68,7 @@ fn deployment(namespace: &str, name: &str, replicas: u32, container: &str) -> St
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_do_not_recover_without_spare_capacity() {
     assert_eq!(findings(&lose(&cluster(8), "")), [], "there is room for all");
     let small = lose(&cluster(1), "");

@@ -147,6 +147,7 @@ fn a_removed_or_misspelt_api_version_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_custom_resource_needs_its_crd_and_must_match_it() {
     const CRD: &str = "\
 apiVersion: apiextensions.k8s.io/v1

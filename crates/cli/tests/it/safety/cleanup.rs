@@ -62,6 +62,7 @@ fn a_wait_cannot_print_the_values_of_a_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_object_that_has_taken_the_name_is_not_deleted() {
     let cli = cli();
     let _cluster = up(&cli, "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}", &[]);

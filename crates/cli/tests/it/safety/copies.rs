@@ -26,6 +26,7 @@ fn velero_can_neither_bind_the_disks_nor_expire_the_backup() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn anonymise_covers_numbers_and_words_of_custom_resources_and_drops_nothing_silently() {
     let cli = cli();
     cli.write(

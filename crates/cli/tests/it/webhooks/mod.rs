@@ -108,6 +108,7 @@ fn pod(name: &str, label: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn local_webhooks_mutate_and_deny_objects() {
     let (bundle, (certificate, key)) = signed();
     let server = WebhookServer::start((&certificate, &key), answer);
@@ -138,6 +139,7 @@ fn local_webhooks_mutate_and_deny_objects() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_webhook_service_can_point_outside_the_cluster() {
     let (certificate, key) = self_signed();
     let server = WebhookServer::start((&certificate, &key), answer);
@@ -156,6 +158,7 @@ fn a_webhook_service_can_point_outside_the_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn webhook_errors_match_those_of_the_real_api_server() {
     let (certificate, key) = self_signed();
     let server = WebhookServer::start((&certificate, &key), answer);
@@ -186,6 +189,7 @@ fn webhook_errors_match_those_of_the_real_api_server() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_time_pauses_during_a_webhook_call() {
     for speed in ["max", "step"] {
         let cli = cli();

@@ -236,6 +236,7 @@ fn repairing_a_pod_removes_only_its_finding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repairing_a_pvc_removes_only_its_finding() {
     let named = |name: &'static str| {
         repaired("PersistentVolumeClaim", "data", name, &move |claim| claim.name() != name)

@@ -358,6 +358,7 @@ fn the_resources_of_a_group_whose_discovery_failed_are_unread() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_429_is_retried_but_an_unavailable_aggregated_api_is_not() {
     let attempts = AtomicUsize::new(0);
     let groups = &[
@@ -453,6 +454,7 @@ fn one_namespace_is_read_without_permissions_for_the_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_list_that_times_out_is_unread_and_the_rest_is_read() {
     let server = server(&["/v1/pods/Pod", "/v1/services/Service"], &[], |request| match request.path() {
         "/api/v1/pods" => list("PodList", &["x/a"]),

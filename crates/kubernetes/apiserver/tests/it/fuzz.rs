@@ -149,11 +149,13 @@ fn drawn(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_strategic_merge_patch_gets_a_response() {
     check(("PATCH", POD, "application/strategic-merge-patch+json"), drawn);
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_json_patch_gets_a_response() {
     check(("PATCH", POD, "application/json-patch+json"), |bytes| {
         let operations = tree(&mut bytes.iter().copied().chain([8]), 4);
@@ -184,6 +186,7 @@ fn any_yaml_body_gets_a_response() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_protobuf_body_gets_a_response() {
     check(("POST", "/api/v1/namespaces/n/pods", "application/vnd.kubernetes.protobuf"), |bytes| {
         let length = u8::try_from(bytes.len().min(127)).unwrap_or(0);

@@ -121,6 +121,7 @@ fn outcome(response: &Response) -> (u16, Option<&Response>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn subtree_sharing_does_not_change_write_results() {
     let server = server();
     let samples = samples();

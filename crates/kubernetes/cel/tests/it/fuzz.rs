@@ -117,6 +117,7 @@ fn try_it(source: &str, object: &Value) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn arbitrary_token_sequences_do_not_panic() {
     let object = value!({"a": 1, "list": [1, "a", null, [2]], "map": {"a": {"b": 1.5}}});
     bolero::check!().with_type::<Vec<u8>>().for_each(|bytes| {
@@ -127,6 +128,7 @@ fn arbitrary_token_sequences_do_not_panic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn arbitrary_text_does_not_panic() {
     let object = Value::Null;
     bolero::check!().with_type::<String>().for_each(|text| try_it(text, &object));

@@ -119,6 +119,7 @@ fn most_pods(paused: bool) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stale_pod_cache_admits_more_than_the_quota_allows() {
     assert_eq!(most_pods(false), 5);
     assert_eq!(

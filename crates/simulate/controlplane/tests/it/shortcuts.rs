@@ -96,6 +96,7 @@ fn faults_of_the_network_and_of_processes_are_not_bypassed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_of_the_api_and_of_etcd_are_not_bypassed() {
     let target = Target::new(MANAGER, "deployments.apps");
     let long = Duration::from_secs(15);

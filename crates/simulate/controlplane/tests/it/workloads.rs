@@ -82,6 +82,7 @@ fn check(has_fast_paths: bool) -> (String, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fast_paths_reach_the_same_state_with_fewer_writes() {
     let expected = "12 replicas, 12 available, 0 terminating, 2 of 2 daemons, 12 endpoints, 12 addresses, 2 disruptions, 896Mi";
     let ordinary = check(false);

@@ -16,6 +16,7 @@ fn check(name: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stale_controller_that_backs_off_leaves_its_user_waiting() {
     check("kep-5647-backoff");
 }

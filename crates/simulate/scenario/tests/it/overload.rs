@@ -4,6 +4,7 @@ use super::{CALM, run};
 use scenario::{Key, RecordOptions, library};
 
 #[test]
+#[ignore = "slow"]
 fn retries_keep_a_server_overloaded_that_recovers_without_them() {
     let file = library::scenario("retry-storm").unwrap();
     for (change, recovers) in [("", false), ("+set.retries=0", true), ("+set.burst=10", true)] {

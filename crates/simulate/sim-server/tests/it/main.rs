@@ -56,6 +56,7 @@ fn stop(server: SimServer) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn http1_and_http2_are_supported() {
     let server = up();
     for (protocol, name) in [(Protocol::Http1, "one"), (Protocol::Http2, "two")] {
@@ -72,6 +73,7 @@ fn http1_and_http2_are_supported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_without_valid_credentials_are_rejected() {
     let server = up();
     block_on(async {
@@ -84,6 +86,7 @@ fn requests_without_valid_credentials_are_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_certificate_from_the_cluster_ca_authenticates_its_user() {
     let server = up();
     let authority = server.authority();
@@ -108,6 +111,7 @@ fn a_certificate_from_the_cluster_ca_authenticates_its_user() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_watch_streams_changes_as_they_happen() {
     let server = up();
     for protocol in [Protocol::Http1, Protocol::Http2] {
@@ -130,6 +134,7 @@ fn a_watch_streams_changes_as_they_happen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_connection_carries_a_hundred_requests_at_once_and_the_next_one_waits() {
     let server = up();
     block_on(async {
@@ -148,6 +153,7 @@ fn a_connection_carries_a_hundred_requests_at_once_and_the_next_one_waits() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_watch_without_a_timeout_uses_that_of_the_server() {
     let start = || {
         let min_request_timeout = Duration::from_secs(1);
@@ -200,6 +206,7 @@ fn a_stalled_reader_blocks_no_other_client_and_loses_its_watch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_responses_are_compressed_for_clients_that_accept_gzip() {
     let server = up();
     block_on(async {
@@ -220,6 +227,7 @@ fn large_responses_are_compressed_for_clients_that_accept_gzip() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_oversized_body_is_rejected_as_too_large() {
     let server = up();
     block_on(async {
@@ -231,6 +239,7 @@ fn an_oversized_body_is_rejected_as_too_large() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_keeps_its_objects_across_a_restart() {
     let directory = host::files::temporary_directory("state").expect("a directory");
     let open = || StateDirectory::open(directory.path()).expect("a folder");

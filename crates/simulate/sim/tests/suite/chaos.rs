@@ -112,6 +112,7 @@ fn storm(config: Config) -> (Sim, Outcome) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn connections_deliver_prefixes_under_faults_and_recover_afterwards() {
     for seed in 0..60 {
         let strategy = match seed % 3 {

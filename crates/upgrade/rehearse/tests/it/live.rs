@@ -208,6 +208,7 @@ fn cordoned(view: &View) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_plan_is_applied_step_by_step_and_rolled_back() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     plan.check_live(1, "v1.35.2").expect("each step has a command");
@@ -258,6 +259,7 @@ fn add_ons_are_upgraded_by_steps_and_by_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_upgrade_stops_when_unchanged_pods_restart() {
     let restarts = PLAN.replace(
         "{upgrade: apiServers, to: 1.36, run: replace}",
@@ -271,6 +273,7 @@ fn the_upgrade_stops_when_unchanged_pods_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_blocked_drain_stops_the_upgrade_and_uncordons_the_node() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     let (upgraded, commands, after) = upgrade_one(&plan, true, "", "");

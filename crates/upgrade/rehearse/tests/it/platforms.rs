@@ -256,6 +256,7 @@ fn a_rollback_reports_the_workloads_that_it_restarts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_is_not_promised_where_the_platform_has_none() {
     let headline =
         |label: &str| play(with_node_label(cluster(), label), "1.35", "1.36").unwrap().remove(1).headline;

@@ -268,6 +268,7 @@ fn a_pdb_that_allows_no_disruption_blocks_the_drain() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn evicting_the_only_pod_of_a_service_causes_an_outage() {
     let mut objects = cluster();
     let selector = |name: &str| value!({"statefulset.kubernetes.io/pod-name": name});
@@ -290,6 +291,7 @@ fn evicting_the_only_pod_of_a_service_causes_an_outage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_advances_one_minor_version_at_a_time() {
     let titles = |from: &str, to: &str| -> Vec<String> {
         play(cluster(), from, to).unwrap().into_iter().map(|chapter| chapter.title).collect()

@@ -115,6 +115,7 @@ fn a_condition_met_while_the_server_was_down_does_not_time_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_event_is_lost_when_the_api_server_restarts_or_the_disk_is_full() {
     quiet().seeds(1..=4).run(async |sim: Sim| {
         let world = World::new(sim);

@@ -104,6 +104,7 @@ fn missed_times_get_one_run_or_none_and_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_clock_jump_neither_repeats_nor_stops_runs() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);

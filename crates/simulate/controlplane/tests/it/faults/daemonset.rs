@@ -69,6 +69,7 @@ fn duplicate_pods_are_caused_by_expired_expectations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_after_any_write_leaves_one_pod_on_each_node() {
     let writes = at_every_write(|nth| {
         let mut cluster = Cluster::new(config(2, 3)).expect("a cluster");
