@@ -47,12 +47,15 @@ impl Nextest {
             .and_then(|()| std::fs::write(&skips, ""))
             .map_err(io_failure)?;
 
+        // `cargo test` replaces the running xtask, whose path Linux then reports as "xtask (deleted)".
+        let xtask = std::env::current_exe().map_err(io_failure)?.with_file_name("xtask");
+
         // The same packages as `cargo test` selects, so that nothing is compiled again with other features.
         let mut command = steps::in_workspace(&self.program);
         command.args(["nextest", "run", "--workspace", "--locked", "--profile", profile]).args(arguments);
         command.envs(self.environment.iter().cloned());
         command.env("SEAWORTHY_TEST_SKIPS", &skips);
-        command.env("SEAWORTHY_TEST_XTASK", std::env::current_exe().map_err(io_failure)?);
+        command.env("SEAWORTHY_TEST_XTASK", xtask);
         if profile == "default" && std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
             // Many of these tests wait for a server.
             let cores = std::thread::available_parallelism().map_or(1, usize::from);
