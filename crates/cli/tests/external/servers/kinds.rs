@@ -124,14 +124,15 @@ pub fn mariadb(directory: &Path, settings: &[&str]) -> Result<Server, Unavailabl
     let first = directory.join("first.sql");
     std::fs::write(&first, format!("alter user root@localhost identified by '{PASSWORD}';"))
         .expect("written");
-    run(Command::new(install).args([
-        "--no-defaults",
-        "--auth-root-authentication-method=normal",
-        "--user=root",
-        &place,
-    ]));
+
+    // MariaDB runs as root only if it is told to, and no other user can give the data directory to root.
+    let user = is_root().then_some("--user=root");
+    run(Command::new(install)
+        .args(["--no-defaults", "--auth-root-authentication-method=normal", &place])
+        .args(user));
+
     let mut command = Command::new(server);
-    command.args(["--no-defaults", "--user=root", "--bind-address=127.0.0.1", &place]);
+    command.args(["--no-defaults", "--bind-address=127.0.0.1", &place]).args(user);
     command.arg(format!("--socket={}", text(&directory.join("s")))).arg(format!("--port={port}"));
     command.arg(format!("--init-file={}", text(&first))).args(settings);
     Ok(Server::start(&mut command, directory, port))
