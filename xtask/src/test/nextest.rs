@@ -64,7 +64,12 @@ impl Nextest {
         let outcome = steps::run(&mut command, "`cargo xtask test NAME` runs one test");
 
         let read = |path| std::fs::read_to_string(path).map_err(io_failure);
-        summary.add_nextest(&read(&junit)?, &read(&skips)?);
+        let results = read(&junit)?;
+        summary.add_nextest(&results, &read(&skips)?);
+
+        if outcome.is_err() && !results.contains("<testcase") {
+            return Err(Failure::new("no test ran", "check the test's name, or fix the errors above"));
+        }
         outcome
     }
 }

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+const NEEDS_A_CLONE: &str = "tidy needs a git clone; in a source archive, run `git init` first";
+
 /// The files of the working tree that git does not ignore. A binary file has no text, but can be linked to.
 pub(crate) struct Repo {
     root: PathBuf,
@@ -37,7 +39,9 @@ impl Repo {
             "--cached",
             "--others",
             "--exclude-standard",
-        ]))?;
+        ]));
+        let listed = listed.map_err(|failure| Failure::new(failure.message, NEEDS_A_CLONE))?;
+
         let mut files = BTreeMap::new();
         for path in listed.split('\0').filter(|path| !path.is_empty()) {
             // The file may have been deleted without a commit.
@@ -45,6 +49,15 @@ impl Repo {
             let text = String::from_utf8(bytes).unwrap_or_default();
             files.insert(path.to_owned(), File { text, code: OnceLock::new() });
         }
+
+        // Git lists nothing if the sources were unpacked in an ignored directory of another repository.
+        if !files.contains_key("Cargo.toml") {
+            return Err(Failure::new(
+                format!("git does not list the files of {}", root.display()),
+                NEEDS_A_CLONE,
+            ));
+        }
+
         Ok(Self { root: root.to_owned(), files })
     }
 
