@@ -3,7 +3,7 @@ description: Installs the toolchains that this repository's workflows need
 
 inputs:
   test-tools:
-    description: Also install Go, Node.js and micromamba, without which the external tests are skipped.
+    description: Also install Go, Node.js and micromamba, which the external tests need.
     default: "false"
 
 runs:

@@ -60,7 +60,7 @@ pub fn conda_program(name: &str, package: &str) -> Result<PathBuf, Unavailable> 
 pub fn conda_environment(packages: &[&str]) -> Result<PathBuf, Unavailable> {
     assert!(packages.iter().all(|package| package.contains('=')), "{packages:?} need versions");
     if find_tool("micromamba").is_none() {
-        return Err(Unavailable::Optional(format!("installing {} needs micromamba", packages[0])));
+        return Err(Unavailable::Required(format!("installing {} needs micromamba", packages[0])));
     }
 
     let create = ["micromamba", "create", "--yes", "--prefix", "./own"];

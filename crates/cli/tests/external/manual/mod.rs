@@ -128,14 +128,36 @@ fn programs() -> Result<[(&'static str, PathBuf); 3], Unavailable> {
     ])
 }
 
+/// Returns the pages that have `part` in their path. A mistyped `MANUAL_PAGE` must not pass as a test of no pages.
+fn pages_containing(part: &str) -> Vec<String> {
+    let mut pages = checked_pages();
+    pages.retain(|page| page.contains(part));
+
+    assert!(!pages.is_empty(), "MANUAL_PAGE={part} matches no page whose examples are tested");
+    pages
+}
+
+#[test]
+#[ignore = "needs the tools of the examples"]
+#[should_panic(expected = "matches no page")]
+fn a_mistyped_page_is_an_error() {
+    pages_containing("no-such-page");
+}
+
 fn assert_examples_are_true(is_selected: impl Fn(&str) -> bool) {
+    let only = std::env::var("MANUAL_PAGE").unwrap_or_default();
+    let mut pages = pages_containing(&only);
+    pages.retain(|page| is_selected(page));
+    if pages.is_empty() && !only.is_empty() {
+        return testkit::skip("MANUAL_PAGE selects other pages");
+    }
+
     with_tools(|| {
         let programs = programs()?;
-        let only = std::env::var("MANUAL_PAGE").unwrap_or_default();
         let updates = std::env::var("UPDATE_EXPECT").is_ok_and(|value| value == "1");
 
         let mut errors = Vec::new();
-        for page in checked_pages().iter().filter(|page| is_selected(page) && page.contains(&only)) {
+        for page in &pages {
             let text = read_page(page);
             let result = run_page(&text, &programs);
             if updates && result.refreshed != text {
