@@ -125,7 +125,7 @@ pub fn mariadb(directory: &Path, settings: &[&str]) -> Result<Server, Unavailabl
     std::fs::write(&first, format!("alter user root@localhost identified by '{PASSWORD}';"))
         .expect("written");
 
-    // MariaDB runs as root only if it is told to, and no other user can give the data directory to root.
+    // As root, MariaDB needs this option. For any other user, it makes the installer fail in chown.
     let user = is_root().then_some("--user=root");
     run(Command::new(install)
         .args(["--no-defaults", "--auth-root-authentication-method=normal", &place])
