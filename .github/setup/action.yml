@@ -22,10 +22,11 @@ runs:
       shell: bash
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
 
+    # The trace hashes in scenarios/search/found depend on the exact version of Go.
     - if: inputs.test-tools == 'true'
       uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.26.8"
         cache: false
     - if: inputs.test-tools == 'true'
       uses: actions/setup-node@v6

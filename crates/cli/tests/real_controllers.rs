@@ -59,6 +59,8 @@ fn after_a_restore_the_real_endpointslice_controller_stalls_with_some_seeds() {
     }
 }
 
+/// Simulated time follows a guest's instructions, so the hashes hold only for Go 1.26.8 and the present `guests/go`.
+/// Before you update a hash, check that the old one still replays with a guest that the previous release built.
 #[test]
 fn the_bugs_found_in_kubernetes_replay_with_their_keys() {
     let found = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/search/found");
