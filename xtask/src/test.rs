@@ -17,7 +17,7 @@ use std::process::Stdio;
 const USAGE: &str = "\
 usage: cargo xtask test [--quick | --rest | --packages | NEXTEST ARGUMENTS]
 
-Runs the lints, `cargo test`, and the slow tests and those with real servers, which `cargo test` ignores.
+Runs the lints, `cargo test`, and what it leaves out: doc tests, slow tests and those with real servers.
 
   --quick            only format, tidy, clippy and `cargo test`
   --rest             everything except `cargo test`, for a script that has already run it
@@ -87,7 +87,7 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
     steps.step("lints", lints)?;
 
     if selection != Selection::Rest {
-        steps.step("cargo test", || cargo_test(summary))?;
+        steps.step("cargo test", || cargo_test(&[], summary))?;
     }
     if selection == Selection::Quick {
         summary.count_ignored_as_skipped();
@@ -97,6 +97,8 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
     steps.step("licenses, bans and sources", deny)?;
     steps.step("build without the guest feature", without_guest)?;
     steps.step("documentation", documentation)?;
+    // Every library sets `doctest = false`, because rustdoc takes seconds for each. `--doc` overrides that.
+    steps.step("examples in doc comments", || cargo_test(&["--doc"], summary))?;
     steps.step("slow tests and real servers", || Nextest::find_or_install()?.run_ignored(summary))?;
     steps.step("determinism in release builds", determinism_in_release)
 }
@@ -130,11 +132,11 @@ fn documentation() -> Result<(), Failure> {
     steps::run(command.env("RUSTDOCFLAGS", "-D warnings"), "fix the links listed above")
 }
 
-/// Runs the README's test command, and counts its tests.
-fn cargo_test(summary: &mut Summary) -> Result<(), Failure> {
+/// Runs `cargo test`, and counts its tests.
+fn cargo_test(arguments: &[&str], summary: &mut Summary) -> Result<(), Failure> {
     let failure = |error| Failure::new(format!("cannot run `cargo test`: {error}"), "");
     let mut command = cargo(&["test", "--locked", "--no-fail-fast"]);
-    let mut child = command.stdout(Stdio::piped()).spawn().map_err(failure)?;
+    let mut child = command.args(arguments).stdout(Stdio::piped()).spawn().map_err(failure)?;
 
     let stdout = child.stdout.take().expect("standard output is piped");
     for line in BufReader::new(stdout).split(b'\n') {
@@ -145,7 +147,8 @@ fn cargo_test(summary: &mut Summary) -> Result<(), Failure> {
     }
 
     if !child.wait().map_err(failure)?.success() {
-        return Err(Failure::new("`cargo test` failed", "`cargo test NAME` runs one test"));
+        let shown = [&["cargo", "test"], arguments].concat().join(" ");
+        return Err(Failure::new(format!("`{shown}` failed"), format!("`{shown} NAME` runs one test")));
     }
     Ok(())
 }

@@ -15,6 +15,10 @@ pub(super) fn inheritance(repo: &Repo) -> Vec<Finding> {
         if get("package.description").is_none() {
             report("package.description is missing".to_owned());
         }
+        if get("lib").is_some() && get("lib.doctest").and_then(toml::Value::as_bool) != Some(false) {
+            report("set lib.doctest = false, or the full suite runs the doc tests twice".to_owned());
+        }
+
         let keys =
             ["version", "edition", "rust-version", "license", "publish"].map(|key| format!("package.{key}"));
         for key in keys.iter().map(String::as_str).chain(["lints"]) {
@@ -34,10 +38,11 @@ mod tests {
     fn every_missing_setting_of_a_manifest_is_named() {
         let good = "[package]\nname = \"seaworthy-a\"\ndescription = \"x\"\nversion.workspace = true\n\
             edition.workspace = true\nrust-version.workspace = true\nlicense.workspace = true\n\
-            publish.workspace = true\n[lints]\nworkspace = true\n";
+            publish.workspace = true\n[lib]\ndoctest = false\n[lints]\nworkspace = true\n";
         assert_eq!(inheritance(&Repo::of(&[("crates/core/a/Cargo.toml", good)])), []);
         let bad = good.replace("license.workspace = true\n", "").replace("seaworthy-a", "a");
+        let bad = bad.replace("doctest = false\n", "");
         let findings = inheritance(&Repo::of(&[("crates/core/a/Cargo.toml", &bad)]));
-        assert_eq!(findings.len(), 2, "{findings:?}");
+        assert_eq!(findings.len(), 3, "{findings:?}");
     }
 }
