@@ -1,29 +1,23 @@
 //! The secrets that this process has read.
 
-use crate::MASK;
-use aho_corasick::{AhoCorasick, AhoCorasickKind};
+use crate::value_set::{BYTES_MIN, ValueSet};
 use base64ct::{Base64Unpadded, Encoding};
 use secrecy::{ExposeSecret, SecretString};
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::fmt::Write as _;
+use std::ops::Range;
+use std::sync::{LazyLock, PoisonError, RwLock};
 
-/// Masking anything shorter would make all output unreadable.
-const BYTES_MIN: usize = 4;
 /// A shorter piece of base64 occurs by chance.
 const BASE64_BYTES_MIN: usize = 6;
 
-static KNOWN: Mutex<Known> =
-    Mutex::new(Known { values: BTreeSet::new(), visible: BTreeSet::new(), matcher: None });
+static KNOWN: LazyLock<RwLock<Known>> = LazyLock::new(RwLock::default);
 
+#[derive(Default)]
 struct Known {
-    values: BTreeSet<String>,
+    masked: ValueSet,
     /// The values that are also public names.
     visible: BTreeSet<String>,
-    matcher: Option<Arc<AhoCorasick>>,
-}
-
-fn known() -> MutexGuard<'static, Known> {
-    KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A secret value. It cannot be displayed or serialized, and [`crate::text`] masks it wherever it turns up.
@@ -48,23 +42,28 @@ pub fn register(value: &str) {
     let mut forms: Vec<String> = base64_forms(value).collect();
     for line in value.lines().map(str::trim).filter(|line| line.len() >= BYTES_MIN) {
         let json = object::json::to_string(&line.into());
-        let in_url = |byte: u8| match byte {
-            _ if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) => char::from(byte).to_string(),
-            _ => format!("%{byte:02X}"),
-        };
-        forms.extend([
-            line.to_owned(),
-            json[1..json.len() - 1].to_owned(),
-            line.bytes().map(in_url).collect(),
-        ]);
+        forms.extend([line.to_owned(), json[1..json.len() - 1].to_owned(), url_form(line)]);
         forms.extend([r"'\''", r#"'"'"'"#].map(|quote| line.replace('\'', quote)));
     }
-    let mut known = known();
-    for form in forms {
-        if known.values.insert(form) {
-            known.matcher = None;
+
+    let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+    for form in &forms {
+        if !known.visible.contains(form) {
+            known.masked.insert(form);
         }
     }
+}
+
+fn url_form(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            escaped.push(char::from(byte));
+        } else {
+            let _ = write!(escaped, "%{byte:02X}");
+        }
+    }
+    escaped
 }
 
 /// Returns what a value looks like inside longer base64, at each of the three possible offsets.
@@ -79,49 +78,27 @@ fn base64_forms(value: &str) -> impl Iterator<Item = String> {
 /// Stops masking the known values that occur in these public names. Masking a password that is also the name of a namespace
 /// would make reports useless, and would reveal it.
 pub fn keep_visible<'a>(names: impl IntoIterator<Item = &'a str>) {
-    let Some(matcher) = matcher() else { return };
-    let found =
-        names.into_iter().flat_map(|name| matcher.find_overlapping_iter(name).map(|at| &name[at.range()]));
-    let found: BTreeSet<&str> = found.collect();
-    if !found.is_empty() {
-        let mut known = known();
-        known.visible.extend(found.into_iter().map(str::to_owned));
-        known.matcher = None;
+    let mut found = BTreeSet::new();
+    for name in names {
+        found.extend(find(name).into_iter().map(|range| &name[range]));
+    }
+
+    let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+    for value in found {
+        known.masked.remove(value);
+        known.visible.insert(value.to_owned());
     }
 }
 
-fn matcher() -> Option<Arc<AhoCorasick>> {
-    let mut known = known();
-    if known.matcher.is_none() && !known.values.is_empty() {
-        let matcher = AhoCorasick::builder()
-            // A DFA of long tokens would take hundreds of megabytes.
-            .kind(Some(AhoCorasickKind::ContiguousNFA))
-            .build(known.values.difference(&known.visible));
-        known.matcher =
-            Some(Arc::new(matcher.expect("the values fit into memory, and so into the automaton")));
-    }
-    known.matcher.clone()
-}
-
-/// Masks the known values. Values that overlap become one mask.
-pub(crate) fn mask(text: &str) -> String {
-    let Some(matcher) = matcher() else { return text.to_owned() };
-    let mut found: Vec<_> = matcher.find_overlapping_iter(text).map(|at| (at.start(), at.end())).collect();
-    found.sort_unstable();
-    let mut masked = String::new();
-    let mut done = 0;
-    for (start, end) in found {
-        if start >= done {
-            masked.extend([&text[done..start], MASK]);
-        }
-        done = done.max(end);
-    }
-    masked + &text[done..]
+/// Returns where the known values are in a text.
+pub(crate) fn find(text: &str) -> Vec<Range<usize>> {
+    KNOWN.read().unwrap_or_else(PoisonError::into_inner).masked.find(text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{MASK, text as mask};
 
     #[test]
     fn a_secret_is_masked_in_every_encoding() {
@@ -147,6 +124,12 @@ mod tests {
         register("alpha-beta");
         register("beta-gamma");
         assert_eq!(mask("alpha-beta-gamma, alpha-beta"), "*****, *****");
+    }
+
+    #[test]
+    fn a_secret_that_is_also_the_name_of_a_credential_does_not_uncover_it() {
+        register("LEDGER_TOKEN");
+        assert_eq!(mask("LEDGER_TOKEN=unregistered"), "*****=*****");
     }
 
     #[test]

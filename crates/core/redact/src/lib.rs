@@ -17,14 +17,18 @@
 //! - The known secrets are process-wide state. They change only displayed text, never a run, a run key or a
 //!   copy.
 
+mod display;
 mod known;
+mod learn;
 mod names;
-mod objects;
 mod patterns;
+mod sensitive;
+mod value_set;
 
+pub use display::{field, value};
 pub use known::{Secret, keep_visible, register};
+pub use learn::{learn, learn_variable};
 pub use names::suggests_secret;
-pub use objects::{field, learn, learn_variable, value};
 
 use regex::{Captures, Regex};
 use std::borrow::Cow;
@@ -49,7 +53,22 @@ fn regex(pattern: &str) -> Regex {
 /// Returns a text without secrets and without control characters other than line feeds and tabs.
 pub fn text(text: &str) -> String {
     // Colour codes go first: they may stand inside a secret.
-    patterns::mask(&known::mask(&printable(text)))
+    let text = printable(text);
+
+    let mut ranges = known::find(&text);
+    ranges.extend(patterns::find(&text).into_iter().map(|found| found.range));
+    ranges.sort_by_key(|range| range.start);
+
+    // Secrets that overlap become one mask.
+    let mut masked = String::new();
+    let mut done = 0;
+    for range in ranges {
+        if range.start >= done {
+            masked.extend([&text[done..range.start], MASK]);
+        }
+        done = done.max(range.end);
+    }
+    masked + &text[done..]
 }
 
 /// Returns a text without control characters other than line feeds and tabs.

@@ -1,5 +1,8 @@
 //! Which names of variables, flags and keys suggest a secret.
 
+use regex::Regex;
+use std::sync::LazyLock;
+
 /// These suggest a secret anywhere in a name: `PGPASSWORD`.
 const PARTS: [&str; 10] = [
     "password",
@@ -41,8 +44,37 @@ const DESCRIBING: [&str; 22] = [
     "policy",
 ];
 
+/// A name with one of these endings holds a credential itself, never the name of an object or of a key.
+const CREDENTIAL_ENDINGS: [&str; 10] = [
+    "password",
+    "passwd",
+    "passphrase",
+    "pass",
+    "pwd",
+    "token",
+    "clientsecret",
+    "apikey",
+    "accesskey",
+    "privatekey",
+];
+/// The length of the hash that Kubernetes and Kustomize append to a name.
+const NAME_HASH_LENGTH: usize = 10;
+
+/// Quickly rules out most texts: it returns true at least for the names of secrets, and for texts with a credential.
+pub(crate) fn mentions_secret(text: &str) -> bool {
+    static MENTION: LazyLock<Regex> = LazyLock::new(|| {
+        let words = [PARTS.join("|"), WORDS.join("|")].join("|");
+        crate::regex(&format!(r"(?i-u:{words}|sig=|bearer|hooks\.slack)|://\S+@|@(?:tcp|unix)\("))
+    });
+    MENTION.is_match(text)
+}
+
 /// Returns whether the value of an environment variable, a flag or a configuration key is probably a secret.
 pub fn suggests_secret(name: &str) -> bool {
+    if !mentions_secret(name) {
+        return false;
+    }
+
     let mut spaced = String::with_capacity(name.len() + 4);
     let mut follows_lowercase = false;
     for letter in name.chars() {
@@ -62,6 +94,26 @@ pub(crate) fn is_secret_field(name: &str) -> bool {
     const KUBERNETES: [&str; 7] =
         ["key", "keys", "topologyKey", "matchLabelKeys", "mismatchLabelKeys", "secret", "imagePullSecrets"];
     !KUBERNETES.contains(&name) && suggests_secret(name)
+}
+
+/// Returns whether a sensitive field certainly holds a credential, as `clientSecret` does and `existingSecret` does not.
+pub(crate) fn names_credential(name: &str) -> bool {
+    let letters = name.replace(|letter: char| !letter.is_ascii_alphabetic(), "").to_ascii_lowercase();
+    CREDENTIAL_ENDINGS.iter().any(|ending| letters.ends_with(ending))
+}
+
+/// Returns whether a value consists of words, like the name of an object, a key or a file. A generated secret does not.
+pub(crate) fn looks_like_name(value: &str) -> bool {
+    let is_word = |part: &str| {
+        let upper = part.bytes().filter(u8::is_ascii_uppercase).count();
+        let lower = part.bytes().filter(u8::is_ascii_lowercase).count();
+        let digits = part.bytes().filter(u8::is_ascii_digit).count();
+
+        let has_one_case = upper == 0 || lower == 0;
+        let is_plain = digits == 0 && (has_one_case || upper * 3 <= part.len());
+        upper + lower + digits == part.len() && (is_plain || has_one_case && part.len() <= NAME_HASH_LENGTH)
+    };
+    value.starts_with("arn:") || value.split(['-', '.', '_', '/', ':']).all(is_word)
 }
 
 /// Returns whether a value is a switch or a reference to a secret, and not a secret itself.

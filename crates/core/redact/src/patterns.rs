@@ -1,7 +1,7 @@
 //! What looks like a credential in free text.
 
-use crate::names::{is_reference, is_secret_field};
-use crate::{MASK, regex};
+use crate::names::{is_reference, is_secret_field, suggests_secret};
+use crate::regex;
 use regex::{Captures, Regex};
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -9,13 +9,21 @@ use std::sync::LazyLock;
 /// Decides whether a match is a credential.
 type Confirm = fn(&Captures<'_>) -> bool;
 
-/// Each pattern has the group `value`, which is masked.
+/// A credential in a text.
+pub(crate) struct Found<'a> {
+    pub(crate) range: Range<usize>,
+    /// The name by which it was recognized, if any.
+    pub(crate) name: Option<&'a str>,
+}
+
+/// Each pattern has the group `value`, which is masked. [`crate::names::mentions_secret`] must match wherever one does.
 static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
     const NAME: &str = r"(?<name>[A-Za-z][A-Za-z0-9_.-]*)";
     const QUOTED: &str = r#"\\"[^"\n]*\\"|"[^"\n]*"|'[^'\n]*'"#;
     let always: Confirm = |_| true;
     let by_name: Confirm = |found| is_secret_field(&found["name"]) && !is_reference(&found["value"]);
-    let patterns: [(String, Confirm); 13] = [
+    let by_variable: Confirm = |found| suggests_secret(&found["name"]) && !is_reference(&found["value"]);
+    let patterns: [(String, Confirm); 15] = [
         // People paste passwords with `/`, `#` and `@` into URLs. A port that is followed by a path is no password.
         (r#"://[^\s:/"]*:(?<value>[^\s"]+)@[A-Za-z0-9\[/]"#.into(), |found| {
             let is_port = |(port, _): (&str, &str)| port.parse::<u16>().is_ok();
@@ -41,10 +49,18 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
             is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_word
         }),
         (format!(r#""{NAME}\\?": ?(?<value>{QUOTED})"#), by_name),
+        // A variable or a header, as JSON, YAML or a Go struct. The API server's errors quote objects in these forms.
+        (
+            format!(
+                r#"[Nn]ame\\?"?: ?\\?"?{NAME}\\?"?,?\s*\\?"?[Vv]alue\\?"?: ?(?<value>{QUOTED}|[^\s"',}}]+)"#
+            ),
+            by_variable,
+        ),
+        (format!(r#""value\\?": ?(?<value>{QUOTED}),\s*\\?"name\\?": ?\\?"{NAME}"#), by_variable),
         (format!(r"<{NAME}>(?<value>[^<\s]+)</"), by_name),
         (r"(?m)^[ \t]*(?:requirepass|masterauth) +(?<value>\S+)".into(), always),
         // A whole line of a configuration file. In a sentence, "token: expired" is no secret, and neither is "secrets: forbidden".
-        (format!(r"(?m)^[ \t-]*{NAME}(?:: +| += *)(?<value>{QUOTED}|\S+)[ \t]*$"), |found| {
+        (format!(r"(?m)^[ \t-]*{NAME}(?:: +| += *)(?<value>{QUOTED}|\S+)(?:[ \t]+#.*|[ \t\r]*)$"), |found| {
             let is_resource = found["name"].split('.').next().is_some_and(|first| first.ends_with("secrets"));
             is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_resource
         }),
@@ -53,8 +69,8 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
 });
 
 /// Returns where credentials are in a text.
-pub(crate) fn find(text: &str) -> Vec<Range<usize>> {
-    let mut ranges = Vec::new();
+pub(crate) fn find(text: &str) -> Vec<Found<'_>> {
+    let mut credentials = Vec::new();
     for (pattern, confirm) in PATTERNS.iter() {
         let mut from = 0;
         while let Some(found) = pattern.captures_at(text, from) {
@@ -63,34 +79,23 @@ pub(crate) fn find(text: &str) -> Vec<Range<usize>> {
             from = value.start();
             if confirm(&found) {
                 from = value.end();
-                ranges.push(value.range());
+                credentials
+                    .push(Found { range: value.range(), name: found.name("name").map(|name| name.as_str()) });
             } else if value.len() > RESCANNED_BYTES_MAX {
                 from = value.end();
             }
         }
     }
-    ranges.sort_by_key(|range| range.start);
-    ranges
+    credentials
 }
 
 /// A longer harmless value is not searched again, which bounds the time for a text such as `a=a=a=…`.
 const RESCANNED_BYTES_MAX: usize = 2048;
 
-pub(crate) fn mask(text: &str) -> String {
-    let mut masked = String::new();
-    let mut done = 0;
-    for range in find(text) {
-        if range.start >= done {
-            masked.extend([&text[done..range.start], MASK]);
-        }
-        done = done.max(range.end);
-    }
-    masked + &text[done..]
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::names::mentions_secret;
+    use crate::text as mask;
 
     #[test]
     fn credentials_are_masked() {
@@ -114,7 +119,11 @@ mod tests {
             ("<user>app</user><password>abc</password>", "<user>app</user><password>*****</password>"),
             ("port 1\nrequirepass abc", "port 1\nrequirepass *****"),
             ("Authorization: Basic YXBwOmh1bnRlcjI=", "Authorization: Basic *****"),
+            (r#"[{"name":"API_KEY","value":"abc"}]"#, r#"[{"name":"API_KEY","value":*****}]"#),
+            (r#"{\"value\":\"abc\",\"name\":\"PW\"}"#, r#"{\"value\":*****,\"name\":\"PW\"}"#),
+            (r#"EnvVar{Name:"TOKEN", Value:"abc"}"#, r#"EnvVar{Name:"TOKEN", Value:*****}"#),
         ] {
+            assert!(mentions_secret(text), "{text}");
             assert_eq!(mask(text), expected);
             assert_eq!(mask(expected), expected, "masking twice changes nothing");
         }
@@ -130,6 +139,7 @@ mod tests {
             "secret \"db\" not found; taint key=value:NoSchedule",
             "use --password env:DB_PASSWORD, or --token and --admin-token",
             "--password=$(DB_PASSWORD) secretName=db",
+            r#"[{"name":"MODE","value":"fast"},{"name":"TOKEN","valueFrom":{}}]"#,
         ] {
             assert_eq!(mask(text), text);
         }

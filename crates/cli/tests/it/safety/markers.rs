@@ -269,3 +269,36 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
     }
     assert_clean("the log of serve", server.terminate().transcript().as_bytes(), &[STORED]);
 }
+
+#[test]
+fn messages_do_not_repeat_a_key_from_a_spec_or_a_password_from_a_file() {
+    let cli = cli();
+    cli.write(
+        "objects.yaml",
+        r#"
+apiVersion: example.com/v1
+kind: Feed
+metadata: {name: prices, namespace: shop, creationTimestamp: '2026-06-01T08:00:00Z'}
+spec: {source: {apiKey: Shown1OfSpec}}
+status:
+  conditions: [{type: Ready, status: 'False', message: Shown1OfSpec was refused, lastTransitionTime: '2026-06-01T08:00:00Z'}]
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings, namespace: shop}
+data: {app.yaml: "debug: true\npassword: short\nlevel: 3\n"}
+"#,
+    );
+    cli.write(
+        "rules.yaml",
+        "{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: [{code: DEBUGGING, kinds: [ConfigMap], \
+         require: 'false', message: \"has {{ object.data['app.yaml'] }}\", remedy: ask}]}",
+    );
+
+    let ran = run(&cli, "check -f objects.yaml --rules rules.yaml --at 2026-06-02T08:00:00Z --format json");
+
+    for expected in ["***** was refused", "debug: true password: ***** level: 3"] {
+        assert!(ran.exits(1).contains(expected), "{expected}: {}", ran.stdout);
+    }
+    assert_clean("the report", ran.stdout.as_bytes(), &[SHOWN]);
+}

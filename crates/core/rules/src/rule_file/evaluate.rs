@@ -224,7 +224,8 @@ impl FileRule {
             text + &template.rest
         };
 
-        let title = fill("message", &self.message, cause);
+        // Secrets are masked before the lines are joined, because a password in a file is recognized by its line.
+        let title = fill("message", &self.message, |value| cause(&redact::text(value)));
         // A message such as `failed: {{ reason }}` may have an empty value at its end.
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(':').to_owned();
         let mut finding =

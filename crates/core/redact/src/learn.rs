@@ -1,0 +1,230 @@
+//! Registers the secrets in Kubernetes objects, so that they are masked if a message repeats them.
+
+use crate::names::{is_reference, looks_like_name, mentions_secret, names_credential};
+use crate::sensitive::Field;
+use crate::{patterns, register};
+use base64ct::{Base64, Encoding};
+use object::{ObjectExt, Value, json};
+
+/// A shorter value occurs in other text by chance.
+const LEARNED_BYTES_MIN: usize = 6;
+/// A longer value is a file, which no message repeats whole.
+const LEARNED_BYTES_MAX: usize = 2048;
+/// The keys that operators put beside a password in a Secret.
+const PUBLIC_KEYS: [&str; 12] = [
+    "ca.crt",
+    "tls.crt",
+    "namespace",
+    "name",
+    "type",
+    "user",
+    "username",
+    "host",
+    "port",
+    "database",
+    "dbname",
+    "region",
+];
+/// These fields are large, and describe other fields.
+const DESCRIPTIONS: [&str; 2] = ["managedFields", "openAPIV3Schema"];
+
+/// Registers the values of a Secret and of sensitive fields, at any depth and also inside JSON and configuration files.
+pub fn learn(object: &Value) {
+    learn_tree(object, Field::default());
+}
+
+/// Registers the value of a variable if its name suggests a secret, and any credentials within it.
+pub fn learn_variable(name: &str, value: &str) {
+    learn_text(value, Field::variable(name));
+}
+
+fn learn_tree(value: &Value, field: Field<'_>) {
+    if let Some(text) = value.as_str() {
+        return learn_text(text, field);
+    }
+
+    let items = value.items();
+    for (at, item) in items.iter().enumerate() {
+        learn_tree(item, field.item(items, at));
+    }
+
+    let kind = value.kind();
+    for (key, child) in value.entries() {
+        match (kind, key.as_str()) {
+            ("Secret", "data" | "stringData") if value["type"] == "helm.sh/release.v1" => {}
+            ("Secret", map @ ("data" | "stringData")) => learn_secret_data(child, map == "data"),
+            // It is half of a large cluster's bytes, and has no field for a secret.
+            ("Pod", "status") => {}
+            (_, key) if DESCRIPTIONS.contains(&key) => {}
+            (_, key) => learn_tree(child, field.entry(value, key)),
+        }
+    }
+}
+
+fn learn_secret_data(data: &Value, is_encoded: bool) {
+    for (_, value) in data.entries().filter(|(key, _)| !PUBLIC_KEYS.contains(&key.as_str())) {
+        if is_encoded {
+            let decoded = Base64::decode_vec(value.str()).unwrap_or_default();
+            learn_text(&String::from_utf8_lossy(&decoded), Field::SECRET);
+        } else {
+            learn_text(value.str(), Field::SECRET);
+        }
+    }
+}
+
+fn learn_text(text: &str, field: Field<'_>) {
+    let text = text.trim();
+    if text.len() < LEARNED_BYTES_MIN {
+        return;
+    }
+    if field.is_sensitive() {
+        learn_value(text, field);
+    }
+
+    // The patterns are slow for the millions of plain values in a large cluster.
+    if !text.trim_end_matches('=').contains(['=', ':', '>', ' ']) || !mentions_secret(text) {
+        return;
+    }
+
+    if text.starts_with(['{', '['])
+        && let Ok(embedded) = json::parse(text.as_bytes())
+    {
+        return learn(&embedded);
+    }
+
+    // In a command line or a connection string, every name is that of a variable.
+    let is_variable = (field.is_variable || matches!(field.name, "args" | "command")) && !text.contains('\n');
+    let mut rest = text;
+    while !rest.is_empty() {
+        let mut lines = rest.split_inclusive('\n').map(str::len);
+        let line = lines.next().unwrap_or(rest.len());
+
+        // In YAML, the value of a variable follows on the next line.
+        if mentions_secret(&rest[..line]) {
+            let both = &rest[..line + lines.next().unwrap_or(0)];
+            for found in patterns::find(both) {
+                let field = found.name.map_or(Field::SECRET, |name| Field { name, is_variable });
+                learn_value(both[found.range].trim_matches(['"', '\'', '\\']), field);
+            }
+        }
+        rest = &rest[line..];
+    }
+}
+
+/// Registers the value of a sensitive field, unless findings would become unreadable without that text.
+fn learn_value(value: &str, field: Field<'_>) {
+    // Fields such as `existingSecret` and `secretKey` usually name an object or one of its keys.
+    let may_be_name = value.starts_with('/') || !(field.is_variable || names_credential(field.name));
+    if is_distinctive(value) && !(may_be_name && looks_like_name(value)) {
+        register(value);
+    }
+}
+
+/// Returns whether a value is unlikely to occur in other text by chance, as `password`, `admin` and `5432` do.
+fn is_distinctive(value: &str) -> bool {
+    let is_word = value.len() <= 10 && value.bytes().all(|byte| byte.is_ascii_lowercase());
+    let is_number = value.len() <= 8 && value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    (LEARNED_BYTES_MIN..=LEARNED_BYTES_MAX).contains(&value.len())
+        && !(is_word || is_number || is_reference(value) || value.contains('\n'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    const NAMES: [&str; 12] = [
+        "password",
+        "apiKey",
+        "clientSecret",
+        "secretAccessKey",
+        "DB_PASSWORD",
+        "AWS_SECRET_ACCESS_KEY",
+        "X-Api-Key",
+        "api-token",
+        "db.pass",
+        "sharedSecret",
+        "credentials",
+        "private_key",
+    ];
+
+    /// Returns the ways in which an object can hold a named value.
+    fn places(name: &str, secret: &str) -> Vec<Value> {
+        let pair = value!({"name": name, "value": secret});
+        let file = |text: String| value!({"kind": "ConfigMap", "data": {"settings": text}});
+        let annotation = format!("example.com/{name}");
+        let annotation = annotation.as_str();
+        let flag = format!("--{name}");
+        let embedded = json::to_string(&value!({"spec": {"env": [pair.clone()]}}));
+
+        vec![
+            value!({"kind": "Spindle", "spec": {name: secret}}),
+            value!({"kind": "Spindle", "status": {"users": [{"login": {name: secret}}]}}),
+            value!({"kind": "Spindle", "spec": {name: {"value": secret}}}),
+            value!({"kind": "Spindle", "spec": {"workers": {"env": [pair.clone()]}}}),
+            value!({"kind": "Pod", "spec": {"containers": [{"readinessProbe": {"httpGet": {"httpHeaders": [pair]}}}]}}),
+            value!({"kind": "Pod", "spec": {"containers": [{"args": [flag.as_str(), secret]}]}}),
+            value!({"kind": "Pod", "spec": {"containers": [{"args": [format!("{flag}={secret}")]}]}}),
+            value!({"kind": "Service", "metadata": {"annotations": {annotation: secret}}}),
+            value!({"kind": "Service", "metadata": {"annotations": {"original": embedded.as_str()}}}),
+            value!({"kind": "Event", "message": format!("patch: Invalid value: {embedded:?}: rejected")}),
+            value!({"kind": "Secret", "data": {"any": Base64::encode_string(secret.as_bytes())}}),
+            value!({"kind": "ConfigMap", "data": {name: secret}}),
+            file(format!("{}db:\n  {name}: {secret}\n  port: 1\n", "# padding\n".repeat(300))),
+            file(format!("[db]\r\n{name} = \"{secret}\"  # rotated\r\n")),
+            file(format!("env:\n- name: {name}\n  value: {secret}\n")),
+            file(format!("<db>\n<{name}>{secret}</{name}>\n</db>")),
+            file(json::to_string(&value!({"db": {name: secret}}))),
+        ]
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 1000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_sensitive_value_is_masked_wherever_it_was_found(
+            name in prop::sample::select(&NAMES[..]),
+            // Base64, which can start with a slash; hexadecimal; and a token with a prefix.
+            secret in "/?[A-Z][0-9][a-z][A-Za-z0-9+/]{9,40}={0,2}|[0-9][a-f][0-9a-f]{30}|sk_live_[A-Z][0-9][a-z][A-Za-z0-9]{12}",
+            place in any::<prop::sample::Index>(),
+        ) {
+            let places = places(name, &secret);
+            let object = place.get(&places);
+
+            learn(object);
+
+            prop_assert_eq!(crate::text(&format!("got {secret} instead")), "got ***** instead", "{}", object);
+        }
+    }
+
+    #[test]
+    fn learned_values_are_masked_unless_they_are_ordinary_words() {
+        learn(
+            &value!({"kind": "Secret", "stringData": {"a": "l34rned-one", "b": "password", "user": "shop-owner"}}),
+        );
+        let env = value!([{"name": "TOKEN", "value": "l34rned-two"}, {"name": "DB", "value": "pg://a:l34rned-three@db"}]);
+        learn(
+            &value!({"kind": "Deployment", "spec": {"template": {"spec": {"containers": [{"env": env}]}}}}),
+        );
+        let shown = crate::text("shop-owner: wrong password l34rned-one l34rned-two l34rned-three");
+        assert_eq!(shown, "shop-owner: wrong password ***** ***** *****");
+    }
+
+    #[test]
+    fn the_names_of_secrets_keys_and_files_stay_visible() {
+        learn(&value!({"kind": "Spindle", "spec": {
+            "existingSecret": "orders-login-7h2k9m5t8f",
+            "passwordKey": "adminPassword",
+            "clientSecret": "only-plain-words",
+            "data": [{"secretKey": "ORDERS_ACCESS_KEY"}],
+            "env": [{"name": "TLS_KEY", "value": "/etc/certificates/tls.key"}],
+        }}));
+
+        let names =
+            "orders-login-7h2k9m5t8f has no adminPassword or ORDERS_ACCESS_KEY for /etc/certificates/tls.key";
+        assert_eq!(crate::text(names), names);
+        assert_eq!(crate::text("only-plain-words"), crate::MASK);
+    }
+}
