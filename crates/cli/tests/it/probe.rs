@@ -154,12 +154,13 @@ fn gpu_probe_reports_missing_and_faulty_devices() {
     build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");
     assert!(build.status().expect("Rust itself needs a C compiler").success());
     log.record("no driver", &["gpu"]);
+    log.record("no driver, but devices are required", &["gpu?devices=8"]);
     log.cli = log.cli.with_env("LD_LIBRARY_PATH", &directory.path().display().to_string());
     log.record("no device", &["gpu"]);
     log.cli = log.cli.with_env("DEVICES", "3");
     log.record("healthy", &["gpu"]);
     log.record("one is missing", &["gpu?devices=4"]);
-    for fault in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
+    for fault in ["wrong:1", "hangs:0", "gone:2", "slow:1", "driver-hangs:0"] {
         log.cli = log.cli.with_env("SICK", fault);
         log.record(fault, &["gpu", "--timeout", "3s"]);
     }

@@ -27,7 +27,7 @@ const THREADS: u32 = 1 << 19;
 const STEPS: u32 = 256;
 /// The number of kernel launches per device.
 const ROUNDS: usize = 10;
-/// A device that is slower than the median of its model by this factor causes a warning.
+/// A device that is slower than the median of the others of its model by this factor causes a warning.
 const SLOWER: f64 = 1.15;
 
 /// The kernel in PTX, which the driver compiles for each device. It iterates on an integer and a float.
@@ -54,29 +54,51 @@ struct Device {
     time: Option<Duration>,
 }
 
-/// Probes every visible device, each within `limit`. `wanted` is the expected number of devices.
+impl Device {
+    /// Returns a placeholder for devices that cannot be probed.
+    fn missing(reason: String) -> Self {
+        let mut result = ProbeResult::default();
+        result.add_finding(Code::DEVICE_UNUSABLE, reason);
+        Self { name: "missing".to_owned(), result, time: None }
+    }
+}
+
+/// Probes every visible device. `wanted` is the expected number of devices, and `limit` applies to the driver's
+/// initialization and to each device.
 pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
-    let driver = match Driver::load() {
-        Ok(driver) => Arc::new(driver),
-        Err(error) => {
+    let failed = |reason| Chapter::of_checks("gpu", "GPUs", [check(0, &Device::missing(reason))]);
+    let load = || {
+        let driver = Driver::load()?;
+        let names: Vec<String> = (0..driver.count()).map(|number| driver.name(number)).collect();
+        Ok((Arc::new(driver), names))
+    };
+    let (driver, names) = match within(limit, load) {
+        Some(Ok(loaded)) => loaded,
+        None => return failed(format!("the NVIDIA driver did not respond within {}s", limit.as_secs_f64())),
+        // A container receives the library together with its devices.
+        Some(Err(error @ DriverError::NotInstalled)) if wanted.is_some_and(|count| count > 0) => {
+            return failed(error.to_string());
+        }
+        Some(Err(error)) => {
             let mut chapter = Chapter::new("gpu", "GPUs");
             chapter.errors.push(error.to_string());
             return chapter;
         }
     };
+
     let known: Arc<Vec<u32>> = Arc::new((0..THREADS).map(answer).collect());
     let mut devices: Vec<Device> =
-        (0..driver.count()).map(|number| probe_device(&driver, number, &known, limit)).collect();
+        (0..).zip(names).map(|(number, name)| probe_device(&driver, number, name, &known, limit)).collect();
     compare(&mut devices);
+
     let mut checks: Vec<CheckResult> =
         devices.iter().enumerate().map(|(number, device)| check(number, device)).collect();
     let count = devices.len() as u64;
     if count < wanted.unwrap_or(1) {
         let title = format!("found {}, expected {}", count_of(count, "GPU"), wanted.unwrap_or(1));
-        let mut result = ProbeResult::default();
-        result.add_finding(Code::DEVICE_UNUSABLE, title);
-        checks.push(check(devices.len(), &Device { name: "missing".to_owned(), result, time: None }));
+        checks.push(check(devices.len(), &Device::missing(title)));
     }
+
     let mut chapter = Chapter::of_checks("gpu", "GPUs", checks);
     chapter.headline = format!("{}; the driver supports CUDA {}", count_of(count, "GPU"), driver.version());
     let mut facts = Table::new(FACTS_TABLE, ["device", "details"]);
@@ -97,16 +119,26 @@ fn name(number: usize) -> String {
     format!("gpu {number}")
 }
 
-/// Probes one device on a separate thread, because a call to a hung device never returns.
-fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit: Duration) -> Device {
-    let (sender, answer) = channel();
+/// Runs work on a separate thread, because a call to a hung driver never returns. Returns `None` after `limit`.
+fn within<T: Send + 'static>(limit: Duration, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    let (sender, receiver) = channel();
+    std::thread::spawn(move || sender.send(work()));
+    receiver.recv_timeout(limit).ok()
+}
+
+fn probe_device(
+    driver: &Arc<Driver>,
+    number: i32,
+    name: String,
+    known: &Arc<Vec<u32>>,
+    limit: Duration,
+) -> Device {
     let driver = driver.clone();
     let known = known.clone();
-    let name = driver.name(number);
-    std::thread::spawn(move || sender.send(compute(&driver, number, &known)));
+
     let mut device = Device { name, result: ProbeResult::default(), time: None };
-    match answer.recv_timeout(limit) {
-        Ok(Ok((free, total, time, wrong))) => {
+    match within(limit, move || compute(&driver, number, &known)) {
+        Some(Ok((free, total, time, wrong))) => {
             device.result.add_fact(format!("{} of {} memory free", bytes(free), bytes(total)));
             device.time = Some(time);
             if wrong > 0 {
@@ -122,8 +154,8 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
                 ));
             }
         }
-        Ok(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
-        Err(_) => device.result.add_finding(
+        Some(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
+        None => device.result.add_finding(
             Code::DEVICE_UNUSABLE,
             format!("the GPU test timed out after {}s", limit.as_secs_f64()),
         ),
@@ -150,13 +182,18 @@ fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Dur
 
 /// Reports devices that are slower than others of the same model.
 fn compare(devices: &mut [Device]) {
-    let times: Vec<(String, Duration)> =
-        devices.iter().filter_map(|device| Some((device.name.clone(), device.time?))).collect();
-    for device in devices {
-        let mut alike: Vec<Duration> =
-            times.iter().filter(|(name, _)| *name == device.name).map(|(_, time)| *time).collect();
-        alike.sort();
-        let (Some(time), Some(middle)) = (device.time, alike.get(alike.len() / 2)) else { continue };
+    let times: Vec<(String, Option<Duration>)> =
+        devices.iter().map(|device| (device.name.clone(), device.time)).collect();
+
+    for (number, device) in devices.iter_mut().enumerate() {
+        let others =
+            times.iter().enumerate().filter(|(other, (name, _))| *other != number && *name == device.name);
+        let mut others: Vec<Duration> = others.filter_map(|(_, (_, time))| *time).collect();
+        others.sort();
+
+        // The lower median, so that two slow devices of three do not excuse each other.
+        let middle = others.get(others.len().saturating_sub(1) / 2);
+        let (Some(time), Some(middle)) = (device.time, middle) else { continue };
         if time.as_secs_f64() > middle.as_secs_f64() * SLOWER {
             let share = (time.as_secs_f64() / middle.as_secs_f64() - 1.0) * 100.0;
             device.result.add_finding_as(
@@ -172,4 +209,29 @@ fn check(number: usize, device: &Device) -> CheckResult {
     let object = ObjectRef::new("", "Device", "", &format!("{number} ({})", device.name));
     let found = device.result.findings.iter().map(|found: &ProbeFinding| finding_on(object.clone(), found));
     CheckResult::new(&name(number), "accelerators", "the GPU computes correct results").with_findings(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns which of the devices, each with its model and its time in milliseconds, are reported as slow.
+    fn slow(measured: &[(&str, u64)]) -> Vec<bool> {
+        let device = |(name, time): &(&str, u64)| Device {
+            name: (*name).to_owned(),
+            result: ProbeResult::default(),
+            time: Some(Duration::from_millis(*time)),
+        };
+        let mut devices: Vec<Device> = measured.iter().map(device).collect();
+        compare(&mut devices);
+        devices.iter().map(|device| !device.result.findings.is_empty()).collect()
+    }
+
+    #[test]
+    fn a_device_is_compared_with_the_others_of_its_model() {
+        assert_eq!(slow(&[("H100", 10), ("H100", 100)]), [false, true]);
+        assert_eq!(slow(&[("H100", 100), ("H100", 10), ("H100", 100)]), [true, false, true]);
+        assert_eq!(slow(&[("H100", 100), ("H100", 110)]), [false, false]);
+        assert_eq!(slow(&[("H100", 10), ("T4", 100)]), [false, false]);
+    }
 }

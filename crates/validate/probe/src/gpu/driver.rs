@@ -13,6 +13,9 @@ const LIBRARY: &str = "libcuda.so.1";
 /// The number of threads per CUDA block.
 const BLOCK: c_uint = 256;
 
+/// `CUDA_ERROR_NO_DEVICE`.
+const NO_DEVICE: Status = 100;
+
 type Handle = *mut c_void;
 type Status = c_int;
 
@@ -120,12 +123,15 @@ impl Driver {
             _library: library,
         };
 
-        driver.check("cannot initialize the NVIDIA driver", init(0))?;
+        let mut devices = 0;
+        let status = init(0);
+        if status != NO_DEVICE {
+            driver.check("cannot initialize the NVIDIA driver", status)?;
+            driver.check("cannot count the GPUs", count(&raw mut devices))?;
+        }
 
         let mut number = 0;
-        let mut devices = 0;
         driver.check("cannot read the version of the NVIDIA driver", version(&raw mut number))?;
-        driver.check("cannot count the GPUs", count(&raw mut devices))?;
         (driver.version, driver.count) = (number, devices);
         Ok(driver)
     }
