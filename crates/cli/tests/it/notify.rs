@@ -88,6 +88,18 @@ fn only_transient_errors_are_retried_and_the_url_is_never_printed() {
 }
 
 #[test]
+fn a_receiver_that_asks_for_a_long_pause_gets_no_second_request() {
+    let receiver = HttpServer::start(|_| HttpReply::json(429, "{}").with_header("Retry-After", "600"));
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("HOOK", &format!("{}/hook", receiver.url()));
+
+    let ran = cli.run(healthy(&cli).into_iter().chain(["--webhook=env:HOOK"]));
+
+    ran.exits(3);
+    assert!(ran.stderr.contains("HTTP status 429"), "{}", ran.transcript());
+    assert_eq!(receiver.requests().len(), 1);
+}
+
+#[test]
 fn an_invalid_reference_stops_the_command_before_it_runs() {
     let (cli, receiver) = with_receiver(&[200]);
     let cli = cli.with_env("WORDS", "hunter2 is not a URL");

@@ -202,7 +202,7 @@ impl Engine {
                 .entries()
                 .map(|(name, text)| (name.as_str().to_owned(), text.str().to_owned()));
             let request = Request { url, headers: headers.collect(), ..Request::default() };
-            if host.is_empty() || !self.platform.send(request).await.is_ok_and(|status| status < 400) {
+            if host.is_empty() || !self.platform.send(request).await.is_ok_and(|reply| reply.status < 400) {
                 return false;
             }
         }

@@ -46,7 +46,7 @@ mod watch;
 mod web;
 
 pub use engine::Engine;
-pub use notify::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind};
+pub use notify::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind, Reply};
 pub use platform::{ClusterError, Platform, RunSpec, WatchStream};
 pub use runner::RunError;
 pub use server::{ServeError, ServeOptions, StateError, serve, token_file};

@@ -1,5 +1,6 @@
 //! The engine's interface to the outside world.
 
+use crate::notify::Reply;
 use crate::runner::RunError;
 use bytes::Bytes;
 use futures::future::LocalBoxFuture;
@@ -86,6 +87,6 @@ pub trait Platform {
 
     fn delete_run_files(&self, id: i64);
 
-    /// Sends an HTTP request to a server other than the API server, and returns the response's status.
-    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>>;
+    /// Sends an HTTP request to a server other than the API server, and waits for the response's headers.
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>>;
 }

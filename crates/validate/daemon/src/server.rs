@@ -2,6 +2,7 @@
 
 use crate::engine::Engine;
 use crate::log::log_line;
+use crate::notify::Reply;
 use crate::platform::{ClusterError, Platform, RunSpec, WatchStream};
 use crate::runner::{ProcessRunner, RunError};
 use crate::store::{Store, StoreError};
@@ -116,8 +117,8 @@ impl Platform for LocalPlatform {
         self.runner.delete_run_files(id);
     }
 
-    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>> {
-        Box::pin(async { Ok(self.http.open(request).await?.status.as_u16()) })
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>> {
+        Box::pin(Reply::receive(&self.http, request))
     }
 }
 

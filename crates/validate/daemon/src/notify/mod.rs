@@ -3,10 +3,12 @@
 
 mod message;
 mod receiver;
+mod reply;
 mod route;
 mod template;
 
 pub use receiver::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind};
+pub use reply::Reply;
 pub(crate) use route::SCHEMA;
 
 use crate::engine::Engine;
@@ -23,6 +25,8 @@ use std::time::Duration;
 /// The limit on pending notifications per receiver. The oldest are dropped.
 const WAITING_MAX: i64 = 10_000;
 const PAUSE_MAX: Duration = Duration::from_mins(5);
+/// A wrong `Retry-After` must not silence a receiver for days.
+const RETRY_AFTER_MAX: Duration = Duration::from_hours(1);
 
 impl Engine {
     /// Stores the notifications about a run's changes, for each receiver whose route has any of them.
@@ -117,6 +121,7 @@ impl Engine {
                 Ok(body) => DeliveryError::check(self.platform.send(receiver.request(body)).await),
                 Err(error) => Err(DeliveryError::Template(redact::text(&error.to_string()))),
             };
+            let retry_after = response.as_ref().err().map_or(Duration::ZERO, DeliveryError::retry_after);
             let (result, problem) = match response {
                 Ok(status) => {
                     let message = format!("sent a notification to receiver {}", receiver.name);
@@ -140,9 +145,8 @@ impl Engine {
                 .await;
             }
 
-            if receiver.kind == ReceiverKind::Slack || result.is_none() {
-                tokio::time::sleep(pause).await;
-            }
+            // The pause after a success keeps a burst of findings below the receiver's rate limit.
+            tokio::time::sleep(retry_after.min(RETRY_AFTER_MAX).max(pause)).await;
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Slack and generic webhooks: the request that each gets, and what its response means.
 
 use super::message::Message;
+use super::reply::Reply;
 use super::route::Route;
 use super::template::{BodyTemplate, RenderError};
 use crate::task::{ParseContext, read_name};
@@ -15,6 +16,8 @@ use tokio::sync::Notify;
 
 /// Slack allows one message per second: <https://docs.slack.dev/apis/web-api/rate-limits>.
 pub(super) const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// The longest delay for which a single command waits.
+const WAIT_MAX: Duration = Duration::from_mins(2);
 /// How often [`Receiver::send_report`] tries. The server tries without a limit.
 const ATTEMPTS_MAX: u32 = 3;
 
@@ -25,7 +28,7 @@ pub enum DeliveryError {
     #[error("the notification endpoint rejected the message with HTTP status {status}")]
     Rejected { status: u16 },
     #[error("the notification endpoint returned HTTP status {status}")]
-    Status { status: u16 },
+    Status { status: u16, retry_after: Duration },
     #[error(transparent)]
     Http(HttpError),
     /// The redacted error of the receiver's template.
@@ -35,17 +38,27 @@ pub enum DeliveryError {
 
 impl DeliveryError {
     /// Interprets the result of a request.
-    pub(super) fn check(response: Result<u16, HttpError>) -> Result<u16, Self> {
-        match response.map_err(Self::Http)? {
-            status @ 200..300 => Ok(status),
-            status @ (400 | 413 | 422) => Err(Self::Rejected { status }),
-            status => Err(Self::Status { status }),
+    pub(super) fn check(response: Result<Reply, HttpError>) -> Result<u16, Self> {
+        let Reply { status, retry_after } = response.map_err(Self::Http)?;
+        match status {
+            200..300 => Ok(status),
+            400 | 413 | 422 => Err(Self::Rejected { status }),
+            _ => Err(Self::Status { status, retry_after }),
         }
     }
 
-    /// Returns whether the error may go away within seconds.
+    /// Returns the delay that the receiver has asked for, or zero.
+    pub(super) fn retry_after(&self) -> Duration {
+        match self {
+            Self::Status { retry_after, .. } => *retry_after,
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Returns whether the error may go away while a command waits.
     fn is_transient(&self) -> bool {
-        matches!(self, Self::Http(_) | Self::Status { status: 408 | 429 | 500.. })
+        matches!(self, Self::Http(_) | Self::Status { status: 408 | 429 | 500.., .. })
+            && self.retry_after() <= WAIT_MAX
     }
 }
 
@@ -170,10 +183,9 @@ impl Receiver {
         let body = self.body(&Message::of_report(report, host::clock::now()));
         let mut attempt = 1;
         loop {
-            let response = client.open(self.request(body.clone())).await;
-            match DeliveryError::check(response.map(|response| response.status.as_u16())) {
+            match DeliveryError::check(Reply::receive(&client, self.request(body.clone())).await) {
                 Err(error) if error.is_transient() && attempt < ATTEMPTS_MAX => {
-                    tokio::time::sleep(PAUSE_MIN * attempt).await;
+                    tokio::time::sleep(error.retry_after().max(PAUSE_MIN * attempt)).await;
                 }
                 result => return result.map(drop),
             }

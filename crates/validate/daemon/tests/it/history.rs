@@ -56,6 +56,24 @@ fn notifications_wait_for_their_receiver_across_a_restart() {
 }
 
 #[test]
+fn a_receiver_gets_nothing_until_its_retry_after_has_passed() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.refuses.set(true);
+        world.retry_after.set(Duration::from_mins(30));
+        world.sick.replace(vec!["web"]);
+        world.serve(TASKS).await;
+        wait(300).await;
+
+        world.refuses.set(false);
+        assert!(notifications(&world).await.is_empty());
+
+        wait(600).await;
+        assert_eq!(notifications(&world).await.len(), 1);
+    });
+}
+
+#[test]
 fn a_task_that_is_removed_stops_and_has_its_history_when_it_is_back() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);

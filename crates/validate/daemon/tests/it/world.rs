@@ -1,7 +1,9 @@
 //! A simulated cluster with the engine in it.
 
 use crate::log::Log;
-use daemon::{ClusterError, Config, Engine, ParseContext, Platform, RunError, RunSpec, Store, WatchStream};
+use daemon::{
+    ClusterError, Config, Engine, ParseContext, Platform, Reply, RunError, RunSpec, Store, WatchStream,
+};
 use futures::future::LocalBoxFuture;
 use futures::{StreamExt, future};
 use host::http::{ConnectError, HttpError, Request};
@@ -30,6 +32,7 @@ pub struct Outside {
     pub is_blind: Cell<bool>,
     pub sent: RefCell<Vec<Request>>,
     pub refuses: Cell<bool>,
+    pub retry_after: Cell<Duration>,
     pub watched: RefCell<Vec<String>>,
     pub log: Log,
     pub clock_ahead_seconds: Cell<i64>,
@@ -132,11 +135,12 @@ impl Platform for Simulated {
         self.1.reports.borrow_mut().remove(&id);
     }
 
-    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>> {
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>> {
         Box::pin(async {
             wait(1).await;
             self.1.sent.borrow_mut().extend((!self.1.refuses.get()).then_some(request));
-            Ok(if self.1.refuses.get() { 503 } else { 200 })
+            let status = if self.1.refuses.get() { 503 } else { 200 };
+            Ok(Reply { status, retry_after: self.1.retry_after.get() })
         })
     }
 }
