@@ -7,7 +7,6 @@ use object::{GroupResource, ObjectExt, Time};
 use report::{CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Unread};
 use source::{Loaded, Options, Origin, Progress, SourceError};
 use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use view::View;
@@ -158,7 +157,7 @@ impl Input {
     pub fn access(&self) -> ClientConfig {
         let kubeconfigs = match &self.kubeconfig {
             Some(path) => vec![path.clone()],
-            None => kubeconfigs(std::env::var_os("KUBECONFIG"), home()),
+            None => kubeclient::default_kubeconfigs(),
         };
         ClientConfig {
             kubeconfigs,
@@ -214,18 +213,6 @@ pub(crate) fn namespace_hint(misspelled: &str, view: &View) -> Option<String> {
 pub(crate) fn sample(names: &[&str]) -> String {
     const SHOWN_MAX: usize = 10;
     report::abbreviate(names, SHOWN_MAX)
-}
-
-/// Returns the kubeconfigs that kubectl would read.
-fn kubeconfigs(variable: Option<OsString>, home: Option<PathBuf>) -> Vec<PathBuf> {
-    let listed: Vec<PathBuf> =
-        variable.iter().flat_map(std::env::split_paths).filter(|path| !path.as_os_str().is_empty()).collect();
-    if listed.is_empty() { home.map(|home| home.join(".kube/config")).into_iter().collect() } else { listed }
-}
-
-fn home() -> Option<PathBuf> {
-    let home = std::env::var_os("HOME").or_else(|| std::env::var_os("USERPROFILE"));
-    home.filter(|home| !home.is_empty()).map(PathBuf::from)
 }
 
 /// Starts the report of a command that read a source. `reads` lists the resources that the command needs.
@@ -294,21 +281,5 @@ fn describe(loaded: &Loaded, input: &Input) -> report::Source {
     match loaded.view.kubernetes_version() {
         Some(version) => source.kubernetes_version(version),
         None => source,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::path::Path;
-
-    #[test]
-    fn kubeconfigs_are_found_as_kubectl_finds_them() {
-        let home = || Some(PathBuf::from("/users/me"));
-        assert_eq!(kubeconfigs(None, home()), [Path::new("/users/me/.kube/config")]);
-        assert_eq!(kubeconfigs(Some(OsString::new()), home()), [Path::new("/users/me/.kube/config")]);
-        let listed = std::env::join_paths(["/a", "", "/b"]).unwrap();
-        assert_eq!(kubeconfigs(Some(listed), home()), [Path::new("/a"), Path::new("/b")]);
-        assert!(kubeconfigs(None, None).is_empty());
     }
 }

@@ -11,6 +11,7 @@ use http::HeaderValue;
 use object::{Time, json};
 use rustls::ClientConfig;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::Mutex;
 
@@ -33,11 +34,19 @@ pub(super) struct Authenticator {
     /// `None` if neither the server nor its proxy uses TLS.
     trust: Option<Trust>,
     cached: Mutex<Option<Identity>>,
+    /// False from a renewal until the server accepts a request, so that the plugin does not run for every rejection.
+    may_renew: AtomicBool,
 }
 
 impl Authenticator {
     pub(super) fn new(user: User, server: &Url, trust: Option<Trust>) -> Self {
-        Self { user, server: server.clone(), trust, cached: Mutex::new(None) }
+        Self {
+            user,
+            server: server.clone(),
+            trust,
+            cached: Mutex::new(None),
+            may_renew: AtomicBool::new(true),
+        }
     }
 
     /// Returns the current credentials. One request at a time renews them, while the others wait.
@@ -53,7 +62,12 @@ impl Authenticator {
         Ok(identity)
     }
 
-    /// Runs the credential plugin again after a 401. Returns whether there are different credentials now.
+    pub(super) fn note_accepted(&self) {
+        self.may_renew.store(true, Ordering::Relaxed);
+    }
+
+    /// Runs the credential plugin again after a 401, unless a parallel request has just done so. Returns whether there
+    /// are different credentials now.
     pub(super) async fn renew(&self, rejected: &Identity) -> bool {
         if !matches!(self.user.credentials, Credentials::Plugin(_)) || !self.server.is_secure() {
             return false;
@@ -62,7 +76,7 @@ impl Authenticator {
         let is_same = |cached: &Identity| {
             cached.authorization == rejected.authorization && cached.certificate == rejected.certificate
         };
-        if cached.as_ref().is_some_and(is_same) {
+        if cached.as_ref().is_some_and(is_same) && self.may_renew.swap(false, Ordering::Relaxed) {
             match self.obtain(cached.as_ref()).await {
                 Ok(identity) => *cached = Some(identity),
                 Err(_) => return false,
@@ -103,7 +117,7 @@ impl Authenticator {
                 if !output.token.expose().is_empty() {
                     authorization = format!("Bearer {}", output.token.expose());
                 }
-                certificate = certificate.or(output.certificate);
+                certificate = output.certificate;
                 expiry = output.expiry;
             }
         }

@@ -11,7 +11,6 @@ use host::url::Url;
 use http::header::{self, HeaderMap, HeaderValue};
 use http::{Method, StatusCode};
 use object::{ObjectExt, Time, Value, json, value};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -20,6 +19,9 @@ use tokio_tungstenite::tungstenite::{self, handshake::client::generate_key};
 
 /// The size limit of a response body: 512 MiB.
 pub const RESPONSE_BYTES_MAX: usize = 512 << 20;
+
+/// The name of the context for a pod's service account.
+const IN_CLUSTER: &str = "in-cluster";
 
 /// As in Go's `http.Client`.
 const REDIRECTS_MAX: u32 = 10;
@@ -34,13 +36,10 @@ pub(crate) const QUOTED_CHARACTERS_MAX: usize = 200;
 /// A client for the API server of one kubeconfig context.
 pub struct Client {
     url: Url,
-    context: String,
+    config: ClientConfig,
     transport: Transport,
     authenticator: Authenticator,
     headers: HeaderMap,
-    request_timeout: Duration,
-    /// False after a 401, so that freshly renewed credentials are not renewed again.
-    may_renew: AtomicBool,
     /// When the next request would be due if requests were evenly spaced.
     next_due: Mutex<Instant>,
     server_time: Mutex<Option<Time>>,
@@ -65,19 +64,17 @@ impl Client {
         let transport = Transport::new(proxy, server_name);
         let needs_tls = transport.needs_tls(&url).map_err(|source| OpenError::Proxy {
             server: url.to_string(),
-            context: context.clone(),
+            context: context.as_deref().unwrap_or(IN_CLUSTER).to_owned(),
             source: Box::new(source),
         })?;
         let authenticator = Authenticator::new(user, &url, needs_tls.then_some(trust));
         authenticator.identity().await.map_err(no_credentials)?;
         Ok(Self {
             url,
-            context,
+            config: ClientConfig { context, ..config.clone() },
             transport,
             authenticator,
             headers,
-            request_timeout: config.request_timeout,
-            may_renew: AtomicBool::new(true),
             next_due: Mutex::new(Instant::now()),
             server_time: Mutex::new(None),
         })
@@ -85,7 +82,12 @@ impl Client {
 
     /// Returns the name of the kubeconfig context, or `in-cluster`.
     pub fn context(&self) -> &str {
-        &self.context
+        self.config.context.as_deref().unwrap_or(IN_CLUSTER)
+    }
+
+    /// Returns the configuration with the context that was selected, even if `current-context` has changed since.
+    pub fn config(&self) -> &ClientConfig {
+        &self.config
     }
 
     /// Returns the URL of the API server, without credentials.
@@ -94,7 +96,7 @@ impl Client {
     }
 
     pub fn request_timeout(&self) -> Duration {
-        self.request_timeout
+        self.config.request_timeout
     }
 
     /// Returns the latest `Date` header that the server has sent.
@@ -168,7 +170,7 @@ impl Client {
         let began = Instant::now();
         let mut retries_left = if request.is_idempotent { retry.retries } else { 0 };
         let time_left = || {
-            self.request_timeout.saturating_sub(if retry.is_throttled {
+            self.config.request_timeout.saturating_sub(if retry.is_throttled {
                 began.elapsed()
             } else {
                 Duration::ZERO
@@ -207,11 +209,11 @@ impl Client {
         &self,
         work: impl Future<Output = Result<T, RequestError>>,
     ) -> Result<T, RequestError> {
-        timeout(self.request_timeout, work).await.unwrap_or_else(|_| Err(self.timed_out()))
+        timeout(self.config.request_timeout, work).await.unwrap_or_else(|_| Err(self.timed_out()))
     }
 
     fn timed_out(&self) -> RequestError {
-        HttpError::Timeout(self.request_timeout).into()
+        HttpError::Timeout(self.config.request_timeout).into()
     }
 
     /// Waits until the rate limit allows another request.
@@ -236,8 +238,9 @@ impl Client {
             let identity = self.authenticator.identity().await?;
             let mut response = self.exchange(&url, &path, request, &identity).await?;
             let status = response.status;
-            let may_renew = self.may_renew.swap(status != StatusCode::UNAUTHORIZED, Ordering::Relaxed);
-            if status == StatusCode::UNAUTHORIZED && may_renew && self.authenticator.renew(&identity).await {
+            if status != StatusCode::UNAUTHORIZED {
+                self.authenticator.note_accepted();
+            } else if self.authenticator.renew(&identity).await {
                 continue;
             }
             if let Some(location) = response.redirect() {

@@ -260,8 +260,9 @@ pub enum PluginError {
     NotInstalled { hint: String },
     #[error("could not be started: {0}")]
     Spawn(#[source] Arc<io::Error>),
-    #[error("failed with exit code {code}; {}", STDERR_HINT)]
-    ExitCode { code: i32 },
+    /// `stderr` is redacted, and empty if it went to the terminal.
+    #[error("failed with exit code {code}{}{stderr}", if .stderr.is_empty() { "" } else { ": " })]
+    ExitCode { code: i32, stderr: String },
     #[error("was terminated by a signal; {}", STDERR_HINT)]
     Signal,
     /// Waiting for it failed or timed out.

@@ -1,13 +1,13 @@
 //! Credential plugins: programs that a kubeconfig names under `exec` and that print a token or a certificate.
 //!
 //! The protocol is that of client-go's `plugin/pkg/client/auth/exec`. A plugin's arguments, environment and output may
-//! contain secrets, so no error includes them.
+//! contain secrets, so an error includes only its redacted stderr.
 
 use crate::error::{CredentialError, PluginConfigError, PluginError};
 use host::process::Child;
 use host::tls::ClientCertificate;
 use object::{Time, Value, json, value, yaml};
-use std::io::{ErrorKind, IsTerminal, Read};
+use std::io::{ErrorKind, IsTerminal};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,8 @@ pub(super) const API_VERSIONS: [&str; 2] =
 /// The timeout for a plugin that is not interactive.
 const TIMEOUT: Duration = Duration::from_mins(5);
 
-const OUTPUT_BYTES_MAX: u64 = 1 << 20;
+/// How much of the end of stderr an error quotes.
+const QUOTED_CHARACTERS_MAX: usize = 500;
 
 /// The `exec` section of a kubeconfig user.
 #[derive(Clone)]
@@ -79,8 +80,9 @@ impl Plugin {
             spec.set(&["cluster"], cluster.clone());
         }
         let info = value!({"kind": "ExecCredential", "apiVersion": self.api_version.as_str(), "spec": spec});
-        // Its stderr may contain a secret, so it goes to a terminal but not to a log.
-        let stderr = if std::io::stderr().is_terminal() { Stdio::inherit() } else { Stdio::null() };
+
+        // On a terminal, its prompts must appear at once. For a log, stderr has to be redacted first.
+        let stderr = if std::io::stderr().is_terminal() { Stdio::inherit() } else { Stdio::piped() };
         let mut command = Command::new(&self.command);
         command
             .args(&self.arguments)
@@ -89,19 +91,15 @@ impl Plugin {
             .stdin(if is_interactive { Stdio::inherit() } else { Stdio::null() })
             .stdout(Stdio::piped())
             .stderr(stderr);
-        let mut child = Child::spawn_interactive(&mut command).map_err(|error| self.spawn_error(error))?;
-        let stdout = child.take_stdout();
-        let reader = std::thread::spawn(move || {
-            let mut output = Vec::new();
-            // Truncated output fails to parse, and is reported then.
-            stdout.map(|stdout| stdout.take(OUTPUT_BYTES_MAX).read_to_end(&mut output));
-            output
-        });
-        match child.wait(if is_interactive { Duration::MAX } else { TIMEOUT }).map(|status| status.code()) {
-            Ok(Some(0)) => Ok(reader.join().unwrap_or_default()),
-            Ok(Some(code)) => Err(PluginError::ExitCode { code }),
-            Ok(None) => Err(PluginError::Signal),
-            Err(error) => Err(PluginError::Wait { source: Arc::new(error) }),
+
+        let child = Child::spawn_interactive(&mut command).map_err(|error| self.spawn_error(error))?;
+        let output = child.output(if is_interactive { Duration::MAX } else { TIMEOUT }, &|| false);
+        let output = output.map_err(|error| PluginError::Wait { source: Arc::new(error) })?;
+
+        match output.status.code() {
+            Some(0) => Ok(output.stdout),
+            Some(code) => Err(PluginError::ExitCode { code, stderr: quote(&output.stderr) }),
+            None => Err(PluginError::Signal),
         }
     }
 
@@ -139,4 +137,12 @@ impl Plugin {
             expiry: status["expirationTimestamp"].as_time(),
         })
     }
+}
+
+/// Returns the end of a plugin's stderr as one redacted line.
+fn quote(stderr: &[u8]) -> String {
+    let redacted = redact::text(&String::from_utf8_lossy(stderr));
+    let line = redacted.split_whitespace().collect::<Vec<_>>().join(" ");
+    let excess = line.chars().count().saturating_sub(QUOTED_CHARACTERS_MAX);
+    line.chars().skip(excess).collect()
 }

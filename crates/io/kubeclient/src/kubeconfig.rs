@@ -11,11 +11,16 @@ use host::url::Url;
 use object::{Value, value, yaml};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use redact::Secret;
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Where a pod's service account is mounted (`rest.InClusterConfig` in client-go).
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/// The lists of a kubeconfig, and what each of them defines.
+const LISTS: [(&str, &str); 3] = [("clusters", "cluster"), ("users", "user"), ("contexts", "context")];
 
 /// The cluster extension that is passed to credential plugins.
 const PLUGIN_EXTENSION: &str = "client.authentication.k8s.io/exec";
@@ -46,7 +51,7 @@ const HEADER_KEY_ESCAPES: &AsciiSet = &CONTROLS
     .add(b'}');
 
 /// Selects a cluster and says how to connect to it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ClientConfig {
     /// The kubeconfig files, in order of precedence.
     pub kubeconfigs: Vec<PathBuf>,
@@ -83,7 +88,8 @@ impl Impersonation {
 
 /// A context with its cluster and user.
 pub(super) struct ResolvedContext {
-    pub name: String,
+    /// `None` for the pod's service account.
+    pub name: Option<String>,
     pub server: Url,
     /// `proxy-url`, which overrides the proxy variables.
     pub proxy: Option<Url>,
@@ -112,6 +118,32 @@ pub(super) enum Credentials {
     TokenFile(PathBuf, Secret),
     Password(String, Secret),
     Plugin(Box<Plugin>),
+}
+
+/// Returns the kubeconfigs that kubectl reads without `--kubeconfig`.
+pub fn default_kubeconfigs() -> Vec<PathBuf> {
+    let home = std::env::var_os("HOME").or_else(|| std::env::var_os("USERPROFILE"));
+    listed_or_in_home(std::env::var_os("KUBECONFIG"), home.filter(|home| !home.is_empty()).map(PathBuf::from))
+}
+
+fn listed_or_in_home(variable: Option<OsString>, home: Option<PathBuf>) -> Vec<PathBuf> {
+    let listed: Vec<PathBuf> =
+        variable.iter().flat_map(std::env::split_paths).filter(|path| !path.as_os_str().is_empty()).collect();
+    if listed.is_empty() { home.map(|home| home.join(".kube/config")).into_iter().collect() } else { listed }
+}
+
+/// Returns the kind and name of every cluster, user and context in those kubeconfigs that can be read.
+pub(super) fn defined_names(paths: &[PathBuf]) -> BTreeSet<(&'static str, String)> {
+    let files = paths.iter().filter_map(|path| File::parse(path, &std::fs::read(path).ok()?).ok());
+
+    let mut names = BTreeSet::new();
+    for file in files.flatten() {
+        for (list, kind) in LISTS {
+            names
+                .extend(file.config[list].items().iter().map(|entry| (kind, entry["name"].str().to_owned())));
+        }
+    }
+    names
 }
 
 /// Reads the kubeconfigs and resolves the selected context.
@@ -199,7 +231,7 @@ fn resolve_entries(
     let server_name = cluster.text("tls-server-name")?.to_owned();
     let compresses = !cluster.flag("disable-compression")?;
     let mut resolved = ResolvedContext {
-        name: context.to_owned(),
+        name: Some(context.to_owned()),
         server,
         proxy,
         server_name,
@@ -215,6 +247,11 @@ fn resolve_entries(
             certificate: user.client_certificate()?,
             impersonation: user.impersonation()?,
         };
+    }
+
+    // A client certificate replaces the plugin (`UpdateTransportConfig` in client-go's `exec`).
+    if resolved.user.certificate.is_some() && matches!(resolved.user.credentials, Credentials::Plugin(_)) {
+        resolved.user.credentials = Credentials::None;
     }
     Ok(resolved)
 }
@@ -254,9 +291,8 @@ fn in_cluster() -> Result<ResolvedContext, OpenError> {
         Trust { ca_bundle: std::fs::read(directory.join("ca.crt")).ok(), insecure_skip_verify: false };
     let credentials = Credentials::TokenFile(directory.join("token"), Secret::new(""));
     let user = User { credentials, ..User::default() };
-    let name = "in-cluster".to_owned();
     let server_name = String::new();
-    Ok(ResolvedContext { name, server, proxy: None, server_name, trust, compresses: true, user })
+    Ok(ResolvedContext { name: None, server, proxy: None, server_name, trust, compresses: true, user })
 }
 
 /// One YAML document of a kubeconfig.
@@ -277,7 +313,7 @@ impl File {
             if file.config.as_map().is_none() {
                 return Err(invalid(path, KubeconfigError::NotAMap));
             }
-            for (list, kind) in [("clusters", "cluster"), ("users", "user"), ("contexts", "context")] {
+            for (list, kind) in LISTS {
                 let names: Vec<&str> =
                     file.config[list].items().iter().map(|entry| entry["name"].str()).collect();
                 if let Some(name) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
@@ -415,6 +451,9 @@ impl<'a> Entry<'a> {
     }
 
     fn plugin(&self, exec: &'a Value, cluster_info: &dyn Fn() -> Value) -> Result<Plugin, OpenError> {
+        // The plugin's error message may repeat its arguments and variables.
+        redact::learn(exec);
+
         let command = self.text_of(exec, "command")?;
         // A bare name is looked up in `PATH`; a path is relative to the kubeconfig.
         let is_path = command.contains(std::path::MAIN_SEPARATOR);
@@ -489,5 +528,20 @@ impl<'a> Entry<'a> {
             self.texts(values, "as-user-extra")?.iter().for_each(|value| add(&format!("Extra-{key}"), value));
         }
         Ok(headers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kubeconfigs_are_found_as_kubectl_finds_them() {
+        let home = || Some(PathBuf::from("/users/me"));
+        assert_eq!(listed_or_in_home(None, home()), [Path::new("/users/me/.kube/config")]);
+        assert_eq!(listed_or_in_home(Some(OsString::new()), home()), [Path::new("/users/me/.kube/config")]);
+        let listed = std::env::join_paths(["/a", "", "/b"]).unwrap();
+        assert_eq!(listed_or_in_home(Some(listed), home()), [Path::new("/a"), Path::new("/b")]);
+        assert!(listed_or_in_home(None, None).is_empty());
     }
 }

@@ -13,6 +13,7 @@
 //! - No error or log event contains a credential, and the user's credentials are never sent without TLS.
 
 mod auth;
+mod child;
 mod client;
 mod error;
 mod exec_plugin;
@@ -22,6 +23,7 @@ mod response;
 mod retry;
 mod streams;
 
+pub use child::{ChildKubeconfig, select_context};
 pub use client::{Client, RESPONSE_BYTES_MAX};
 pub use error::{
     CredentialError, CredentialProblem, KubeconfigEntryError, KubeconfigError, OpenError, PluginConfigError,
@@ -29,7 +31,7 @@ pub use error::{
 };
 pub use host::http::{ConnectError, HttpError, Method};
 pub use host::url::escape;
-pub use kubeconfig::{ClientConfig, Impersonation};
+pub use kubeconfig::{ClientConfig, Impersonation, default_kubeconfigs};
 pub use request::{APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Request, STRATEGIC_MERGE_PATCH, path_of};
 pub use response::{expect_discovery, expect_list};
 pub use retry::{Retry, wait};

@@ -7,6 +7,7 @@
 //!
 //! - Each write request is sent once. Only the step that issued it decides whether to retry.
 //! - Every command has a timeout, after which its process group is killed.
+//! - kubectl and Helm in a command reach the same cluster as the client, unless the command names another.
 //! - What an upgrade does and when it stops is decided by [`rehearse`], in the same way for every cluster.
 
 mod command;
@@ -103,7 +104,7 @@ impl steps::Client for LiveCluster<'_> {
     }
 
     async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
-        let stdout = command::run(command, variables, self.command_timeout).await;
+        let stdout = command::run(self.client.config(), command, variables, self.command_timeout).await;
         stdout.map_err(|error| ClientError::Command(error.into()))
     }
 }

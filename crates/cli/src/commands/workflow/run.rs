@@ -10,7 +10,6 @@ use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
 use object::Value;
 use pipeline::failure::Failure;
-use pipeline::files;
 use report::{Draft, Headline, Outcome, Source};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -329,29 +328,19 @@ impl RunArgs {
         Ok(runner)
     }
 
-    /// Returns `KUBECONFIG` for steps if it differs from the default. `--context` is set by an additional file.
+    /// Returns `KUBECONFIG` for steps if it differs from the default.
     fn step_kubeconfig(&self, temp_dir: &Path) -> Result<Option<String>, Failure> {
-        let own = self
-            .kubeconfig
-            .as_ref()
-            .map(|path| std::path::absolute(path).map(|path| path.display().to_string()));
-        let own = own.transpose().map_err(|error| Failure::usage(error.to_string()))?;
-        let Some(context) = &self.context else { return Ok(own) };
-        let path = temp_dir.join("kubeconfig/context.yaml");
-        let chosen =
-            object::value!({"apiVersion": "v1", "kind": "Config", "current-context": context.as_str()});
-        std::fs::create_dir_all(temp_dir.join("kubeconfig"))
-            .map_err(|error| Failure::usage(error.to_string()))?;
-        files::write(&path, &object::yaml::to_string(&chosen))?;
-        let usual = std::env::var("KUBECONFIG").ok().filter(|usual| !usual.is_empty());
-        let usual = usual.or_else(|| std::env::var("HOME").ok().map(|home| format!("{home}/.kube/config")));
-        Ok(Some(
-            [Some(path.display().to_string()), own.or(usual)]
-                .into_iter()
-                .flatten()
-                .collect::<Vec<_>>()
-                .join(":"),
-        ))
+        if self.context.is_none() && self.kubeconfig.is_none() {
+            return Ok(None);
+        }
+
+        let directory = temp_dir.join("kubeconfig");
+        let variable = std::fs::create_dir_all(&directory)
+            .and_then(|()| {
+                kubeclient::select_context(&self.client_config(RUNNER_REQUEST_TIMEOUT), &directory)
+            })
+            .map_err(|error| Failure::usage(format!("cannot write a kubeconfig for the steps: {error}")))?;
+        Ok(Some(variable.to_string_lossy().into_owned()))
     }
 
     fn client_config(&self, timeout: Duration) -> ClientConfig {

@@ -4,7 +4,9 @@
 //! `tests/access/table.txt` has the results. `UPDATE_EXPECT=1` records kubectl's side with the newest kubectl
 //! found. Every secret here contains `hunter2`, and none may appear in the output.
 
+mod children;
 mod network;
+mod renewal;
 
 use crate::tools::kubectls;
 use base64ct::{Base64, Base64UrlUnpadded, Encoding};
@@ -272,6 +274,12 @@ fn users() -> Vec<AccessCase> {
         form("exec v1alpha1", "", old).file("plugin", PLUGIN),
         form("exec that is not installed", "", missing),
         form("exec that fails", "", leaking).file("plugin", LEAKING_PLUGIN),
+        form(
+            "exec and client certificate",
+            "",
+            &format!("client-certificate-data: <certificate>, client-key-data: <key>, {leaking}"),
+        )
+        .file("plugin", LEAKING_PLUGIN),
         form("auth-provider oidc", "", &oidc),
         form("auth-provider gcp", "", "auth-provider: {name: gcp}"),
         form(

@@ -15,8 +15,8 @@ pub fn from_environment(
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Option<Url>, ConnectError> {
     let set = |names: [&'static str; 2]| {
-        let found = names.into_iter().find_map(|name| Some((name, variable(name)?)));
-        found.filter(|(_, value)| !value.trim().is_empty())
+        let mut found = names.into_iter().filter_map(|name| Some((name, variable(name)?)));
+        found.find(|(_, value)| !value.trim().is_empty())
     };
     let names =
         if server.is_secure() { ["HTTPS_PROXY", "https_proxy"] } else { ["HTTP_PROXY", "http_proxy"] };
@@ -121,6 +121,14 @@ mod tests {
             wrong.starts_with("HTTPS_PROXY is not a valid proxy URL") && !wrong.contains("hunter2"),
             "{wrong}"
         );
+    }
+
+    #[test]
+    fn an_empty_variable_does_not_hide_its_lowercase_form() {
+        let empty =
+            [("HTTPS_PROXY", ""), ("https_proxy", "proxy:3128"), ("NO_PROXY", ""), ("no_proxy", "b.io")];
+        assert_eq!(proxy("https://a.io", &empty).unwrap(), "http://proxy:3128");
+        assert_eq!(proxy("https://b.io", &empty).unwrap(), "");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use document::{Document, Node, Read};
 use host::process::Child;
-use kubeclient::ClientConfig;
+use kubeclient::{ChildKubeconfig, ClientConfig};
 use std::io;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -41,6 +41,8 @@ pub struct VolumeCopy {
 /// Why the data of a PVC was not copied. `command` is `dump`, `mask`, `load` or `check`.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
+    #[error("cannot write a kubeconfig for the commands that copy data: {0}")]
+    Kubeconfig(#[source] io::Error),
     #[error("cannot run the `{command}` command for copying data: {source}")]
     Io { command: &'static str, source: io::Error },
     #[error("the `{command}` command for copying data failed with {status}")]
@@ -103,19 +105,29 @@ fn read(node: &Node<'_>) -> Read<VolumeCopy> {
 impl VolumeCopy {
     /// Copies the data, and returns the output on which both check commands agree.
     pub(super) fn copy(&self, config: &ClientConfig) -> Result<String, DataError> {
+        // Only the commands that write and check the copy are pointed at the target. If those for the source were too,
+        // they would copy an empty volume onto itself, and the check would pass.
+        let kubeconfig = ChildKubeconfig::new(config).map_err(DataError::Kubeconfig)?;
+        let in_target = |command: &str| {
+            let mut shell = self.shell(command, config);
+            kubeconfig.apply(&mut shell);
+            shell
+        };
+
         let steps = [
-            Some(("dump", &self.dump)),
-            self.mask.as_ref().map(|mask| ("mask", mask)),
-            Some(("load", &self.load)),
+            Some(("dump", self.shell(&self.dump, config))),
+            self.mask.as_ref().map(|mask| ("mask", self.shell(mask, config))),
+            Some(("load", in_target(&self.load))),
         ];
         let mut running: Vec<(&'static str, Child)> = Vec::new();
-        for (name, command) in steps.into_iter().flatten() {
+        for (name, mut command) in steps.into_iter().flatten() {
             let before = running.last_mut().and_then(|(_, child)| child.take_stdout());
             let input = before.map_or_else(Stdio::null, Stdio::from);
             let output = if name == "load" { Stdio::null() } else { Stdio::piped() };
-            let child = Child::spawn_interactive(self.shell(command, config).stdin(input).stdout(output));
+            let child = Child::spawn_interactive(command.stdin(input).stdout(output));
             running.push((name, child.map_err(|source| DataError::Io { command: name, source })?));
         }
+
         let began = Instant::now();
         let ended = running
             .into_iter()
@@ -132,15 +144,14 @@ impl VolumeCopy {
         if let Some(error) = errors.min_by_key(DataError::is_by_signal) {
             return Err(error);
         }
-        let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.run_check(command, config));
-        let there = there?;
-        let here = here?;
+
+        let there = self.run_check(self.shell(&self.check[0], config))?;
+        let here = self.run_check(in_target(&self.check[1]))?;
         if there == here { Ok(there) } else { Err(DataError::Mismatch { in_source: there, in_copy: here }) }
     }
 
-    fn run_check(&self, command: &str, config: &ClientConfig) -> Result<String, DataError> {
-        let child =
-            Child::spawn_interactive(self.shell(command, config).stdin(Stdio::null()).stdout(Stdio::piped()));
+    fn run_check(&self, mut command: Command) -> Result<String, DataError> {
+        let child = Child::spawn_interactive(command.stdin(Stdio::null()).stdout(Stdio::piped()));
         let output = child
             .and_then(|child| child.output(self.timeout, &|| false))
             .map_err(|source| DataError::Io { command: "check", source })?;
@@ -173,14 +184,7 @@ mod tests {
              load: cat > $OUT\n  check: {{source: 'seq 3 | wc -l', copy: '{check}'}}\n"
         );
         let data = DataPlan::parse("data.yaml", &text).expect("a file of data");
-        let config = ClientConfig {
-            kubeconfigs: Vec::new(),
-            all_must_exist: false,
-            context: None,
-            in_cluster: false,
-            impersonate: kubeclient::Impersonation::default(),
-            request_timeout: std::time::Duration::ZERO,
-        };
+        let config = ClientConfig::default();
         let mut claim = data.claims[0].clone();
         let directory = testkit::TestDir::new();
         let out = directory.path().join("out");

@@ -96,7 +96,7 @@ pub async fn load(
     let new = BTreeSet::new();
     let outcome = LoadResult::default();
     let mut loader = ClusterLoader { view, client, timeout, progress, uids, new, outcome };
-    loader.run(data, config).await;
+    loader.run(data).await;
     Ok(loader.outcome)
 }
 
@@ -119,7 +119,7 @@ enum CreateOutcome {
 }
 
 impl ClusterLoader<'_> {
-    async fn run(&mut self, data: &DataPlan, config: &ClientConfig) {
+    async fn run(&mut self, data: &DataPlan) {
         let mut phases: BTreeMap<CreationPhase, Vec<(&GroupResource, &Value)>> = BTreeMap::new();
         for (resource, object) in self.view.snapshot().iter() {
             match skipped(self.view, resource, object) {
@@ -142,7 +142,7 @@ impl ClusterLoader<'_> {
         self.outcome.readiness = ready::wait(&self.client, self.view, self.timeout, self.progress).await;
         for claim in &data.claims {
             (self.progress)(&format!("copying the data of PVC {}", claim.name));
-            self.outcome.data.push((claim.name.clone(), claim.copy(config)));
+            self.outcome.data.push((claim.name.clone(), claim.copy(self.client.config())));
         }
         (self.progress)("creating webhooks and APIServices");
         self.create_webhooks(webhooks).await;
