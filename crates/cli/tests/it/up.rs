@@ -62,6 +62,17 @@ fn a_plan_is_executed_on_a_running_cluster() {
     );
     let done = std::fs::read_to_string(cli.directory().join("done.txt")).expect("the commands ran");
     assert_eq!(done, "controllers 1.36.9\nnode-1\n");
+
+    let resumed = cli.run([&command[..], &["--start-at", "3"]].concat());
+    for expected in ["compared with its saved state", "step 2"] {
+        assert!(resumed.exits(1).contains(expected), "{expected}: {}", resumed.transcript());
+    }
+
+    cli.write("plan.seaworthy.state.json", "{}");
+    let refused = cli.run([&command[..], &["--start-at", "3"]].concat());
+    refused.exits(2);
+    assert_eq!(cli.read("plan.seaworthy.state.json"), "{}", "{}", refused.transcript());
+
     let beyond = cli.run([&command[..], &["--start-at", "7"]].concat());
     beyond.exits(2);
     assert!(

@@ -1,12 +1,13 @@
 //! Applies a plan to a live cluster.
 
 use super::planning::{Upgrade, refuse};
+use super::state_file::StateFile;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::files;
 use crate::stages::{Cluster, Job, Needs};
 use object::ObjectExt;
-use rehearse::{Direction, Plan, PlanStep};
+use rehearse::{Direction, Plan, PlanStep, StateStore, UpgradeState};
 use report::{Chapter, Draft, Finding, Gap, GapKind, Headline, Outcome, Problem, ProblemKind};
 use std::collections::BTreeSet;
 use view::View;
@@ -92,6 +93,13 @@ impl Job for LiveUpgrade {
         let (Direction::Forward { from } | Direction::Back { from }) = self.direction;
         plan.check(view).map_err(refuse)?;
         plan.check_live(from, view.kubernetes_version().unwrap_or("no version")).map_err(refuse)?;
+
+        let plan_path =
+            self.upgrade.options.plan.as_deref().ok_or_else(|| Failure::usage("--live needs --plan"))?;
+        let state_file = StateFile::beside(plan_path, access.context.as_deref().unwrap_or_default());
+        let save = |state: &UpgradeState| state_file.write(state, frontend);
+        let store = StateStore { saved: state_file.read()?, save: &save };
+
         self.confirm(cluster, &plan)?;
 
         // An upgrade may take hours, so progress is logged if there is no terminal.
@@ -105,6 +113,7 @@ impl Job for LiveUpgrade {
             &needs.reads(),
             &plan,
             self.direction,
+            store,
             &review,
             &progress,
         ));
@@ -133,8 +142,15 @@ impl Job for LiveUpgrade {
         let action =
             if self.is_rollback() { "Rollback".to_owned() } else { format!("Upgrade to {}", plan.target()) };
         let ended = if draft.next.is_empty() { "completed with failures" } else { STOPPED };
-        draft.headline =
-            Headline::default().passed(format!("{action} completed")).failed(format!("{action} {ended}"));
+        let caveat = if upgraded.lacks_baseline {
+            "; no saved state shows the cluster before the upgrade"
+        } else {
+            ""
+        };
+        draft.headline = Headline::default()
+            .passed(format!("{action} completed{caveat}"))
+            .failed(format!("{action} {ended}{caveat}"));
+        draft.notes.push(state_file.note());
         Ok(())
     }
 

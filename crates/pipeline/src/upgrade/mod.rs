@@ -3,6 +3,7 @@
 mod live;
 mod planning;
 mod real;
+mod state_file;
 
 pub use live::LiveUpgrade;
 pub(crate) use planning::refuse;

@@ -20,7 +20,7 @@ use api::{ApiError, Request};
 use document::DocumentError;
 use kubeclient::{ClientConfig, OpenError, RequestError};
 use object::Value;
-use rehearse::{Direction, LiveClient, Plan, Review, UpgradeError, UpgradeResult};
+use rehearse::{Direction, LiveClient, Plan, Review, StateStore, UpgradeError, UpgradeResult};
 use source::Options;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -68,11 +68,12 @@ pub async fn upgrade(
     resources: &[&str],
     plan: &Plan,
     direction: Direction,
+    store: StateStore<'_>,
     review: Review<'_>,
     progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, StartError> {
     let cluster = LiveCluster::new(kubeclient::Client::open(config).await?, resources, plan.command_timeout);
-    Ok(rehearse::upgrade(&cluster, plan, direction, review, progress).await?)
+    Ok(rehearse::upgrade(&cluster, plan, direction, store, review, progress).await?)
 }
 
 impl steps::Client for LiveCluster<'_> {

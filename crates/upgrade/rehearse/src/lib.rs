@@ -29,7 +29,9 @@ mod waves;
 
 pub use basis::{could_find, set_basis};
 pub use forecast::{DurationRange, Forecast, ServiceDowntime, StepForecast};
-pub use live::{Direction, LiveClient, Review, UpgradeError, UpgradeResult, upgrade};
+pub use live::{
+    Direction, LiveClient, Review, StateError, StateStore, UpgradeError, UpgradeResult, UpgradeState, upgrade,
+};
 pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use platform::PLATFORM_PARAMETER;

@@ -50,7 +50,10 @@ impl Report {
     }
 
     pub fn rehearse(cluster: &RealCluster, name: &str, plan: &Value, arguments: &[&str]) -> Self {
-        let plan = cluster.files.write(&format!("{name}-plan.json"), plan.to_string()).display().to_string();
+        // Live runs share one file, because each finds the state of the last one beside it.
+        let plan_name = if arguments.contains(&"--live") { "live" } else { name };
+        let plan =
+            cluster.files.write(&format!("{plan_name}-plan.json"), plan.to_string()).display().to_string();
         let cli = crate::common::cli().with_timeout(Duration::from_secs(900));
         // The commands of a live run need the machine's tools.
         let cli = cli.with_env("PATH", &std::env::var("PATH").unwrap_or_default());

@@ -1,15 +1,17 @@
 //! Runs a simulated copy of a user's cluster, and compares it with a control run. Shared by `trial` and
 //! `rehearse`.
 
+mod known_failures;
 mod release;
 mod user_rules;
 
+pub use known_failures::{KnownFailures, new_failures};
 pub use release::Release;
 pub use user_rules::RuleComparison;
 
 use crate::{InitialState, RecordOptions, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
 use object::ObjectExt;
-use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 use rules::{Parameters, RuleSet};
 use schema::KubernetesVersion;
 use std::collections::{BTreeMap, BTreeSet};
@@ -128,29 +130,6 @@ pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<Ini
 pub fn findings(view: &View, parameters: &Parameters) -> Vec<Finding> {
     let results = rules::run_all(view, None, &parameters.clone().with_rules(RuleSet::default()), &[]);
     results.into_iter().flat_map(|result| result.findings).collect()
-}
-
-/// Returns the failures that a change caused: those about objects that fail in none of the `unchanged` views.
-pub fn new_failures(unchanged: &[&View], changed: &View, parameters: &Parameters) -> Vec<Finding> {
-    let mut found = findings(changed, parameters);
-    found.retain(|finding| finding.outcome == Outcome::Fail);
-    if found.is_empty() {
-        return found;
-    }
-    let mut identities = BTreeSet::new();
-    let mut failing = BTreeSet::new();
-    for view in unchanged {
-        for finding in findings(view, parameters) {
-            if finding.outcome == Outcome::Fail {
-                failing.extend(affected_objects(view, &finding));
-            }
-            identities.insert(finding.identity);
-        }
-    }
-    found.retain(|finding| {
-        !identities.contains(&finding.identity) && affected_objects(changed, finding).is_disjoint(&failing)
-    });
-    found
 }
 
 /// Returns whether a finding is about an object that is not in the input.

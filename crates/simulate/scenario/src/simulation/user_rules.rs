@@ -17,11 +17,21 @@ pub struct RuleComparison<'a> {
 impl<'a> RuleComparison<'a> {
     /// Evaluates the rules on the states without the change. The iterator is not used if there are no rules.
     pub fn new(parameters: &'a Parameters, unchanged: impl IntoIterator<Item = View>) -> Self {
-        let mut comparison = Self { parameters, known: BTreeSet::new(), errors: BTreeMap::new() };
+        let mut comparison = Self::with_known(parameters, BTreeSet::new());
         if !parameters.rules().is_empty() {
             unchanged.into_iter().for_each(|view| comparison.ignore(&view));
         }
         comparison
+    }
+
+    /// Continues a comparison from the result of [`Self::into_known`].
+    pub fn with_known(parameters: &'a Parameters, known: BTreeSet<(String, ObjectRef)>) -> Self {
+        Self { parameters, known, errors: BTreeMap::new() }
+    }
+
+    /// Returns the code and the object of each violation that is not new.
+    pub fn into_known(self) -> BTreeSet<(String, ObjectRef)> {
+        self.known
     }
 
     /// Adds a state without the change.

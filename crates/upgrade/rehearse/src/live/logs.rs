@@ -14,7 +14,7 @@ const CHARACTERS_MAX: usize = 120;
 type LogErrors = BTreeMap<String, (usize, String)>;
 
 /// The kinds of errors that were logged before the upgrade, or have been reported.
-pub(super) struct KnownLogErrors(BTreeSet<String>);
+pub(super) struct KnownLogErrors(pub(super) BTreeSet<String>);
 
 impl KnownLogErrors {
     /// Reads the logs before the first step.

@@ -5,8 +5,10 @@ mod error;
 mod inaccessible;
 mod logs;
 mod node;
+mod state;
 
 pub use error::UpgradeError;
+pub use state::{StateError, UpgradeState};
 
 use crate::blocked_drains::BlockedDrains;
 use crate::findings;
@@ -15,9 +17,10 @@ use crate::{ClusterPart, Plan, PlanStep, format, smoke_tests};
 use availability::AvailabilityMonitor;
 use futures_util::future::join_all;
 use logs::KnownLogErrors;
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, duration};
+use report::{Chapter, Code, Finding, Outcome, Table, duration};
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison};
+use state::Observed;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -55,6 +58,16 @@ pub struct UpgradeResult {
     pub chapter: Chapter,
     /// The number of the step at which it stopped, if it did not complete.
     pub stopped: Option<usize>,
+    /// Whether it continued an upgrade without knowing the cluster from before the first step.
+    pub lacks_baseline: bool,
+}
+
+/// Where the state of an upgrade is kept between runs.
+pub struct StateStore<'a> {
+    /// What the last run saved. It is ignored if it belongs to another cluster or to other versions.
+    pub saved: Option<UpgradeState>,
+    /// Called before the first step, after each step and at the end.
+    pub save: &'a dyn Fn(&UpgradeState),
 }
 
 struct PlanStepFailure {
@@ -82,8 +95,10 @@ struct LiveUpgrade<'a, C> {
     start: [View; 2],
     /// The latest snapshot.
     now: View,
-    /// The Services that already had outages before the upgrade.
-    known_outages: BTreeSet<ObjectRef>,
+    /// The baseline of the upgrade's first run.
+    state: UpgradeState,
+    /// Whether that baseline is older than `start`.
+    is_continued: bool,
     /// The outages of all steps so far.
     outages: Vec<ServiceOutage>,
     logs: KnownLogErrors,
@@ -104,6 +119,7 @@ pub async fn upgrade<C: LiveClient>(
     cluster: &C,
     plan: &Plan,
     direction: Direction,
+    store: StateStore<'_>,
     review: Review<'_>,
     progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, UpgradeError> {
@@ -127,7 +143,7 @@ pub async fn upgrade<C: LiveClient>(
         "nothing was changed: the plan forbids an eviction that a drain would need"
             .clone_into(&mut chapter.headline);
         chapter.judge();
-        return Ok(UpgradeResult { chapter, stopped: numbers.first().copied() });
+        return Ok(UpgradeResult { chapter, stopped: numbers.first().copied(), lacks_baseline: false });
     }
 
     let user_rules = plan.parameters.rules();
@@ -139,24 +155,46 @@ pub async fn upgrade<C: LiveClient>(
     if !is_rollback && chapter.checks.iter().any(|check| !check.errors.is_empty()) {
         "nothing was changed: a rule could not be evaluated".clone_into(&mut chapter.headline);
         chapter.judge();
-        return Ok(UpgradeResult { chapter, stopped: numbers.first().copied() });
+        return Ok(UpgradeResult { chapter, stopped: numbers.first().copied(), lacks_baseline: false });
     }
 
     // Services that have an outage even without an upgrade are not reported later.
     let mut monitor = AvailabilityMonitor::begin(&start);
-    let before = monitor
+    let mut before = monitor
         .during(cluster, smoke_tests::run_live(cluster, &plan.tests, plan.from.minor, user_rules))
         .await;
-    let known_outages = monitor.end(cluster).services.iter().map(findings::service).collect();
+    let outages = monitor.end(cluster).services.iter().map(findings::service).collect();
 
-    let logs = KnownLogErrors::begin(cluster, plan).await?;
+    let KnownLogErrors(log_errors) = KnownLogErrors::begin(cluster, plan).await?;
     let now = start.clone();
-    let reported = BTreeSet::new();
     let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
-    let rules = RuleComparison::new(&plan.parameters, start.clone());
-    let outages = Vec::new();
-    let mut upgrade =
-        LiveUpgrade { cluster, plan, is_rollback, start, now, known_outages, outages, logs, rules, reported };
+
+    let saved = store.saved.filter(|saved| saved.is_continued_by(&now, full_plan, direction));
+    let is_continued = saved.is_some();
+    let observed = Observed { views: &start, outages, log_errors, tests: &before };
+    let mut state = saved.unwrap_or_else(|| UpgradeState::new(full_plan, direction, observed));
+    state.is_finished = false;
+    (store.save)(&state);
+
+    state.restore_tests(plan, &mut before);
+    chapter.gaps.extend(state.gaps(direction));
+    if is_continued {
+        chapter.prose.push(format!("The cluster is compared with its saved state of {}.", state.taken));
+    }
+
+    let mut upgrade = LiveUpgrade {
+        cluster,
+        plan,
+        is_rollback,
+        now,
+        outages: Vec::new(),
+        logs: KnownLogErrors(state.log_errors.clone()),
+        rules: RuleComparison::new(&plan.parameters, start.clone()),
+        reported: BTreeSet::new(),
+        start,
+        state,
+        is_continued,
+    };
 
     let mut table = Table::new("Steps", ["step", "duration", "result"]);
     let mut stopped = None;
@@ -178,6 +216,13 @@ pub async fn upgrade<C: LiveClient>(
         chapter.errors.extend(unread.iter().map(|error| format!("{name}: {error}")));
         table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), summary]);
 
+        if is_done && is_rollback {
+            upgrade.state.completed_steps.remove(&number);
+        } else if is_done {
+            upgrade.state.completed_steps.insert(number);
+        }
+        (store.save)(&upgrade.state);
+
         // A rollback continues despite findings, and stops only if a step itself fails.
         if !is_done || !is_rollback && (failed || !unread.is_empty()) {
             stopped = Some(number);
@@ -191,16 +236,21 @@ pub async fn upgrade<C: LiveClient>(
         progress("running smoke tests");
         let after = smoke_tests::run_live(cluster, &plan.tests, last.minor, user_rules).await;
         smoke_tests::report_results(&mut chapter, &plan.tests, &[], &before, &after);
+        chapter.errors.extend(upgrade.state.unexplained(&upgrade.now, plan, &after));
     }
 
     chapter.judge();
+    upgrade.state.is_finished =
+        stopped.is_none() && !matches!(chapter.outcome, Outcome::Fail | Outcome::Error);
+    (store.save)(&upgrade.state);
+
     chapter.headline = match (stopped, format::findings(&chapter)) {
         (Some(step), _) => format!("stopped at step {step} of {}", full_plan.steps.len()),
         (None, Some(found)) => format!("all steps completed, with {found}"),
         (None, None) if chapter.errors.is_empty() => "all steps completed without problems".to_owned(),
         (None, None) => "all steps completed, but some results could not be checked".to_owned(),
     };
-    Ok(UpgradeResult { chapter, stopped })
+    Ok(UpgradeResult { chapter, stopped, lacks_baseline: !upgrade.state.is_from_first_step })
 }
 
 impl<C: LiveClient> LiveUpgrade<'_, C> {
@@ -249,7 +299,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         }
 
         let mut outages = observed.services;
-        outages.retain(|outage| !self.known_outages.contains(&findings::service(outage)));
+        outages.retain(|outage| !self.state.known_outages.contains(&findings::service(outage)));
         let longest = outages.iter().map(|outage| outage.duration).max();
         self.outages.extend(outages);
 
@@ -260,8 +310,18 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         self.rules.ignore(&aged);
         // The aged snapshot never existed, so its errors say nothing about the cluster.
         self.rules.take_errors();
-        found.extend(self.rules.caused(|| after.clone(), "upgrade", &format!("after step {number}")));
+        let when = format!("after step {number}");
+        found.extend(self.rules.caused(|| after.clone(), "upgrade", &when));
         unread.extend(self.rules.take_errors());
+
+        // Any step of a rollback may be the one that repairs the damage, so only its last step is held to the first baseline.
+        let mut all_outages = self.outages.clone();
+        if !self.is_continued {
+            self.state.failures.add(&aged, &plan.parameters);
+        } else if !self.is_rollback || number == 1 {
+            found.extend(self.state.damage(&after, plan, &when));
+            all_outages.extend(self.state.lasting_outages(&after));
+        }
 
         let logged = match during_step {
             Ok(during_step) => self.logs.new_errors(cluster, plan, step, during_step).await,
@@ -273,7 +333,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         }));
 
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
-        found.extend(findings::silent(findings::measured_downtimes(&self.outages, &after)));
+        found.extend(findings::silent(findings::measured_downtimes(&all_outages, &after)));
         self.now = after;
 
         let outage = longest.map(format::outage);

@@ -3,7 +3,7 @@
 use api::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
 use object::{Time, Value, value};
-use rehearse::{Direction, LiveClient, Plan, UpgradeResult, upgrade};
+use rehearse::{Direction, LiveClient, Plan, StateStore, UpgradeResult, UpgradeState, upgrade};
 use report::Chapter;
 use scenario::SimulatedUser;
 use schema::KubernetesVersion;
@@ -130,8 +130,20 @@ fn upgrade_after(
     direction: Direction,
     plan: &Plan,
     budget: bool,
-    (broken, logs): (&'static str, &'static str),
+    faults: (&'static str, &'static str),
 ) -> (UpgradeResult, Vec<String>, View) {
+    let (mut results, commands, view) = run_in_turn(steps, &[(direction, true)], plan, budget, faults);
+    (results.pop().expect("the upgrade ends"), commands, view)
+}
+
+/// Makes several runs on one cluster. Each has a direction, and says whether it finds the state that the last one saved.
+fn run_in_turn(
+    steps: &str,
+    runs: &[(Direction, bool)],
+    plan: &Plan,
+    budget: bool,
+    (broken, logs): (&'static str, &'static str),
+) -> (Vec<UpgradeResult>, Vec<String>, View) {
     let (document, steps) = document::Document::parse("steps", steps).expect("YAML");
     let steps =
         steps::read_plain_steps(&document.root(&steps), KubernetesVersion::V1_36, plan.parameters.rules())
@@ -167,7 +179,8 @@ fn upgrade_after(
     ];
     let create = steps::Action::Create(objects.to_vec());
 
-    let result = Rc::new(RefCell::new(None));
+    let runs = runs.to_vec();
+    let result = Rc::new(RefCell::new(Vec::new()));
     let commands = Rc::new(RefCell::new(Vec::new()));
     let plan = Rc::new(plan.clone());
     let world = cluster.world.clone();
@@ -182,20 +195,29 @@ fn upgrade_after(
         let team = FakeLiveCluster { user, world, epoch, commands: done.clone(), logs, broken };
         let at_end = at_end.clone();
         let steps = steps.clone();
+        let runs = runs.clone();
         async move {
             steps::execute(&team, &create, Duration::from_secs(60), 0).await.expect("the shop is made");
             steps::Client::sleep(&team, Duration::from_secs(60)).await;
             for step in steps {
                 steps::execute(&team, &step.action, step.patience, 0).await.expect("the step is done");
             }
-            *at_end.borrow_mut() = Some(upgrade(&team, &plan, direction, &|_, _| {}, &|_| {}).await);
+
+            let file = RefCell::new(None);
+            let save = |state: &UpgradeState| *file.borrow_mut() = Some(state.to_json());
+            for (direction, finds_state) in runs {
+                let text = file.take().filter(|_| finds_state);
+                let saved = text.map(|text| UpgradeState::parse(&text).expect("a state"));
+                let store = StateStore { saved, save: &save };
+                let upgraded = upgrade(&team, &plan, direction, store, &|_, _| {}, &|_| {}).await;
+                at_end.borrow_mut().push(upgraded.expect("the cluster can be read"));
+            }
         }
     });
 
     let end = sim::Instant::START + Duration::from_secs(3600);
     assert_eq!(cluster.sim.run_until(end), sim::Outcome::TimeReached);
-    let upgraded = result.take().expect("the upgrade ends").expect("the cluster can be looked at");
-    (upgraded, commands.take(), View::new(cluster.world.snapshot(), epoch))
+    (result.take(), commands.take(), View::new(cluster.world.snapshot(), epoch))
 }
 
 fn codes(chapter: &Chapter) -> Vec<&str> {
@@ -213,7 +235,7 @@ fn a_plan_is_applied_step_by_step_and_rolled_back() {
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     plan.check_live(1, "v1.35.2").expect("each step has a command");
     let (upgraded, commands, after) = upgrade_one(&plan, false, "", "");
-    let UpgradeResult { chapter, stopped } = upgraded;
+    let UpgradeResult { chapter, stopped, .. } = upgraded;
     assert_eq!((stopped, codes(&chapter), &chapter.errors), (None, vec![], &vec![]), "{}", chapter.headline);
     let nodes = ["replace nodes n1 1.36", "replace nodes n2 1.36", "replace nodes n3 1.36"];
     let mut of_nodes: Vec<&str> =
@@ -467,4 +489,66 @@ fn a_rule_of_the_user_stops_the_upgrade_only_if_a_step_violates_it_or_it_cannot_
         upgrade(&format!("{is_old} || dyn(object).absent"), "fail"),
         (Some(2), 0, report::Outcome::Error)
     );
+}
+
+const SHOP_SERVICE: &str = "[{create: {apiVersion: v1, kind: Service, metadata: {name: shop}, spec: {selector: {app: shop}, ports: [{port: 80}]}}}]";
+
+/// Runs a plan whose first step takes the shop down, and then a second run. `back` is what undoes that step.
+fn after_damage(second: Direction, finds_state: bool, back: &str) -> UpgradeResult {
+    let plan = format!(
+        "apiVersion: seaworthy.dev/v1alpha1
+kind: UpgradePlan
+from: 1.35
+soak: 30s
+steps:
+- {{upgrade: addOns, to: 1.35, steps: [{{scale: {{kind: Deployment, name: shop, replicas: 0}}}}], back: [{back}]}}
+- {{upgrade: addOns, to: 1.35, steps: [{{sleep: 1s}}], back: [{{sleep: 1s}}]}}
+tests:
+- name: the shop is ready
+  steps: [{{waitFor: {{kind: Deployment, name: shop, field: status.readyReplicas, equals: 2, timeout: 10s}}}}]
+"
+    );
+    let plan = Plan::parse("plan.yaml", &plan).expect("a plan");
+
+    let (mut results, ..) =
+        run_in_turn(SHOP_SERVICE, &[(FORWARD, true), (second, finds_state)], &plan, false, ("", ""));
+
+    assert_eq!(results[0].stopped, Some(1), "{:?}", results[0].chapter);
+    results.remove(1)
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_resumed_run_or_a_rollback_fails_while_the_damage_of_the_first_run_remains() {
+    for direction in [FORWARD, Direction::Forward { from: 2 }, Direction::Back { from: 2 }] {
+        let chapter = after_damage(direction, true, "{sleep: 1s}").chapter;
+
+        let found = codes(&chapter);
+        assert_eq!(chapter.outcome, report::Outcome::Fail, "{direction:?}");
+        assert!(
+            found.contains(&"UPGRADE_SERVICE_SILENT") && found.contains(&"UPGRADE_TEST_FAILED"),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_rollback_that_repairs_the_damage_in_its_last_step_passes() {
+    let repair = "{scale: {kind: Deployment, name: shop, replicas: 2}}";
+    for finds_state in [true, false] {
+        let back = after_damage(Direction::Back { from: 2 }, finds_state, repair);
+
+        assert_eq!((back.chapter.outcome, codes(&back.chapter)), (report::Outcome::Pass, vec![]));
+        assert_eq!(back.lacks_baseline, !finds_state);
+    }
+}
+
+#[test]
+fn without_the_saved_state_a_resumed_run_cannot_pass_over_damage() {
+    let resumed = after_damage(Direction::Forward { from: 2 }, false, "{sleep: 1s}");
+
+    assert!(resumed.lacks_baseline);
+    assert_eq!(resumed.chapter.outcome, report::Outcome::Error);
+    assert!(resumed.chapter.errors[0].contains("test \"the shop is ready\""), "{:?}", resumed.chapter.errors);
 }

@@ -1,0 +1,207 @@
+//! What a live upgrade remembers between runs.
+//!
+//! A resumed upgrade or a rollback starts in a cluster that the first run may have damaged. Compared only with its own
+//! start, it would take that damage for an old problem, and pass.
+
+use crate::smoke_tests::SmokeTestResult;
+use crate::{Direction, Plan, findings};
+use object::ObjectExt;
+use report::{Finding, Gap, GapKind, ObjectRef};
+use scenario::ServiceOutage;
+use scenario::simulation::{KnownFailures, RuleComparison};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use view::View;
+
+const FORMAT: u32 = 1;
+/// How many of the objects that may be damaged an error names.
+const NAMED_MAX: usize = 5;
+
+/// Why a saved state cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum StateError {
+    #[error("it is not the state of an upgrade: {0}")]
+    Invalid(#[from] serde_json::Error),
+    #[error("it has format {0}, which needs a newer version of Seaworthy")]
+    NewerFormat(u32),
+}
+
+/// The cluster before the first step of an upgrade, and the upgrade's progress. It has names, but no object's contents.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct UpgradeState {
+    format: u32,
+    subject: Subject,
+    /// When the baseline was taken.
+    pub(super) taken: String,
+    /// False if the baseline comes from a resumed run or a rollback that found no state.
+    pub(super) is_from_first_step: bool,
+    pub(super) failures: KnownFailures,
+    rule_violations: BTreeSet<(String, ObjectRef)>,
+    /// The Services that had a ready pod throughout.
+    serving: BTreeSet<ObjectRef>,
+    /// The Services that had an outage without the upgrade.
+    pub(super) known_outages: BTreeSet<ObjectRef>,
+    pub(super) log_errors: BTreeSet<String>,
+    /// Whether each test passed.
+    tests: BTreeMap<String, bool>,
+    /// The numbers of the steps that were performed and not rolled back.
+    pub(super) completed_steps: BTreeSet<usize>,
+    /// Whether the last run reached its end without a failure.
+    pub(super) is_finished: bool,
+}
+
+/// Identifies an upgrade. The steps are left out, because users correct a plan before they resume it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Subject {
+    /// The UID of the namespace `kube-system`.
+    cluster: String,
+    from: String,
+    to: String,
+}
+
+impl Subject {
+    fn new(view: &View, plan: &Plan) -> Self {
+        let cluster = view.get("namespaces", "", "kube-system").map_or("", ObjectExt::uid).to_owned();
+        Self { cluster, from: plan.from.to_string(), to: plan.target().to_string() }
+    }
+}
+
+/// What a run observed before its first step.
+pub(super) struct Observed<'a> {
+    /// The snapshots after and before the smoke tests.
+    pub(super) views: &'a [View; 2],
+    pub(super) outages: BTreeSet<ObjectRef>,
+    pub(super) log_errors: BTreeSet<String>,
+    pub(super) tests: &'a [SmokeTestResult],
+}
+
+impl UpgradeState {
+    pub fn parse(text: &str) -> Result<Self, StateError> {
+        #[derive(Deserialize)]
+        struct Header {
+            format: u32,
+        }
+
+        match serde_json::from_str::<Header>(text)?.format {
+            ..=FORMAT => Ok(serde_json::from_str(text)?),
+            newer => Err(StateError::NewerFormat(newer)),
+        }
+    }
+
+    pub fn to_json(&self) -> String {
+        serde_json::to_string_pretty(self).expect("all maps have strings as keys") + "\n"
+    }
+
+    pub(super) fn new(plan: &Plan, direction: Direction, observed: Observed<'_>) -> Self {
+        let Observed { views, outages, log_errors, tests } = observed;
+        let [latest, earliest] = views;
+
+        let mut failures = KnownFailures::default();
+        for view in views {
+            failures.add(view, &plan.parameters);
+        }
+
+        let services = latest.list("services").filter(|service| !service["spec"]["selector"].is_empty());
+        let services = services.map(|it| ObjectRef::new("v1", "Service", it.namespace(), it.name()));
+        let is_serving = |service: &ObjectRef| {
+            !outages.contains(service) && views.iter().all(|view| findings::has_ready_pod(view, service))
+        };
+        let serving = services.filter(is_serving).collect();
+
+        let passed = tests.iter().map(|result| matches!(result, SmokeTestResult::Passed));
+        Self {
+            format: FORMAT,
+            subject: Subject::new(earliest, plan),
+            taken: earliest.now().rfc3339(),
+            is_from_first_step: direction == Direction::Forward { from: 1 },
+            failures,
+            rule_violations: RuleComparison::new(&plan.parameters, views.clone()).into_known(),
+            serving,
+            known_outages: outages,
+            log_errors,
+            tests: plan.tests.iter().map(|test| test.name.clone()).zip(passed).collect(),
+            completed_steps: BTreeSet::new(),
+            is_finished: false,
+        }
+    }
+
+    /// Returns whether a run continues this upgrade. Starting again at the first step does, unless it had finished.
+    pub(super) fn is_continued_by(&self, view: &View, plan: &Plan, direction: Direction) -> bool {
+        let is_new_upgrade = self.is_finished && direction == Direction::Forward { from: 1 };
+        self.subject == Subject::new(view, plan) && !is_new_upgrade
+    }
+
+    /// Returns the failures and violations that the cluster did not have when the baseline was taken.
+    pub(super) fn damage(&self, now: &View, plan: &Plan, when: &str) -> Vec<Finding> {
+        let mut rules = RuleComparison::with_known(&plan.parameters, self.rule_violations.clone());
+        let mut found = self.failures.new_in(now, &plan.parameters);
+        found.extend(rules.caused(|| now.clone(), "upgrade", when));
+        found
+    }
+
+    /// Returns an outage for each Service that has lost all its ready pods. The checks may still be in their grace period.
+    pub(super) fn lasting_outages(&self, now: &View) -> Vec<ServiceOutage> {
+        let is_down = |service: &&ObjectRef| {
+            now.get("services", &service.namespace, &service.name).is_some()
+                && !findings::has_ready_pod(now, service)
+        };
+        let outage = |service: &ObjectRef| ServiceOutage {
+            namespace: service.namespace.clone(),
+            service: service.name.clone(),
+            duration: Duration::ZERO,
+        };
+        self.serving.iter().filter(is_down).map(outage).collect()
+    }
+
+    /// Replaces the results from the start of this run with those of the baseline, for the tests that passed there.
+    pub(super) fn restore_tests(&self, plan: &Plan, results: &mut [SmokeTestResult]) {
+        for (test, result) in plan.tests.iter().zip(results) {
+            if self.tests.get(&test.name) == Some(&true) {
+                *result = SmokeTestResult::Passed;
+            }
+        }
+    }
+
+    /// Returns what the verdict does not cover, because earlier steps were not observed.
+    pub(super) fn gaps(&self, direction: Direction) -> Vec<Gap> {
+        if !self.is_from_first_step {
+            let reason = "there is no saved state of the upgrade's first run";
+            return vec![Gap::new(GapKind::Unreadable, "the cluster before the upgrade", reason)];
+        }
+
+        let Direction::Forward { from } = direction else { return Vec::new() };
+        let skipped = (1..from).filter(|number| !self.completed_steps.contains(number));
+        skipped
+            .map(|number| Gap::new(GapKind::Excluded, format!("step {number}"), "no run has completed it"))
+            .collect()
+    }
+
+    /// Returns an error if something is broken and the baseline is too late to show whether the upgrade broke it.
+    pub(super) fn unexplained(&self, now: &View, plan: &Plan, tests: &[SmokeTestResult]) -> Option<String> {
+        if self.is_from_first_step {
+            return None;
+        }
+
+        let failures = KnownFailures::default().new_in(now, &plan.parameters);
+        let mut broken: BTreeSet<String> =
+            failures.iter().map(|finding| finding.object.to_string()).collect();
+
+        let workloads = now.list("deployments.apps").chain(now.list("statefulsets.apps"));
+        let down = workloads
+            .filter(|it| it["spec"]["replicas"].int() > 0 && it["status"]["readyReplicas"].int() == 0);
+        broken.extend(down.map(|workload| ObjectRef::of(workload).to_string()));
+
+        let failed =
+            plan.tests.iter().zip(tests).filter(|(_, it)| matches!(it, SmokeTestResult::Failed { .. }));
+        broken.extend(failed.map(|(test, _)| format!("test {:?}", test.name)));
+
+        let named = report::first_items(broken, NAMED_MAX).join(", ");
+        (!named.is_empty()).then(|| {
+            format!(
+                "without the saved state of the first run, it is unknown whether the upgrade broke {named}"
+            )
+        })
+    }
+}
