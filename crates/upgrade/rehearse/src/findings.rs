@@ -221,11 +221,12 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     Some(finding.affecting(volumes))
 }
 
-/// Returns whether a Service selects a Ready pod.
+/// Returns whether a Service selects a Ready pod. A terminating pod is no ready endpoint, although it can still be Ready.
 pub(crate) fn has_ready_pod(view: &View, service: &ObjectRef) -> bool {
     let found = view.get("services", &service.namespace, &service.name);
     let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
-    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(Value::is_ready))
+    let is_endpoint = |pod: &Value| pod.is_ready() && !pod.is_deleting();
+    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(is_endpoint))
 }
 
 /// Returns the longest measured outage of each Service, the longest first.
@@ -369,4 +370,30 @@ pub(crate) fn undo_failed(addon: &PlanStep, step: &str, message: &str) -> Findin
     Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("after a rollback, the new add-ons would keep running on the old Kubernetes version")
         .remedy("correct the `back` steps of the addOns step in the plan, then rehearse again")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::{Time, value};
+
+    #[test]
+    fn a_service_with_only_a_terminating_pod_has_not_recovered() {
+        let service = value!({
+            "apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "shop", "name": "web"},
+            "spec": {"selector": {"app": "web"}},
+        });
+        let running = value!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "shop", "name": "web-0", "labels": {"app": "web"}},
+            "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        let terminating = running.clone().with(&["metadata", "deletionTimestamp"], "2026-01-31T09:30:00Z");
+
+        let recovered = [running, terminating].map(|pod| {
+            let view = View::from_objects([service.clone(), pod], Time::from_unix_seconds(0));
+            has_ready_pod(&view, &ObjectRef::of(&service))
+        });
+
+        assert_eq!(recovered, [true, false]);
+    }
 }
