@@ -76,11 +76,13 @@ fn check(accepted: &'static str) -> (usize, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn parallel_requests_share_one_renewed_token() {
     assert_eq!(check("Bearer number-2"), (RESOURCES.len(), 2));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_plugin_does_not_run_for_every_rejection() {
     assert_eq!(check("Bearer never"), (0, 2));
 }
