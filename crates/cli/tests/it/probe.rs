@@ -157,6 +157,7 @@ fn gpu_probe_reports_missing_and_faulty_devices() {
     log.record("no driver, but devices are required", &["gpu?devices=8"]);
     log.cli = log.cli.with_env("LD_LIBRARY_PATH", &directory.path().display().to_string());
     log.record("no device", &["gpu"]);
+    log.record("no device, and none is required", &["gpu?devices=0"]);
     log.cli = log.cli.with_env("DEVICES", "3");
     log.record("healthy", &["gpu"]);
     log.record("one is missing", &["gpu?devices=4"]);

@@ -94,8 +94,10 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
     let mut checks: Vec<CheckResult> =
         devices.iter().enumerate().map(|(number, device)| check(number, device)).collect();
     let count = devices.len() as u64;
-    if count < wanted.unwrap_or(1) {
-        let title = format!("found {}, expected {}", count_of(count, "GPU"), wanted.unwrap_or(1));
+    // Even with `devices=0`, a probe that found no GPU has tested nothing.
+    let expected = wanted.unwrap_or(1).max(1);
+    if count < expected {
+        let title = format!("found {}, expected {expected}", count_of(count, "GPU"));
         checks.push(check(devices.len(), &Device::missing(title)));
     }
 
