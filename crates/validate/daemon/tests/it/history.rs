@@ -21,7 +21,7 @@ fn findings_notify_when_new_and_resolved_and_stay_open_while_unchecked() {
         let world = World::new(sim);
         world.serve(TASKS).await;
         assert!(notifications(&world).await.is_empty());
-        world.sick.replace(vec!["<!channel>"]);
+        world.crashing_pods.replace(vec!["<!channel>"]);
         assert_eq!(notifications(&world).await, [format!("[new] {CRASHES}")]);
         world.is_blind.set(true);
         assert_eq!(notifications(&world).await, ["[new] ERROR task t: no answer (COULD_NOT_LOOK)"]);
@@ -29,7 +29,7 @@ fn findings_notify_when_new_and_resolved_and_stay_open_while_unchecked() {
         assert!(world.metric("check_result").iter().all(|series| series.contains("result=error")));
         world.is_blind.set(false);
         assert_eq!(notifications(&world).await, ["[resolved] ERROR task t: no answer (COULD_NOT_LOOK)"]);
-        world.sick.take();
+        world.crashing_pods.take();
         assert_eq!(notifications(&world).await, [format!("[resolved] {CRASHES}")]);
         assert!(world.metric("findings").is_empty());
         assert_eq!(world.causes("t").len(), 4, "the last two runs, and the last two that changed something");
@@ -41,9 +41,9 @@ fn notifications_wait_for_their_receiver_across_a_restart() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
         world.refuses.set(true);
-        world.sick.replace(vec!["<!channel>"]);
+        world.crashing_pods.replace(vec!["<!channel>"]);
         world.serve(TASKS).await;
-        world.sick.take();
+        world.crashing_pods.take();
         assert!(notifications(&world).await.is_empty());
         assert_eq!(world.metric("problems"), ["1"]);
         world.program().crash(Duration::from_secs(5));
@@ -61,7 +61,7 @@ fn a_receiver_gets_nothing_until_its_retry_after_has_passed() {
         let world = World::new(sim);
         world.refuses.set(true);
         world.retry_after.set(Duration::from_mins(30));
-        world.sick.replace(vec!["web"]);
+        world.crashing_pods.replace(vec!["web"]);
         world.serve(TASKS).await;
         wait(300).await;
 
@@ -77,7 +77,7 @@ fn a_receiver_gets_nothing_until_its_retry_after_has_passed() {
 fn a_task_that_is_removed_stops_and_has_its_history_when_it_is_back() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);
-        world.sick.replace(vec!["web"]);
+        world.crashing_pods.replace(vec!["web"]);
         world.serve(TASKS).await;
         assert_eq!(notifications(&world).await.len(), 1);
         for (file, is_there) in [("tasks: []", false), (TASKS, true)] {

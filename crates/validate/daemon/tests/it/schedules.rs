@@ -39,11 +39,11 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
             {name: hourly, run: [hourly], schedule: '30 * * * *', missed: skip},
             {name: nightly, run: [nightly], schedule: '30 2 * * *', timeZone: Europe/Berlin, triggers: [{event: upgraded}]},
             {name: weekly, run: [weekly], schedule: '0 9 * * mon', timeZone: America/New_York}]";
-        world.sick.replace(vec!["older"]);
+        world.crashing_pods.replace(vec!["older"]);
         world.serve(tasks).await;
         wait(84 * HOUR).await;
         let new = switch_to(&world, 1).await;
-        world.sick.replace(vec!["older", "newer"]);
+        world.crashing_pods.replace(vec!["older", "newer"]);
         for name in ["a", "b", "c"] {
             wait(2 * HOUR / 3).await;
             world.node(name, &new, "True").await;

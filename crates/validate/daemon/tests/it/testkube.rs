@@ -147,10 +147,10 @@ fn an_event_waits_for_a_workflow_that_is_replaced_and_a_pass_clears_no_other_obj
         let workflow = object("TestWorkflow", "smoke", "steps: []");
         world.delete(&workflow).await;
         wait(5).await;
-        world.sick.replace(vec!["web"]);
+        world.crashing_pods.replace(vec!["web"]);
         assert!(ran_after(world, &settings("a", "1")).await.is_empty());
         assert_eq!(ran_after(world, &workflow).await.len(), 1);
-        world.sick.take();
+        world.crashing_pods.take();
         assert_eq!(
             (ran_after(world, &settings("b", "1")).await.len(), world.metric("findings").len()),
             (1, 1)

@@ -28,7 +28,7 @@ pub struct Outside {
     pub workflows: RefCell<Vec<Value>>,
     pub run_seconds: Cell<u64>,
     /// The pods that runs report as crashing.
-    pub sick: RefCell<Vec<&'static str>>,
+    pub crashing_pods: RefCell<Vec<&'static str>>,
     pub is_blind: Cell<bool>,
     pub sent: RefCell<Vec<Request>>,
     pub refuses: Cell<bool>,
@@ -120,7 +120,7 @@ impl Platform for Simulated {
                 )
             };
             let check = CheckResult::new("pod-health", "compute", "")
-                .with_findings(outside.sick.borrow().iter().map(finding));
+                .with_findings(outside.crashing_pods.borrow().iter().map(finding));
             let mut draft = Draft::new("check", Source::default());
             draft.chapters.push(Chapter::of_checks("check", "", [check]));
             Ok(outside.reports.borrow_mut().entry(spec.id).or_insert(draft.conclude()).clone())
