@@ -122,8 +122,8 @@ impl PipelineArgs {
         console: &Console,
     ) -> Result<CommandOutput, Failure> {
         if self.rbac {
-            let (role, text) = pipeline.role(job, self.operators, console)?;
-            return Ok(CommandOutput::Roles { text, roles: vec![role] });
+            let (roles, text) = pipeline.role(job, self.operators, console)?;
+            return Ok(CommandOutput::Roles { text, roles });
         }
         if self.publish.withdraw {
             return self.destinations().withdraw(&pipeline.options.input, console).map(CommandOutput::Text);

@@ -26,6 +26,12 @@ impl Frontend for Console {
         }
     }
 
+    fn detail(&self, line: &str) {
+        if self.verbose {
+            print_stderr(line);
+        }
+    }
+
     fn warn(&self, message: &str, hint: &str) {
         Console::warn(self, message, hint);
     }

@@ -20,6 +20,9 @@ pub trait Frontend: Sync {
     /// Shows a line of progress, unless the user wants none.
     fn log(&self, line: &str);
 
+    /// Shows a line if the user has asked for details.
+    fn detail(&self, line: &str);
+
     /// Shows a warning and what to do about it.
     fn warn(&self, message: &str, hint: &str);
 

@@ -64,25 +64,6 @@ impl Input {
         self.load_with(frontend, resources, true)
     }
 
-    /// Reads all built-in resources, the Helm releases, and the custom resources that `reads` selects.
-    pub(crate) fn load_for_simulation(
-        &self,
-        frontend: &dyn Frontend,
-        reads: &[&str],
-    ) -> Result<Loaded, Failure> {
-        let mut loaded = self.load_with_releases(frontend, Some(&[&[source::BUILT_IN], reads].concat()))?;
-        let lost = loaded.view.unread().iter().filter(|unread| !unread.is_not_given);
-        let lost = lost.filter(|unread| is_optional(&unread.resource, reads, &loaded.view));
-        let lost: Vec<String> = lost.map(|unread| unread.resource.to_string()).collect();
-        if !lost.is_empty() {
-            let names = sample(&distinct(&lost));
-            loaded
-                .notes
-                .push(format!("the simulation lacks custom resources that could not be listed: {names}"));
-        }
-        Ok(loaded)
-    }
-
     fn load_with(
         &self,
         frontend: &dyn Frontend,
@@ -107,6 +88,36 @@ impl Input {
         frontend: &dyn Frontend,
         options: &Options<'_>,
     ) -> Result<Loaded, Failure> {
+        let loaded = self.with_progress(frontend, options, |options| match &self.manifests[..] {
+            [] => read_cluster(&self.access(), options),
+            paths => source::read_paths(paths, options),
+        })?;
+        show_traffic(&loaded, frontend);
+        Ok(loaded)
+    }
+
+    /// Reads each selected namespace of a live cluster.
+    pub(crate) fn read_namespaces(
+        &self,
+        frontend: &dyn Frontend,
+        options: &Options<'_>,
+    ) -> Result<Vec<Loaded>, Failure> {
+        let all = self.with_progress(frontend, options, |options| {
+            frontend.block_on(async {
+                source::read_namespaces(&Client::open(&self.access()).await?, options, &self.namespaces())
+                    .await
+            })
+        })?;
+        all.last().into_iter().for_each(|loaded| show_traffic(loaded, frontend));
+        Ok(all)
+    }
+
+    fn with_progress<T>(
+        &self,
+        frontend: &dyn Frontend,
+        options: &Options<'_>,
+        read: impl FnOnce(&Options<'_>) -> Result<T, SourceError>,
+    ) -> Result<T, Failure> {
         let bar = frontend.progress("reading");
         let show = |progress: &Progress| {
             bar.set_length(progress.total as u64);
@@ -115,11 +126,7 @@ impl Input {
         };
         let namespace = self.namespace();
         let progress = Some(&show as &dyn Fn(&Progress));
-        let options = Options { at: self.at, namespace, progress, ..*options };
-        let loaded = match &self.manifests[..] {
-            [] => read_cluster(&self.access(), &options),
-            paths => source::read_paths(paths, &options),
-        };
+        let loaded = read(&Options { at: self.at, namespace, progress, ..*options });
         bar.finish_and_clear();
         loaded.map_err(|error| {
             let hint = match &error {
@@ -191,6 +198,26 @@ impl Input {
     }
 }
 
+fn show_traffic(loaded: &Loaded, frontend: &dyn Frontend) {
+    if let (Some(traffic), Origin::Cluster { context, .. }) = (loaded.traffic, &loaded.origin) {
+        let megabytes = traffic.bytes as f64 / 1e6;
+        let requests = report::count_of(traffic.requests, "request");
+        frontend.detail(&format!("read {megabytes:.2} MB from context {context} in {requests}"));
+    }
+}
+
+/// Adds a note about the custom resources that a simulated copy lacks, although no check requires them.
+pub(crate) fn note_lost_custom_resources(loaded: &mut Loaded, reads: &[&str]) {
+    let lost = loaded.view.unread().iter().filter(|unread| !unread.is_not_given);
+    let lost = lost.filter(|unread| is_optional(&unread.resource, reads, &loaded.view));
+    let lost: Vec<String> = lost.map(|unread| unread.resource.to_string()).collect();
+
+    if !lost.is_empty() {
+        let names = sample(&distinct(&lost));
+        loaded.notes.push(format!("the simulation lacks custom resources that could not be listed: {names}"));
+    }
+}
+
 fn distinct(names: &[String]) -> Vec<&str> {
     let mut seen = BTreeSet::new();
     names.iter().map(String::as_str).filter(|name| seen.insert(*name)).collect()
@@ -250,14 +277,18 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
 /// Returns whether `reads` selects a resource only through [`source::CUSTOM`]. If such resources cannot be listed,
 /// `operator-health` reports them together in one warning.
 fn is_optional(resource: &GroupResource, reads: &[&str], view: &View) -> bool {
-    let names_it = |entry: &&str| match entry.split_once('.') {
+    let is_custom = &*resource.group != "*" && source::is_custom_group(&resource.group);
+    is_custom && reads.contains(&source::CUSTOM) && !names(reads, resource, view)
+}
+
+/// Returns whether one of these entries of [`Options::resources`] names a resource.
+pub(crate) fn names(entries: &[&str], resource: &GroupResource, view: &View) -> bool {
+    entries.iter().any(|entry| match entry.split_once('.') {
         Some((kind, group)) if *group == *resource.group && view.resource_of(group, kind) == *resource => {
             true
         }
         _ => source::is_named(entry, resource, ""),
-    };
-    let is_custom = &*resource.group != "*" && source::is_custom_group(&resource.group);
-    is_custom && reads.contains(&source::CUSTOM) && !reads.iter().any(names_it)
+    })
 }
 
 /// Validates the loaded manifests. Returns `None` if there are none.

@@ -69,6 +69,21 @@ pub(crate) fn check_role(
     Ok(role)
 }
 
+/// Returns the Role with those rules of a ClusterRole that have an effect in a namespace.
+pub(crate) fn in_namespace(role: &Role, namespace: &str) -> Role {
+    let schema = Schema::for_version(KubernetesVersion::LATEST);
+    let is_cluster_scoped = |group: &str, plural: &str| {
+        let mut resources = schema.resources().iter();
+        resources.any(|known| !known.namespaced && *known.group == *group && *known.plural == *plural)
+    };
+
+    let mut rules = role.rules.clone();
+    for rule in &mut rules {
+        rule.resources.retain(|plural| !is_cluster_scoped(&rule.api_group, plural));
+    }
+    Role::new(&role.name, namespace, rules.into_iter().filter(|rule| !rule.resources.is_empty()))
+}
+
 /// Returns the built-in resources that can be listed in any supported version. A simulated copy has all of them.
 pub(crate) fn built_in_resources() -> BTreeSet<String> {
     let schemas = KubernetesVersion::SUPPORTED.iter().map(|version| Schema::for_version(*version));

@@ -3,22 +3,21 @@
 use crate::config::{Config, ConfigSources};
 use crate::failure::Failure;
 use crate::frontend::Frontend;
-use crate::input::{self, Input};
+use crate::input::Input;
+use crate::load::LoadedCluster;
 use crate::publish::Destinations;
 use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
-use crate::{baseline, clusters, files, namespaces, rbac};
+use crate::{baseline, clusters, files, rbac};
 use api::rbac::{PolicyRule, Role};
 use object::Time;
-use report::{Chapter, Code, Draft, Finding, Gap, GapKind, Report};
+use report::{Chapter, Code, Draft, Finding, Report};
 use rules::baseline::{Baseline, FindingChange};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Instant;
 use view::View;
-
-const NAMESPACES: &str = "namespaces";
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
 const COLLECTIVE: [Code; 3] =
@@ -69,11 +68,20 @@ impl Options {
 }
 
 /// What a job needs from the cluster.
+#[derive(Default)]
 pub struct Needs {
     /// Entries of [`source::Options::resources`].
     pub(crate) resources: BTreeSet<String>,
     /// Whether Secrets may be among them.
     pub(crate) secrets: bool,
+    /// Whether Secrets are read only if RBAC allows it.
+    pub(crate) optional_secrets: bool,
+    /// The entries that the user's rules read.
+    pub(crate) of_user_rules: BTreeSet<String>,
+    /// The types on the command line.
+    pub(crate) selected: BTreeSet<String>,
+    /// Whether it compares ConfigMaps with their last applied configuration.
+    pub(crate) finds_edits: bool,
     /// Whether it reads Helm releases and the requests to deprecated APIs.
     pub(crate) releases: bool,
     /// Whether it builds a simulated copy, which has all built-in resources.
@@ -87,7 +95,7 @@ impl Needs {
     pub(crate) fn of_simulation(config: &Config) -> Self {
         let of_checks = rules::ALL.iter().flat_map(|check| check.reads).map(ToString::to_string);
         let resources = of_checks.chain(config.rules().reads()).collect();
-        Self { resources, secrets: true, releases: true, copy: true, operators: true, writes: Vec::new() }
+        Self { resources, secrets: true, releases: true, copy: true, operators: true, ..Self::default() }
     }
 
     pub(crate) fn reads(&self) -> Vec<&str> {
@@ -162,7 +170,7 @@ impl Cluster<'_> {
 pub struct Pipeline {
     pub options: Options,
     pub config: Config,
-    selection: Selection,
+    pub(crate) selection: Selection,
 }
 
 impl Pipeline {
@@ -191,21 +199,26 @@ impl Pipeline {
         Ok(None)
     }
 
-    fn needs(&self, job: &dyn Job) -> Needs {
+    pub(crate) fn needs(&self, job: &dyn Job) -> Needs {
         let mut needs = job.needs(&self.config);
         needs.resources.extend(self.selection.reads());
+        needs.selected = self.selection.types().collect();
         needs.resources.retain(|resource| needs.secrets || resource != "secrets");
         needs
     }
 
-    /// Returns the ClusterRole that a job needs, and its YAML. With `installed`, the role names the cluster's CRDs.
+    /// Returns the least roles for a job, and the YAML of a ClusterRole with all their rules. With `installed`, they name the
+    /// cluster's CRDs.
     pub fn role(
         &self,
         job: &dyn Job,
         installed: bool,
         frontend: &dyn Frontend,
-    ) -> Result<(Role, String), Failure> {
+    ) -> Result<(Vec<Role>, String), Failure> {
         let mut needs = self.needs(job);
+        if needs.optional_secrets && !needs.of_user_rules.contains("secrets") {
+            needs.resources.remove("secrets");
+        }
         if needs.copy {
             needs.resources.extend(rbac::built_in_resources());
         }
@@ -214,13 +227,21 @@ impl Pipeline {
         let mut role =
             rbac::check_role(needs.operators, &reads, installed.then_some(&self.options.input), frontend)?;
         role.name = format!("seaworthy-{}", job.command());
+        let only_lists =
+            !needs.copy && needs.writes.is_empty() && self.options.destinations.reports.is_none();
         role.rules.extend(needs.writes);
         role.rules.extend(
             self.options.destinations.reports.iter().flat_map(|name| daemon::publish::rbac_rules(name)),
         );
 
         let yaml = rbac::to_yaml(&role, needs.releases);
-        Ok((role, yaml))
+        let roles = match &self.options.input.namespaces()[..] {
+            namespaces @ [_, ..] if only_lists => {
+                namespaces.iter().map(|namespace| rbac::in_namespace(&role, namespace)).collect()
+            }
+            _ => vec![role],
+        };
+        Ok((roles, yaml))
     }
 
     /// Runs all stages.
@@ -264,8 +285,8 @@ impl Pipeline {
         frontend: &dyn Frontend,
     ) -> Result<(Draft, Vec<FindingChange>), Failure> {
         let input =
-            &context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
-        let (loaded, views, mut draft) = self.load(job, input, frontend)?;
+            context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
+        let LoadedCluster { input, loaded, views, mut draft } = self.load(job, &input, frontend)?;
         if loaded.objects == 0 && !loaded.problems.is_empty() {
             // None of the input was usable, so the errors are the whole report.
             draft.unread.clear();
@@ -273,8 +294,15 @@ impl Pipeline {
         }
 
         let scope = self.selection.resolve(&loaded.view, &mut draft)?;
-        let cluster =
-            Cluster { pipeline: self, input, loaded: &loaded, views: &views, scope, waivers, frontend };
+        let cluster = Cluster {
+            pipeline: self,
+            input: &input,
+            loaded: &loaded,
+            views: &views,
+            scope,
+            waivers,
+            frontend,
+        };
 
         job.run(&cluster, &mut draft)?;
         let found: Vec<_> = draft
@@ -307,45 +335,6 @@ impl Pipeline {
         drop(cluster);
         std::thread::spawn(move || drop((loaded, views)));
         Ok((draft, changes.unwrap_or_default()))
-    }
-
-    /// Reads the cluster, and starts its report.
-    pub(crate) fn load(
-        &self,
-        job: &dyn Job,
-        input: &Input,
-        frontend: &dyn Frontend,
-    ) -> Result<(Loaded, Vec<View>, Draft), Failure> {
-        let needs = self.needs(job);
-        let reads = needs.reads();
-
-        // Namespaces may have annotations that waive findings. They are optional, unless a check needs them.
-        let requested = [&reads[..], &[NAMESPACES]].concat();
-        let (loaded, views) = namespaces::read(input, |input| match needs {
-            Needs { copy: true, .. } => input.load_for_simulation(frontend, &requested),
-            Needs { releases: true, .. } => input.load_with_releases(frontend, Some(&requested)),
-            _ => input.load(frontend, Some(&requested)),
-        })?;
-
-        let mut draft = input::draft(job.command(), &loaded, input, &reads);
-        draft.unread.retain(|unread| unread.resource != NAMESPACES || reads.contains(&NAMESPACES));
-        draft.strict = self.options.strict;
-        draft.records_coverage = true;
-        self.config.note(&mut draft);
-
-        if !input.namespaces().is_empty() {
-            let subject = format!("all namespaces but {}", input::sample(&input.namespaces()));
-            draft.gaps.push(Gap::new(GapKind::Excluded, subject, "set by --namespace"));
-        } else if let Some(namespace) = loaded.view.namespace() {
-            let subject = format!("all namespaces but {namespace}");
-            draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the copy was taken with --namespace"));
-        }
-
-        if let Some(reason) = views[0].requested_deprecated_apis().err().filter(|_| needs.releases) {
-            let kind = if input.live().is_some() { GapKind::Unreadable } else { GapKind::NotInInput };
-            draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason));
-        }
-        Ok((loaded, views, draft))
     }
 
     /// Reviews every chapter, and returns the findings that the selection hides.

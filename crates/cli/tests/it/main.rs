@@ -32,6 +32,7 @@ mod probe_http;
 mod probe_kafka;
 mod probe_s3;
 mod rbac;
+mod reads;
 mod real_control_plane;
 mod rule_files;
 mod runbook;

@@ -138,13 +138,14 @@ impl Coverage {
     ) -> Self {
         let mut gaps: BTreeSet<Gap> = recorded.iter().cloned().collect();
         gaps.extend(unread.iter().filter(|unread| !unread.not_given).map(of_unread));
-        gaps.extend(
-            problems.iter().map(|problem| Gap::new(GapKind::Unreadable, "part of the run", &problem.message)),
-        );
         gaps.extend(accepted(chapters));
 
         // An error that is the reason of a recorded gap is not a gap of its own.
         let explained: BTreeSet<&str> = recorded.iter().map(|gap| gap.reason.as_str()).collect();
+        let problems = problems.iter().filter(|problem| !explained.contains(problem.message.as_str()));
+        gaps.extend(
+            problems.map(|problem| Gap::new(GapKind::Unreadable, "part of the run", &problem.message)),
+        );
         for chapter in chapters {
             let errors = chapter.errors.iter().filter(|error| !explained.contains(error.as_str()));
             gaps.extend(

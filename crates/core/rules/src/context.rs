@@ -251,7 +251,7 @@ impl<'a> CheckContext<'a> {
         };
         let Err(unread) = readable else { return true };
         if unread.is_not_given {
-            self.lacks(resource, namespace, name);
+            self.misses(resource, namespace, name);
         } else {
             miss(&mut self.gaps, unread).questions.insert(consequence());
         }
@@ -260,7 +260,9 @@ impl<'a> CheckContext<'a> {
 
     /// Records that an optional resource is missing from the input files.
     pub(crate) fn misses(&mut self, resource: &str, namespace: &str, name: &str) {
-        if self.view.readable(resource).is_err_and(|unread| unread.is_not_given) {
+        // A resource outside the role is in the coverage record instead.
+        if self.view.readable(resource).is_err_and(|unread| unread.is_not_given && !unread.is_outside_role())
+        {
             self.lacks(resource, namespace, name);
         }
     }
@@ -338,6 +340,10 @@ impl<'a> CheckContext<'a> {
         self.errors.extend(gaps.collect::<Vec<String>>());
         let is_partial =
             check.reads.iter().any(|resource| self.view.readable(*resource).is_err_and(|u| u.is_not_given));
+        let is_forbidden =
+            |resource: &&String| self.view.readable(resource.as_str()).is_err_and(Unread::is_outside_role);
+        let subjects = self.looked_at.values().filter(|read| read.judged);
+        let forbidden = subjects.map(|read| &read.resource).find(is_forbidden).cloned();
         let not_given =
             self.not_given.into_iter().map(|(resource, objects)| NotGiven::new(resource, objects));
         for finding in &mut self.findings {
@@ -357,7 +363,9 @@ impl<'a> CheckContext<'a> {
             .with_findings(self.findings);
         result.gaps = self.not_covered;
         if let Some(reason) = self.skipped {
-            result = result.with_skipped(reason);
+            // Objects that the role cannot see may still exist.
+            let forbidden = forbidden.map(|resource| format!("not allowed to list {resource}"));
+            result = result.with_skipped(forbidden.unwrap_or(reason));
         }
         result
     }

@@ -73,9 +73,11 @@ mod workloads;
 pub use check::{ALL, Check, Layer, Stage, find, find_rule, run_all};
 pub use operators::{OPERATOR_FILES, not_checked, unfinished_state};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
+pub use pods::config_maps_used_by_key;
 pub use report::Rule;
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use services::dns::server::is_cluster_dns;
+pub use settings::may_be_edited;
 pub use upgrade::{
     AfterTimeout, ClusterVersion, NodePlatforms, NodeUpgrade, Platform, Regression, Row, UnknownPlatform,
     UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases, release_of,

@@ -41,5 +41,5 @@ pub use known_kind::KnownKind;
 pub use plurals::{Plurals, group_of_today};
 pub use shift::shift_times;
 pub use times::mend_times;
-pub use unread::{Unread, UnreadCause};
+pub use unread::{METADATA_ONLY, Unread, UnreadCause, is_metadata_only};
 pub use view::View;

@@ -1,9 +1,17 @@
 //! Resources that could not be read.
 
-use object::{GroupResource, Text};
+use object::{GroupResource, Text, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use store::ResourceName;
+
+/// The field that marks a Secret or ConfigMap whose data was not read, because nothing that is being checked uses it.
+pub const METADATA_ONLY: &str = "metadataOnly";
+
+/// Returns whether an object has [`METADATA_ONLY`].
+pub fn is_metadata_only(object: &Value) -> bool {
+    object[METADATA_ONLY].bool()
+}
 
 /// Why a list failed, as far as the remedy depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -27,7 +35,7 @@ pub struct Unread {
     /// The error message, usually the API server's.
     pub reason: Text,
     pub cause: UnreadCause,
-    /// Whether the input files merely omit the resource, as opposed to a failed request.
+    /// Whether its absence is no error: the input files omit it, it was not requested, or the role is not meant to have it.
     pub is_not_given: bool,
     /// Namespaces in which the input has all objects of the resource.
     pub given_in: BTreeSet<Text>,
@@ -65,6 +73,11 @@ impl Unread {
     /// Returns whether the API server denied the request.
     pub fn is_forbidden(&self) -> bool {
         self.cause == UnreadCause::Forbidden
+    }
+
+    /// Returns whether the resource is forbidden, and the checks do without it.
+    pub fn is_outside_role(&self) -> bool {
+        self.is_not_given && self.is_forbidden()
     }
 
     /// Returns whether objects in this namespace may be missing.

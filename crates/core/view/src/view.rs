@@ -70,6 +70,14 @@ impl View {
         self
     }
 
+    /// Changes the records of unread resources. A resource whose record is removed counts as empty.
+    #[must_use]
+    pub fn map_unread(mut self, change: impl FnMut(Unread) -> Option<Unread>) -> Self {
+        let unread = &mut Arc::make_mut(&mut self.about).unread;
+        *unread = std::mem::take(unread).into_iter().filter_map(change).collect();
+        self
+    }
+
     /// Marks each of `resources` that has no objects as unread. A directory without Secrets does not show
     /// that the cluster has none.
     #[must_use]

@@ -33,23 +33,42 @@ const REQUESTS_BURST: u32 = 300;
 /// How many characters of an error body that is not a `Status` are quoted.
 pub(crate) const QUOTED_CHARACTERS_MAX: usize = 200;
 
+/// What a client has read so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// Including retries.
+    pub requests: u64,
+    /// The size of the responses after decompression, without streams.
+    pub bytes: u64,
+}
+
 /// A client for the API server of one kubeconfig context.
 pub struct Client {
     url: Url,
     config: ClientConfig,
+    namespace: String,
     transport: Transport,
     authenticator: Authenticator,
     headers: HeaderMap,
     /// When the next request would be due if requests were evenly spaced.
     next_due: Mutex<Instant>,
     server_time: Mutex<Option<Time>>,
+    traffic: Mutex<Traffic>,
 }
 
 impl Client {
     /// Reads the kubeconfig and obtains credentials, which may run a credential plugin. No request is sent.
     pub async fn open(config: &ClientConfig) -> Result<Self, OpenError> {
-        let ResolvedContext { name: context, server: url, proxy, server_name, trust, compresses, mut user } =
-            kubeconfig::resolve(config)?;
+        let ResolvedContext {
+            name: context,
+            namespace,
+            server: url,
+            proxy,
+            server_name,
+            trust,
+            compresses,
+            mut user,
+        } = kubeconfig::resolve(config)?;
         config.impersonate.apply(&mut user.impersonation);
         let no_credentials =
             |source| OpenError::Credentials { server: url.to_string(), source: Box::new(source) };
@@ -72,17 +91,32 @@ impl Client {
         Ok(Self {
             url,
             config: ClientConfig { context, ..config.clone() },
+            namespace,
             transport,
             authenticator,
             headers,
             next_due: Mutex::new(Instant::now()),
             server_time: Mutex::new(None),
+            traffic: Mutex::default(),
         })
     }
 
     /// Returns the name of the kubeconfig context, or `in-cluster`.
     pub fn context(&self) -> &str {
         self.config.context.as_deref().unwrap_or(IN_CLUSTER)
+    }
+
+    /// Returns the namespace that kubectl uses without `--namespace`.
+    pub fn namespace(&self) -> &str {
+        if self.namespace.is_empty() { "default" } else { &self.namespace }
+    }
+
+    pub fn traffic(&self) -> Traffic {
+        *self.traffic.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn count_bytes(&self, body: &[u8]) {
+        self.traffic.lock().unwrap_or_else(PoisonError::into_inner).bytes += body.len() as u64;
     }
 
     /// Returns the configuration with the context that was selected, even if `current-context` has changed since.
@@ -249,6 +283,7 @@ impl Client {
             }
             let retry_after = retry_after(status, &response.headers);
             let body = response.read(RESPONSE_BYTES_MAX).await?;
+            self.count_bytes(&body);
             if url == self.url {
                 self.transport.recycle(response);
             }
@@ -282,6 +317,7 @@ impl Client {
             http::Request::builder().method(&request.method).uri(path).body(body.unwrap_or_default());
         let mut message = message.map_err(|_| HttpError::InvalidPath)?;
         *message.headers_mut() = headers;
+        self.traffic.lock().unwrap_or_else(PoisonError::into_inner).requests += 1;
         let began = Instant::now();
         // A write gets a new connection, so that only its retry policy can send it again.
         let may_resend = request.method == http::Method::GET;

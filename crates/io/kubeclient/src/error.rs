@@ -88,6 +88,22 @@ impl RequestError {
         matches!(self.code(), None | Some(429 | 500..))
     }
 
+    /// Returns whether the API server, or the way to it, is unavailable. An `exec` that fails so has not started.
+    pub fn is_outage(&self) -> bool {
+        use tokio_tungstenite::tungstenite::{Error, error::ProtocolError};
+
+        match self {
+            // A 500 can also come from a kubelet or an admission webhook, and those tend to last.
+            Self::Status { code: 500, message, .. } => message.contains("etcd"),
+            Self::Status { code, .. } => matches!(code, 429 | 502..=504),
+            Self::Http(_) => true,
+            Self::WebSocketHandshake(error) => {
+                matches!(**error, Error::Io(_) | Error::Protocol(ProtocolError::HandshakeIncomplete))
+            }
+            _ => false,
+        }
+    }
+
     /// Returns whether client-go would retry: the server sent `Retry-After`, or closed the connection.
     pub fn invites_retry(&self) -> bool {
         self.retry_after().is_some()

@@ -90,6 +90,8 @@ impl Impersonation {
 pub(super) struct ResolvedContext {
     /// `None` for the pod's service account.
     pub name: Option<String>,
+    /// Empty if the context names none.
+    pub namespace: String,
     pub server: Url,
     /// `proxy-url`, which overrides the proxy variables.
     pub proxy: Option<Url>,
@@ -194,7 +196,8 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
         name => Some(named("user", name)?),
     };
 
-    resolve_entries(context, &cluster, user.as_ref())
+    let namespace = entry.text("namespace")?.to_owned();
+    Ok(ResolvedContext { namespace, ..resolve_entries(context, &cluster, user.as_ref())? })
 }
 
 fn resolve_entries(
@@ -232,6 +235,7 @@ fn resolve_entries(
     let compresses = !cluster.flag("disable-compression")?;
     let mut resolved = ResolvedContext {
         name: Some(context.to_owned()),
+        namespace: String::new(),
         server,
         proxy,
         server_name,
@@ -292,7 +296,18 @@ fn in_cluster() -> Result<ResolvedContext, OpenError> {
     let credentials = Credentials::TokenFile(directory.join("token"), Secret::new(""));
     let user = User { credentials, ..User::default() };
     let server_name = String::new();
-    Ok(ResolvedContext { name: None, server, proxy: None, server_name, trust, compresses: true, user })
+    let namespace =
+        std::fs::read_to_string(directory.join("namespace")).unwrap_or_default().trim().to_owned();
+    Ok(ResolvedContext {
+        name: None,
+        namespace,
+        server,
+        proxy: None,
+        server_name,
+        trust,
+        compresses: true,
+        user,
+    })
 }
 
 /// One YAML document of a kubeconfig.

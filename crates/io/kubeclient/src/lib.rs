@@ -24,7 +24,7 @@ mod retry;
 mod streams;
 
 pub use child::{ChildKubeconfig, select_context};
-pub use client::{Client, RESPONSE_BYTES_MAX};
+pub use client::{Client, RESPONSE_BYTES_MAX, Traffic};
 pub use error::{
     CredentialError, CredentialProblem, KubeconfigEntryError, KubeconfigError, OpenError, PluginConfigError,
     PluginError, RequestError,

@@ -72,6 +72,7 @@ impl Client {
     pub async fn get_text(&self, path: &str, bytes_max: usize) -> Result<String, RequestError> {
         let mut response = self.open_stream(path).await?;
         let body = self.within_timeout(async { Ok(response.read(bytes_max).await?) }).await?;
+        self.count_bytes(&body);
         if !response.status.is_success() {
             return Err(status_error(response.status, &body, None, None));
         }

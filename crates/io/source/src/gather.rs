@@ -122,7 +122,19 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     }
 
     let problems = sorted(problems);
-    Ok(Loaded { view, origin, origins, now_from, objects, manifests, problems, notes, record })
+    Ok(Loaded {
+        view,
+        origin,
+        origins,
+        now_from,
+        objects,
+        manifests,
+        problems,
+        notes,
+        record,
+        traffic: None,
+        is_namespaced_user: false,
+    })
 }
 
 /// Applies the record of a copy, which says which namespaces and resources the copy lacks.

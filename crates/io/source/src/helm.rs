@@ -11,6 +11,9 @@ use host::text::decode_base64;
 use object::{ObjectExt, Value, json, value, yaml};
 use std::io::{Read, Write};
 
+/// The `type` of a release's Secret.
+pub(crate) const RELEASE_TYPE: &str = "helm.sh/release.v1";
+
 /// The size limit for a decompressed release. A Secret holds 1 MiB.
 const RELEASE_BYTES_MAX: usize = 64 << 20;
 
@@ -38,7 +41,7 @@ enum ReleaseError {
 /// unchanged.
 pub(crate) fn keep_manifests(secret: &mut Value) {
     let is_superseded = secret.label("status").is_some_and(|status| status != "deployed");
-    if secret["type"] != "helm.sh/release.v1" || is_superseded {
+    if secret["type"] != RELEASE_TYPE || is_superseded {
         return;
     }
     let name = secret.label("name").unwrap_or(secret.name()).to_owned();
@@ -47,6 +50,13 @@ pub(crate) fn keep_manifests(secret: &mut Value) {
     if let Some(release) = release {
         secret.set(&["release"], release.with(&["name"], name));
     }
+}
+
+/// Returns whether the metadata of a Secret is that of a revision of a release.
+pub fn is_release(secret: &Value) -> bool {
+    secret.kind() == "Secret"
+        && secret.label("owner") == Some("helm")
+        && secret.name().starts_with("sh.helm.release.v1.")
 }
 
 /// Returns whether an object is a release stored with `HELM_DRIVER=configmap`, which is base64-encoded only
@@ -60,7 +70,7 @@ pub(crate) fn is_release_config_map(object: &Value) -> bool {
 /// Returns `data.release` of a release without what may be secret: its values, its chart's files, its notes, and the data of
 /// the Secrets in its manifests. Helm can still list, upgrade and uninstall it.
 pub(crate) fn without_secrets(object: &Value) -> Option<String> {
-    let is_secret = object.kind() == "Secret" && object["type"] == "helm.sh/release.v1";
+    let is_secret = object.kind() == "Secret" && object["type"] == RELEASE_TYPE;
     let stored = object["data"]["release"].as_str().filter(|_| is_secret || is_release_config_map(object))?;
     let whole = parse(&if is_secret { decode_base64(stored)? } else { stored.as_bytes().to_vec() }).ok()?;
     let mut release = value!({"chart": {"metadata": &whole["chart"]["metadata"]}});

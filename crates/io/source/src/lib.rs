@@ -52,13 +52,14 @@ pub mod redact;
 pub use cluster::{
     BUILT_IN, CUSTOM, CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, DataError, OBJECTS_MAX, PAGE_OBJECTS,
     apply_dry, data_of, has_credentials, is_custom_group, is_named, is_read_as_custom, read_cluster,
-    read_data, read_secret,
+    read_data, read_namespaces, read_secret,
 };
 pub use error::SourceError;
 pub use files::{
     FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream,
 };
-pub use loaded::{LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress};
+pub use helm::is_release;
+pub use loaded::{LoadProblem, Loaded, NowFrom, Objects, OnDemand, Options, Origin, PlacedObject, Progress};
 pub use origins::Origins;
 pub use record::{
     PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, RecordError, UnreadList,

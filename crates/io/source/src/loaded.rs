@@ -26,13 +26,30 @@ pub struct Options<'a> {
     pub stored_form: bool,
     /// Keeps the values of Secrets, for a copy.
     pub secrets: bool,
+    /// Which Secrets and ConfigMaps of a live cluster are read with their data. By default, all but the superseded
+    /// revisions of Helm releases are, and for a copy those too.
+    pub on_demand: Option<OnDemand<'a>>,
+    /// Reads the namespace of the kubeconfig context if the user may list neither namespaces nor all pods.
+    pub falls_back: bool,
     pub progress: Option<&'a dyn Fn(&Progress)>,
+}
+
+/// Resources whose metadata is listed first. The objects that are not selected then have [`view::METADATA_ONLY`].
+#[derive(Clone, Copy)]
+pub struct OnDemand<'a> {
+    /// `secrets`, `configmaps` or both.
+    pub resources: &'a [&'a str],
+    /// Returns those of all listed objects whose data is needed.
+    pub select: &'a dyn Fn(&[Value]) -> Vec<&Value>,
+    /// Whether the Secrets of Helm releases are left out altogether.
+    pub omits_releases: bool,
 }
 
 impl fmt::Debug for Options<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { at, namespace, resources, releases, deprecated_apis, stored_form, secrets, progress } =
-            self;
+        let Self {
+            at, namespace, resources, releases, deprecated_apis, stored_form, secrets, progress, ..
+        } = self;
         let mut shown = f.debug_struct("Options");
         shown
             .field("at", at)
@@ -80,6 +97,10 @@ pub struct Loaded {
     pub notes: Vec<String>,
     /// The metadata of a cluster copy. For a live cluster, the metadata that a copy of it would have.
     pub record: Option<Record>,
+    /// The requests to a live cluster.
+    pub traffic: Option<kubeclient::Traffic>,
+    /// Whether one namespace was read by a user who has no access to the cluster as a whole.
+    pub is_namespaced_user: bool,
 }
 
 impl Loaded {

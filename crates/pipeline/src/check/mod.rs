@@ -4,10 +4,11 @@ mod only;
 
 use crate::config::Config;
 use crate::failure::Failure;
+use crate::input;
+use crate::load::namespaces;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
-use crate::{input, namespaces};
 use object::Time;
-use report::{Chapter, Draft, Gap, GapKind, Problem, ProblemKind};
+use report::{Chapter, Code, Draft, Gap, GapKind, Problem, ProblemKind};
 use rules::baseline::{Baseline, FindingChange};
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, FileRule, Layer, Rule, Stage};
@@ -28,6 +29,8 @@ pub struct CheckOptions {
     pub list: bool,
     pub previous: Option<PathBuf>,
     pub without_secrets: bool,
+    /// `--require-secrets=false`.
+    pub optional_secrets: bool,
     pub active: Vec<&'static active_checks::Check>,
     pub image: String,
     pub step_timeout: Duration,
@@ -96,7 +99,7 @@ impl<'a> Checks<'a> {
         }
 
         if *without_secrets {
-            draft.omission = Some("Secrets were not read".to_owned());
+            draft.omission.get_or_insert_with(|| "Secrets were not read".to_owned());
             draft.gaps.push(Gap::new(GapKind::Excluded, "secrets", "set by --without-secrets"));
         }
     }
@@ -123,12 +126,18 @@ impl Job for Checks<'_> {
 
     fn needs(&self, _config: &Config) -> Needs {
         let of_checks = self.built_in.iter().flat_map(|check| check.reads).map(ToString::to_string);
-        let resources: BTreeSet<String> =
-            of_checks.chain(self.user_rules.iter().flat_map(|rule| rule.reads())).collect();
+        let of_user_rules: BTreeSet<String> = self.user_rules.iter().flat_map(|rule| rule.reads()).collect();
 
         Needs {
-            resources,
+            resources: of_checks.chain(of_user_rules.iter().cloned()).collect(),
+            of_user_rules,
+            selected: BTreeSet::new(),
             secrets: !self.options.without_secrets,
+            optional_secrets: self.options.optional_secrets,
+            finds_edits: self
+                .names
+                .iter()
+                .any(|name| ["setting-health", Code::CONFIG_EDITED.as_str()].contains(name)),
             releases: self.names.iter().any(|name| rules::needs_releases(name)),
             copy: false,
             operators: self.built_in.iter().any(|check| check.name == "operator-health"),

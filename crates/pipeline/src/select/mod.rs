@@ -1,9 +1,10 @@
 //! `TYPE/NAME`, `--selector` and `--exclude-namespace`: parses them and finds the objects that they name.
 
 mod exclusion;
+mod reads;
 mod scope;
 
-pub(crate) use scope::Scope;
+pub(crate) use scope::{Scope, references};
 
 use crate::failure::{Failure, did_you_mean};
 use crate::files;
@@ -181,19 +182,6 @@ fn unknown_type(type_name: &str, view: &View) -> Failure {
 impl Selection {
     fn names_objects(&self) -> bool {
         !self.targets.is_empty() || self.selector.is_some()
-    }
-
-    /// Returns the resources that must be read to find the selected objects.
-    pub(crate) fn reads(&self) -> Vec<String> {
-        let of_target = |target: &Target| match built_in(&target.type_name) {
-            Some(resource) => vec![resource.to_string()],
-            None if target.type_name.contains('.') => {
-                vec![source::CUSTOM.to_owned(), target.type_name.clone()]
-            }
-            None => vec![source::CUSTOM.to_owned(), CRDS.to_owned()],
-        };
-        let workloads = WORKLOADS.iter().filter(|_| self.names_objects()).map(|name| (*name).to_owned());
-        workloads.chain(self.targets.iter().flat_map(of_target)).collect()
     }
 
     /// Finds the selected objects, and describes the selection in the notes of the draft.

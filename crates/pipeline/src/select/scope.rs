@@ -74,6 +74,10 @@ impl<'a> Scope<'a> {
             && self.objects.as_ref().is_none_or(|all| all.contains(object))
     }
 
+    pub(crate) fn has_object(&self, object: &Value) -> bool {
+        self.contains(&key_of(object))
+    }
+
     fn is_excluded(&self, finding: &Finding) -> bool {
         super::exclusion::is_excluded(finding, self.excluded_namespaces)
     }
@@ -222,8 +226,8 @@ const REFERENCES: [(&str, &str, &str); 15] = [
 
 const CLUSTER_SCOPED: [&str; 2] = ["PersistentVolume", "StorageClass"];
 
-/// Returns the objects that an object's spec refers to, and for a Service its pods.
-fn used_by(object: &Value, view: &View) -> Vec<Key> {
+/// Returns the objects that an object's spec refers to.
+pub(crate) fn references(object: &Value) -> Vec<Key> {
     let mut used = Vec::new();
     let mut pending = vec![("spec", &object["spec"])];
     while let Some((field, value)) = pending.pop() {
@@ -235,6 +239,12 @@ fn used_by(object: &Value, view: &View) -> Vec<Key> {
         pending.extend(value.items().iter().map(|item| (field, item)));
         pending.extend(value.entries().map(|(field, inner)| (field.as_str(), inner)));
     }
+    used
+}
+
+/// Returns the objects that an object's spec refers to, and for a Service its pods.
+fn used_by(object: &Value, view: &View) -> Vec<Key> {
+    let mut used = references(object);
     if object.kind() == "Service" && !object["spec"]["selector"].is_empty() {
         let selector = Selector::from_map(&object["spec"]["selector"]);
         used.extend(view.pods_matching(object.namespace(), &selector).map(key_of));

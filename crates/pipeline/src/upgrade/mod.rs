@@ -38,7 +38,7 @@ pub struct Rehearsal {
 impl Rehearsal {
     /// Reads the cluster, and returns the plan as YAML without running it.
     pub fn plan_only(&self, pipeline: &Pipeline, frontend: &dyn Frontend) -> Result<String, Failure> {
-        let (loaded, ..) = pipeline.load(self, &pipeline.options.input, frontend)?;
+        let loaded = pipeline.load(self, &pipeline.options.input, frontend)?.loaded;
         if let Some(problem) = loaded.problems.first().filter(|_| loaded.objects == 0) {
             return Err(Failure::unchecked(problem.to_string()));
         }

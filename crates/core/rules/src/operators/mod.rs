@@ -189,7 +189,10 @@ fn evaluate(context: &mut CheckContext<'_>) {
         context.count_checked("secrets", releases);
     }
     if checked == 0 && !context.has_found() {
-        context.skip(if resources.is_empty() {
+        let is_forbidden = |unread: &Unread| unread.is_outside_role() && is_custom(&unread.resource.group);
+        context.skip(if view.unread().iter().any(is_forbidden) {
+            "not allowed to list some custom resources"
+        } else if resources.is_empty() {
             "no custom resources found"
         } else {
             "no custom resources with a status that Seaworthy understands"

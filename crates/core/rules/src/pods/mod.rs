@@ -15,6 +15,8 @@ mod schedule;
 mod sidecars;
 mod symptom;
 
+pub use references::config_maps_used_by_key;
+
 use std::cell::OnceCell;
 
 use object::{ObjectExt, Value};

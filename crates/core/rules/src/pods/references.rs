@@ -43,6 +43,7 @@ pub(super) fn judge<'a>(
             || format!("could not check the ConfigMaps and Secrets that Pod {} uses", pod.full_name());
         let absent = match context.get(reference.resource(), pod.namespace(), reference.name, consequence) {
             Lookup::Unknown => continue,
+            Lookup::Found(object) if view::is_metadata_only(object) => continue,
             Lookup::Absent => Vec::new(),
             Lookup::Found(object) => match absent_keys(object, &reference.keys) {
                 keys if keys.is_empty() => continue,
@@ -55,6 +56,13 @@ pub(super) fn judge<'a>(
         }
     }
     symptoms
+}
+
+/// Returns the names of the ConfigMaps in which a pod needs certain keys. To check those, their data must be read.
+pub fn config_maps_used_by_key(pod: &Value) -> Vec<&str> {
+    let by_key =
+        references(pod).into_iter().filter(|reference| !reference.is_secret && !reference.keys.is_empty());
+    by_key.map(|reference| reference.name).collect()
 }
 
 fn absent_keys<'k>(object: &Value, keys: &[&'k str]) -> Vec<&'k str> {

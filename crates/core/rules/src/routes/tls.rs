@@ -90,6 +90,7 @@ fn of_secret(
     let consequence = || format!("cannot check the certificate in Secret {namespace}/{name}");
     let secret = match context.get("secrets", namespace, name, consequence) {
         Lookup::Unknown => return None,
+        Lookup::Found(secret) if view::is_metadata_only(secret) => return None,
         Lookup::Absent => return Some(missing(context, namespace, name, uses)),
         Lookup::Found(secret) => secret,
     };

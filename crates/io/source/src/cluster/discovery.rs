@@ -35,6 +35,8 @@ pub(super) struct Resource {
     pub is_stored: bool,
     /// Whether its objects cannot be watched, which is possible for every CRD, or are those of another resource.
     pub is_derived: bool,
+    /// Whether its lists have only metadata; see [`OnDemand`](crate::OnDemand).
+    pub is_on_demand: bool,
 }
 
 /// The result of discovery.
@@ -167,6 +169,10 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
         }
     }
 
+    let on_demand = options.on_demand.map_or(&[][..], |on_demand| on_demand.resources);
+    for resource in found.resources.iter_mut().filter(|resource| resource.group.is_empty()) {
+        resource.is_on_demand = on_demand.contains(&resource.plural.as_str());
+    }
     Ok(found.finish())
 }
 
@@ -274,6 +280,7 @@ impl DiscoveryBuilder {
                 is_extension,
                 is_stored,
                 is_derived,
+                is_on_demand: false,
             });
         }
     }

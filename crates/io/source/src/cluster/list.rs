@@ -1,8 +1,9 @@
 //! Lists resources in pages, and namespace by namespace if RBAC forbids a cluster-wide list.
 
 use super::discovery::{self, Discovered, Resource};
+use super::permissions::Permissions;
 use super::{is_namespace, names, watch_list};
-use crate::helm::keep_manifests;
+use crate::helm::{RELEASE_TYPE, keep_manifests};
 use crate::redact::{redact, redact_for_copy};
 use crate::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
@@ -11,7 +12,7 @@ use kubeclient::{Client, JSON, RequestError, escape, expect_list, path_of};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
-use view::{Unread, UnreadCause};
+use view::{METADATA_ONLY, Unread, UnreadCause};
 
 /// The page size of list requests.
 pub const PAGE_OBJECTS: usize = 500;
@@ -21,6 +22,10 @@ pub const OBJECTS_MAX: usize = 5_000_000;
 
 /// The number of concurrent lists.
 pub(super) const LISTS_AT_ONCE: usize = 6;
+
+/// Asks for only the metadata of objects. A proxy that ignores this returns whole objects, which serve as well.
+const METADATA: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
+const METADATA_LIST: &str = "PartialObjectMetadataList";
 
 /// After this many consecutive requests without a response, no more are sent.
 const UNANSWERED_MAX: u32 = 8;
@@ -65,6 +70,10 @@ impl ListError {
         }
     }
 
+    pub(super) fn is_forbidden(&self) -> bool {
+        self.unread_cause() == UnreadCause::Forbidden
+    }
+
     pub(super) fn has_code(&self, code: u16) -> bool {
         matches!(self, Self::Request(error) if error.code() == Some(code))
     }
@@ -80,12 +89,19 @@ pub(super) struct ListResults {
     pub named: Vec<GroupResource>,
     /// The complete lists.
     pub lists: Vec<ReadList>,
+    /// See [`Loaded::is_namespaced_user`](crate::Loaded::is_namespaced_user).
+    pub is_namespaced_user: bool,
 }
+
+/// The pages of cluster-scoped lists by their path, which the reads of several namespaces share.
+pub(super) type SharedPages = RefCell<BTreeMap<String, Result<Value, ListError>>>;
 
 /// Lists resources and reports progress.
 pub(super) struct Lister<'a> {
-    client: &'a Client,
-    options: &'a Options<'a>,
+    pub client: &'a Client,
+    pub options: &'a Options<'a>,
+    pub permissions: Permissions,
+    shared: Option<&'a SharedPages>,
     total: usize,
     objects: Cell<usize>,
     done: Cell<usize>,
@@ -107,14 +123,21 @@ pub(super) struct ListOutcome<'a> {
     pub is_stored_form: bool,
 }
 
+impl ListOutcome<'_> {
+    fn is_forbidden(&self) -> bool {
+        self.error.as_ref().is_some_and(ListError::is_forbidden)
+    }
+}
+
 impl<'a> Lister<'a> {
-    pub(super) fn new(client: &'a Client, options: &'a Options<'a>) -> Self {
+    pub(super) fn new(client: &'a Client, options: &'a Options<'a>, shared: Option<&'a SharedPages>) -> Self {
         let objects = Cell::new(0);
         let done = Cell::new(0);
         let unanswered = Cell::new(0);
         let streams = Cell::new(true);
         let down = RefCell::default();
-        Self { client, options, total: 0, objects, done, unanswered, streams, down }
+        let permissions = Permissions::default();
+        Self { client, options, permissions, shared, total: 0, objects, done, unanswered, streams, down }
     }
 
     /// Lists the requested resources among the discovered ones.
@@ -134,7 +157,11 @@ impl<'a> Lister<'a> {
         self.total = wanted.len() + custom.iter().filter(|resource| resource.omission().is_none()).count();
 
         if let (Some(namespace), Some(namespaces)) = (self.options.namespace, namespaces) {
-            let outcome = self.list(namespaces, None).await;
+            let mut outcome = self.list(namespaces, None).await;
+            if outcome.is_forbidden() {
+                listed.is_namespaced_user = true;
+                self.get_namespace(namespace, &mut outcome).await;
+            }
             if outcome.error.is_none() && outcome.objects.is_empty() {
                 // A missing namespace would otherwise look healthy.
                 let place = format!("context {}", self.client.context());
@@ -152,10 +179,13 @@ impl<'a> Lister<'a> {
         let outcomes: Vec<ListOutcome<'_>> =
             stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
 
+        if let Some(nodes) = outcomes.iter().find(|outcome| outcome.resource.name().to_string() == "nodes") {
+            listed.is_namespaced_user = nodes.is_forbidden() && self.options.namespace.is_some();
+        }
+
         // RBAC may forbid a cluster-wide list, but allow it in some namespaces.
         let may_list_per_namespace = |outcome: &ListOutcome<'_>| {
-            let is_forbidden = outcome.error.as_ref().is_some_and(|error| error.has_code(403));
-            is_forbidden && outcome.resource.namespaced && self.options.namespace.is_none()
+            outcome.is_forbidden() && outcome.resource.namespaced && self.options.namespace.is_none()
         };
         let (forbidden, read): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(may_list_per_namespace);
         let names = match read.iter().find(|outcome| is_namespace(&outcome.resource.name())) {
@@ -179,6 +209,7 @@ impl<'a> Lister<'a> {
         custom.retain(|resource| !listed.named.contains(&resource.name()));
         self.list_custom(&custom, &mut listed).await;
         self.add_definitions(discovered, &mut listed).await;
+        self.add_bodies(discovered, &mut listed).await;
 
         Ok(listed)
     }
@@ -248,17 +279,27 @@ impl<'a> Lister<'a> {
 
     /// Reads one list completely, and restarts it if it expires.
     async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> ListOutcome<'r> {
-        let path = self.path(resource, namespace.as_deref());
+        let outcome = self.list_at(&self.path(resource, namespace.as_deref()), resource, namespace).await;
+        self.finish(resource);
+        outcome
+    }
+
+    /// Like [`Self::list`], for a path that may have selectors.
+    pub(super) async fn list_at<'r>(
+        &self,
+        path: &str,
+        resource: &'r Resource,
+        namespace: Option<String>,
+    ) -> ListOutcome<'r> {
         let objects = Vec::new();
         let revision = String::new();
         let mut outcome =
             ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
-        if let Some((objects, revision)) = self.stream(&path, resource).await {
+        if let Some((objects, revision)) = self.stream(path, resource).await {
             self.count(objects.len());
             outcome.objects = self.redacted(objects);
             outcome.revision = revision;
             outcome.is_stored_form = true;
-            self.finish(resource);
             return outcome;
         }
         for page_objects in ATTEMPTS {
@@ -269,7 +310,7 @@ impl<'a> Lister<'a> {
                 outcome.objects.extend(page);
                 if self.objects.get() > OBJECTS_MAX { Err(ListError::TooManyObjects) } else { Ok(()) }
             };
-            let read = self.pages(&path, resource, page_objects, &mut keep).await;
+            let read = self.pages(path, resource, page_objects, &mut keep).await;
             (outcome.revision, outcome.error) = match read {
                 Ok(revision) => (revision, None),
                 Err(error) => (String::new(), Some(error)),
@@ -280,7 +321,6 @@ impl<'a> Lister<'a> {
                 break;
             }
         }
-        self.finish(resource);
         outcome
     }
 
@@ -314,15 +354,38 @@ impl<'a> Lister<'a> {
         }
     }
 
-    /// Requests one page, unless the server is already known not to respond.
+    /// Returns one page. It is not requested if it has been read before, or is known to be forbidden.
     pub(super) async fn page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
+        let shared = self.shared.filter(|_| !resource.namespaced);
+        if let Some(page) = shared.and_then(|shared| shared.borrow().get(path).cloned()) {
+            return page;
+        }
+        if self.permissions.denies_list(resource) {
+            return Err(ListError::Forbidden);
+        }
+
+        let page = self.request_page(path, resource).await;
+        if let Some(namespace) = self.options.namespace
+            && page.as_ref().is_err_and(ListError::is_forbidden)
+        {
+            self.permissions.review(self.client, namespace).await;
+        }
+        if let Some(shared) = shared {
+            shared.borrow_mut().insert(path.to_owned(), page.clone());
+        }
+        page
+    }
+
+    /// Requests one page, unless the server is already known not to respond.
+    async fn request_page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
         if let Some(error) = self.down.borrow().get(&resource.group) {
             return Err(error.clone());
         }
         if self.unanswered.get() >= UNANSWERED_MAX {
             return Err(ListError::Skipped);
         }
-        let answer = discovery::get(self.client, path, JSON, resource.is_extension).await;
+        let accept = if resource.is_on_demand { METADATA } else { JSON };
+        let answer = discovery::get(self.client, path, accept, resource.is_extension).await;
         let code = answer.as_ref().err().map(RequestError::code);
         match &answer {
             Err(error) if resource.is_extension && matches!(error.code(), None | Some(503)) => {
@@ -378,7 +441,7 @@ impl<'a> Lister<'a> {
     /// Redacts objects as the options require.
     pub(super) fn redacted(&self, mut objects: Vec<Value>) -> Vec<Value> {
         for object in &mut objects {
-            if self.options.releases {
+            if self.options.releases && !view::is_metadata_only(object) {
                 keep_manifests(object);
             }
             ::redact::learn(object);
@@ -395,7 +458,11 @@ impl<'a> Lister<'a> {
         let Resource { group, version, plural, .. } = resource;
         let name = GroupVersionResource::new(group, version, plural);
         let path = path_of(&name, namespace.unwrap_or_default(), None);
+        let omits_releases = self.options.on_demand.is_some_and(|on_demand| on_demand.omits_releases);
         match self.options.namespace {
+            _ if omits_releases && resource.is_on_demand && plural == "secrets" => {
+                format!("{path}?fieldSelector={}", escape(&format!("type!={RELEASE_TYPE}")))
+            }
             Some(only) if is_namespace(&resource.name()) => {
                 format!("{path}?fieldSelector=metadata.name%3D{}", escape(only))
             }
@@ -406,7 +473,9 @@ impl<'a> Lister<'a> {
 
 /// Returns whether a list has the objects of this resource, and not those of another one or only their metadata.
 fn is_list_of(list: &Value, resource: &Resource) -> bool {
-    if list.kind().strip_suffix("List") == Some(&resource.kind) {
+    if list.kind().strip_suffix("List") == Some(&resource.kind)
+        || resource.is_on_demand && list.kind() == METADATA_LIST
+    {
         return true;
     }
 
@@ -424,6 +493,9 @@ pub(super) fn items(page: &Value, resource: &Resource) -> Vec<Value> {
         let mut item = item.clone();
         item.set(&["apiVersion"], api_version.clone());
         item.set(&["kind"], kind.clone());
+        if page.kind() == METADATA_LIST {
+            item.set(&[METADATA_ONLY], true);
+        }
         item
     };
     page["items"].items().iter().map(item).collect()

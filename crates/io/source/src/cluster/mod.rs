@@ -1,4 +1,4 @@
-//! Reads a live cluster into a view. It needs only the `list` verb.
+//! Reads a live cluster into a view. It needs only the `list` verb, also to read a single object.
 //!
 //! API discovery finds the resources, and each requested resource that supports `list` is read in pages. A list that is
 //! forbidden, truncated or too slow is recorded as unread with the reason: per resource, and per namespace if RBAC allows
@@ -6,10 +6,12 @@
 //! which has the same objects as `events.k8s.io`, and the kinds of the old `extensions` group from the groups that
 //! replaced it.
 
+mod bodies;
 mod custom;
 mod deprecated_apis;
 mod discovery;
 mod list;
+mod permissions;
 mod selection;
 mod watch_list;
 
@@ -27,11 +29,11 @@ use futures::{StreamExt, stream};
 use kubeclient::{
     APPLY_PATCH, Client, ClientConfig, Method, OpenError, Request, RequestError, Retry, escape, path_of,
 };
-use list::{LISTS_AT_ONCE, ListResults, Lister};
-use object::{GroupResource, GroupVersionResource, ObjectExt, Time, Value};
+use list::{LISTS_AT_ONCE, ListResults, Lister, SharedPages};
+use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Time, Value};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use view::{Plurals, Unread, View, newest_time};
+use view::{Plurals, RequestedApi, Unread, View, newest_time};
 
 /// How far timestamps in objects may be ahead of the API server's clock before a note reports it.
 const SKEW_MAX: Duration = Duration::from_mins(5);
@@ -120,12 +122,59 @@ pub fn data_of(object: &Value) -> Vec<(String, Vec<u8>)> {
 /// # Errors
 /// If the API server is unreachable or discovery fails. A list that fails is recorded in [`View::unread`] instead.
 pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    let version = discovery::version(client).await?;
-    let discovered = discovery::discover(client, options).await?;
+    let options = &bodies::with_default(options);
+    let overview = Overview::read(client, options).await?;
 
-    // The metrics come first, because they would also show the lists below.
-    let requested = if options.deprecated_apis { Some(deprecated_apis::read(client).await) } else { None };
-    let mut listed = Lister::new(client, options).list_all(&discovered).await?;
+    let mut lister = Lister::new(client, options, None);
+    let narrowed = Options { namespace: Some(client.namespace()), ..*options };
+    if options.falls_back && options.namespace.is_none() && lister.is_confined(&overview.discovered).await {
+        lister.options = &narrowed;
+    }
+    read_objects(lister, &overview).await
+}
+
+/// Reads each namespace as [`read_cluster`] would, but requests what they have in common only once.
+pub async fn read_namespaces(
+    client: &Client,
+    options: &Options<'_>,
+    namespaces: &[&str],
+) -> Result<Vec<Loaded>, SourceError> {
+    let options = &bodies::with_default(options);
+    let overview = Overview::read(client, options).await?;
+    let shared = SharedPages::default();
+
+    let mut all = Vec::new();
+    for namespace in namespaces {
+        let options = Options { namespace: Some(namespace), ..*options };
+        all.push(read_objects(Lister::new(client, &options, Some(&shared)), &overview).await?);
+    }
+    Ok(all)
+}
+
+/// What is read from an API server before its objects.
+struct Overview {
+    version: Option<String>,
+    discovered: Discovered,
+    requested: Option<Result<Vec<RequestedApi>, Text>>,
+}
+
+impl Overview {
+    async fn read(client: &Client, options: &Options<'_>) -> Result<Self, SourceError> {
+        let version = discovery::version(client).await?;
+        let discovered = discovery::discover(client, options).await?;
+
+        // The metrics come first, because they would also show our own lists.
+        let requested =
+            if options.deprecated_apis { Some(deprecated_apis::read(client).await) } else { None };
+        Ok(Self { version, discovered, requested })
+    }
+}
+
+async fn read_objects(lister: Lister<'_>, overview: &Overview) -> Result<Loaded, SourceError> {
+    let Lister { client, options, .. } = lister;
+    let Overview { version, discovered, requested } = overview;
+
+    let mut listed = lister.list_all(discovered).await?;
     tracing::debug!(
         context = client.context(),
         objects = listed.objects.len(),
@@ -140,8 +189,8 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
     // Lists finish in any order, which must not affect the output.
     unread_lists.sort();
 
-    let mut loaded = finish(listed, client, &discovered, options);
-    loaded.view = requested.into_iter().fold(loaded.view, View::with_requested_deprecated_apis);
+    let mut loaded = finish(listed, client, discovered, options);
+    loaded.view = requested.iter().cloned().fold(loaded.view, View::with_requested_deprecated_apis);
     loaded.record = Some(Record {
         format: RECORD_FORMAT,
         taken: client.server_time().unwrap_or(loaded.view.now()).rfc3339(),
@@ -169,8 +218,8 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
 
     Ok(with_facts(
         loaded,
-        version,
-        undiscovered(&discovered, options).into_iter().chain(unread_lists).chain(unwanted),
+        version.clone(),
+        undiscovered(discovered, options).into_iter().chain(unread_lists).chain(unwanted),
     ))
 }
 
@@ -208,7 +257,7 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
 }
 
 fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
-    let ListResults { objects, mut notes, .. } = listed;
+    let ListResults { objects, mut notes, is_namespaced_user, .. } = listed;
     crate::redact::keep_names_visible(objects.iter());
 
     let newest = newest_time(&objects);
@@ -253,6 +302,8 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         problems,
         notes,
         record: None,
+        traffic: Some(client.traffic()),
+        is_namespaced_user,
     }
 }
 

@@ -2,6 +2,7 @@
 //! results are merged.
 
 use crate::failure::Failure;
+use crate::frontend::Frontend;
 use crate::input::{Input, namespace_hint, namespaces_of};
 use object::{GroupResource, GroupVersion, ObjectExt, Value};
 use report::CheckResult;
@@ -12,20 +13,21 @@ use view::{Plurals, Unread, View};
 /// Reads the source. Returns everything that was read, and the views on which the rules run.
 pub(crate) fn read(
     source: &Input,
-    load: impl Fn(&Input) -> Result<Loaded, Failure>,
+    options: &source::Options<'_>,
+    frontend: &dyn Frontend,
 ) -> Result<(Loaded, Vec<View>), Failure> {
     let namespaces = source.namespaces();
     let (mut loaded, views) = match &namespaces[..] {
         [] | [_] => {
-            let loaded = load(source)?;
+            let loaded = source.read(frontend, options)?;
             let view = loaded.view.clone();
             return Ok((loaded, vec![view]));
         }
-        [first, others @ ..] if source.live().is_some() => {
-            let mut loaded = load(&source.in_namespace(Some(first)))?;
+        _ if source.live().is_some() => {
+            let mut others = source.read_namespaces(frontend, options)?;
+            let mut loaded = others.remove(0);
             let mut views = vec![loaded.view.clone()];
-            for namespace in others {
-                let other = load(&source.in_namespace(Some(namespace)))?;
+            for other in others {
                 append_new(&mut loaded.notes, other.notes);
                 append_new(&mut loaded.problems, other.problems);
                 views.push(other.view);
@@ -34,7 +36,7 @@ pub(crate) fn read(
         }
         // Files are read only once, because they may be a pipe.
         several => {
-            let mut loaded = load(&source.in_namespace(None))?;
+            let mut loaded = source.in_namespace(None).read(frontend, options)?;
             let views = several.iter().map(|namespace| restrict(&loaded.view, namespace));
             let views = views.collect::<Result<Vec<View>, Failure>>()?;
             let is_selected = |namespace: &str| namespace.is_empty() || several.contains(&namespace);

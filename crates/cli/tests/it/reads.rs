@@ -1,0 +1,225 @@
+//! What `check` reads from a live cluster: only what the question needs, and only what the role allows.
+
+use crate::support::{json, up};
+use object::{Value, value, yaml};
+use std::collections::BTreeSet;
+use testkit::{Cli, RunOutput, RunningProcess};
+
+const TOKENS: &str = "of-admin,admin,1,system:masters\nof-dev,dev,2\n";
+/// The value of a Secret that only a custom resource refers to.
+const MARKER: &str = "Zq8vN3kLp0Xw7Rt2";
+const CUSTOM_KINDS: usize = 70;
+
+/// `shop` is broken in ways that only the data of its Secrets and ConfigMaps show, and `calm` is healthy.
+const OBJECTS: &str = r#"
+{apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: calm}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: calm}, spec: {containers: [{name: a, image: "web:1"}]}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {mode: calm}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop}, stringData: {user: ada}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: cart, namespace: shop}
+spec:
+  containers:
+  - name: a
+    image: cart:1
+    env:
+    - {name: A, valueFrom: {configMapKeyRef: {name: settings, key: mode}}}
+    - {name: B, valueFrom: {configMapKeyRef: {name: settings, key: colour}}}
+    - {name: C, valueFrom: {secretKeyRef: {name: login, key: phrase}}}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: edited
+  namespace: shop
+  annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"data": {"mode": "calm"}}'}
+data: {mode: wild}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: tls, namespace: shop}, stringData: {tls.key: none}}
+---
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: shop},
+ spec: {tls: [{secretName: tls}], defaultBackend: {service: {name: gone, port: {number: 80}}}}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: vendor, namespace: shop}, stringData: {value: MARKER}}
+---
+{apiVersion: zoo.example/v1, kind: Animal0, metadata: {name: cat, namespace: shop}, spec: {account: vendor},
+ status: {conditions: [{type: Ready, status: "False", reason: Failed, message: "rejected: MARKER", lastTransitionTime: "2020-01-01T00:00:00Z"}]}}
+"#;
+
+/// Returns the CRDs, and 6 MB of Secrets and ConfigMaps that no check looks into.
+fn ballast() -> Vec<Value> {
+    let large = "x".repeat(100_000);
+    let mut objects = Vec::new();
+
+    for at in 0..CUSTOM_KINDS {
+        let schema =
+            value!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+        objects.push(value!({
+            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": {"name": format!("animal{at}s.zoo.example")},
+            "spec": {
+                "group": "zoo.example", "scope": "Namespaced",
+                "names": {"plural": format!("animal{at}s"), "kind": format!("Animal{at}")},
+                "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
+            },
+        }));
+    }
+
+    for at in 1..=20 {
+        let metadata = value!({"name": format!("unused-{at}"), "namespace": "shop"});
+        let data = value!({"file": large.as_str()});
+        objects.push(value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": &metadata, "data": &data}));
+        objects.push(value!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
+
+        let status = if at == 20 { "failed" } else { "superseded" };
+        let labels = value!({"owner": "helm", "name": "cart", "version": at.to_string(), "status": status});
+        objects.push(value!({
+            "apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "data": {"release": large.as_str()},
+            "metadata": {"name": format!("sh.helm.release.v1.cart.v{at}"), "namespace": "shop", "labels": labels},
+        }));
+    }
+    objects
+}
+
+/// Starts the cluster. The user of `dev.yaml` has `view` in `namespace`, which is also that of the context.
+fn start<'a>(cli: &'a Cli, namespace: &str) -> RunningProcess<'a> {
+    let mut objects = ballast();
+    objects.push(value!({
+        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": {"name": "dev", "namespace": namespace},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "view"},
+        "subjects": [{"kind": "User", "name": "dev"}],
+    }));
+    cli.write("ballast.json", value!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+    cli.write("objects.yaml", OBJECTS.replace("MARKER", MARKER));
+    cli.write("tokens", TOKENS);
+    let running =
+        up(cli, &["-f", "objects.yaml", "-f", "ballast.json", "--after=20m", "--token-auth-file=tokens"]);
+
+    let mut kubeconfig = yaml::parse(&cli.read("ship.yaml").replace("of-admin", "of-dev")).unwrap();
+    let context = kubeconfig["contexts"][0].clone().with(&["context", "namespace"], namespace);
+    kubeconfig.set(&["contexts"], vec![context]);
+    cli.write("dev.yaml", kubeconfig.to_string());
+    running
+}
+
+fn cli() -> Cli {
+    Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("KUBECONFIG", "ship.yaml")
+}
+
+fn check(cli: &Cli, arguments: &[&str]) -> RunOutput {
+    cli.run(["check", "-v", "--format=json"].iter().chain(arguments))
+}
+
+/// Returns the code, the name of the object and the title of each finding.
+fn findings(ran: &RunOutput) -> BTreeSet<String> {
+    let report = json(&ran.stdout);
+    let checks = report["chapters"][0]["checks"].as_array().unwrap_or_else(|| panic!("{}", ran.transcript()));
+    let findings = checks.iter().flat_map(|check| check["findings"].as_array().into_iter().flatten());
+    findings
+        .map(|finding| format!("{} {} {}", finding["code"], finding["object"]["name"], finding["title"]))
+        .collect()
+}
+
+/// Returns the megabytes and the requests that `-v` has printed.
+fn traffic(ran: &RunOutput) -> (f64, usize) {
+    let line =
+        ran.stderr.lines().find(|line| line.starts_with("read ")).unwrap_or_else(|| panic!("{}", ran.stderr));
+    let words: Vec<&str> = line.split(' ').collect();
+    (words[1].parse().unwrap(), words[words.len() - 2].replace(',', "").parse().unwrap())
+}
+
+#[test]
+fn light_reads_find_what_a_whole_copy_shows() {
+    let cli = cli();
+    let _cluster = start(&cli, "calm");
+    cli.run(["copy", "take", "-o", "all.tar.gz"]).exits(0);
+
+    let live = check(&cli, &[]);
+    let found = findings(&live);
+    assert_eq!(
+        found,
+        findings(&check(&cli, &["-f", "all.tar.gz"]))
+            .iter()
+            .map(|line| line.replace(MARKER, "*****"))
+            .collect()
+    );
+    for expected in
+        ["colour", "phrase", "CONFIG_EDITED", "ROUTE_TLS_INVALID", "HELM_RELEASE_FAILED", "rejected: *****"]
+    {
+        assert!(found.iter().any(|line| line.contains(expected)), "{expected} is not in {found:#?}");
+    }
+    assert!(traffic(&live).0 < 1.0, "{}", live.stderr);
+
+    for object in ["pod/cart", "ingress/shop", "configmap/edited"] {
+        let live = check(&cli, &[object, "-n", "shop"]);
+        let of_copy = findings(&check(&cli, &[object, "-n", "shop", "-f", "all.tar.gz"]));
+        assert!(!of_copy.is_empty(), "{object}");
+        assert_eq!(findings(&live), of_copy, "{object}");
+        assert!(traffic(&live).1 <= 60, "{object}: {}", live.stderr);
+    }
+    assert_eq!(json(check(&cli, &["pod/web"]).exits(0))["verdict"]["result"], "proven");
+
+    // The second namespace needs only its own lists.
+    let requests = |namespaces: &str| traffic(&check(&cli, &["--only=api-health", "-n", namespaces])).1;
+    assert_eq!(requests("calm,default") - requests("calm"), 5);
+}
+
+#[test]
+fn view_in_one_namespace_is_enough_to_check_that_namespace() {
+    let cli = cli();
+    let _cluster = start(&cli, "calm");
+
+    let named = check(&cli, &["--kubeconfig=dev.yaml", "-n", "calm"]);
+    let report = json(named.exits(0));
+    let coverage = report["coverage"]["summary"].as_str().unwrap();
+    for expected in ["forbidden: ", "secrets", "nodes and ", "70 kinds of custom resources"] {
+        assert!(coverage.contains(expected), "{coverage}");
+    }
+    assert_eq!(report["verdict"]["result"], "nothing_wrong");
+    assert!(traffic(&named).1 < CUSTOM_KINDS, "{}", named.stderr);
+
+    let unnamed = cli.run(["check", "--kubeconfig=dev.yaml"]);
+    assert!(
+        unnamed.code == Some(3) && unnamed.transcript().contains("pass -n calm"),
+        "{}",
+        unnamed.transcript()
+    );
+    assert!(unnamed.transcript().lines().count() < 35, "{}", unnamed.transcript());
+
+    // What the user asks for by name cannot be left out.
+    let rule = "{code: A_SECRET, kinds: [Secret], require: 'true', message: wrong, remedy: none}";
+    cli.write(
+        "rules.yaml",
+        format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: [{rule}]}}"),
+    );
+    for arguments in [
+        &["check", "-n=calm", "--rules=rules.yaml"][..],
+        &["check", "-n=calm", "--only=node-health"],
+        &["check", "-n=calm", "secrets"],
+        &["check", "-n=shop"],
+        &["trial"],
+    ] {
+        cli.run(arguments.iter().chain(&["--kubeconfig=dev.yaml"])).exits(3);
+    }
+}
+
+#[test]
+fn view_in_one_namespace_finds_what_is_broken_there() {
+    let cli = cli();
+    let _cluster = start(&cli, "shop");
+
+    let ran = check(&cli, &["--kubeconfig=dev.yaml"]);
+    ran.exits(1);
+    assert!(findings(&ran).iter().any(|line| line.contains("colour")), "{}", ran.transcript());
+
+    // With a role that has Secrets, they are checked although they are not required.
+    let optional = findings(&check(&cli, &["--require-secrets=false", "-n=shop"]));
+    assert!(optional.iter().any(|line| line.contains("phrase")), "{optional:#?}");
+}

@@ -1,0 +1,118 @@
+//! The first stage: reads what a job needs, and records what is missing.
+
+mod bodies;
+mod forbidden;
+pub(crate) mod namespaces;
+
+use crate::failure::Failure;
+use crate::frontend::Frontend;
+use crate::input::{self, Input};
+use crate::stages::{Job, Needs, Pipeline};
+use object::Value;
+use report::{Draft, Gap, GapKind};
+use source::{Loaded, OnDemand};
+use std::collections::BTreeSet;
+use view::{Unread, View};
+
+const NAMESPACES: &str = "namespaces";
+
+/// A cluster as it was read, and the start of its report.
+pub(crate) struct LoadedCluster {
+    /// The input with the namespace that was read, if that is the context's.
+    pub input: Input,
+    pub loaded: Loaded,
+    /// One view for each selected namespace, or one of the whole cluster.
+    pub views: Vec<View>,
+    pub draft: Draft,
+}
+
+impl Pipeline {
+    /// Reads the cluster, and starts its report.
+    pub(crate) fn load(
+        &self,
+        job: &dyn Job,
+        input: &Input,
+        frontend: &dyn Frontend,
+    ) -> Result<LoadedCluster, Failure> {
+        let mut needs = self.needs(job);
+        let unrelated =
+            if input.live().is_some() { self.selection.unrelated(&mut needs) } else { BTreeSet::new() };
+        let reads = needs.reads();
+
+        let (mut loaded, mut views) = self.read(&needs, !unrelated.is_empty(), input, frontend)?;
+        let own_namespace = forbidden::fallback(&loaded, input, &needs, job.command())?.map(str::to_owned);
+
+        for view in views.iter_mut().chain([&mut loaded.view]) {
+            // No finding about the selected objects depends on these, so they do not make the result partial.
+            let related = view.clone().map_unread(|unread| {
+                Some(unread).filter(|unread| !unrelated.contains(&unread.resource.to_string()))
+            });
+            *view = forbidden::tolerate(related, &needs, loaded.is_namespaced_user);
+        }
+        if needs.copy {
+            input::note_lost_custom_resources(&mut loaded, &reads);
+        }
+
+        let is_fallback = own_namespace.is_some();
+        let input =
+            own_namespace.map_or_else(|| input.clone(), |namespace| input.in_namespace(Some(&namespace)));
+        let mut draft = input::draft(job.command(), &loaded, &input, &reads);
+        draft.unread.retain(|unread| unread.resource != NAMESPACES || reads.contains(&NAMESPACES));
+        draft.strict = self.options.strict;
+        draft.records_coverage = true;
+        self.config.note(&mut draft);
+
+        forbidden::record(&loaded.view, &reads, &mut draft);
+        if is_fallback {
+            forbidden::record_fallback(&input, &mut draft);
+        } else if !input.namespaces().is_empty() {
+            let subject = format!("all namespaces but {}", input::sample(&input.namespaces()));
+            draft.gaps.push(Gap::new(GapKind::Excluded, subject, "set by --namespace"));
+        } else if let Some(namespace) = loaded.view.namespace() {
+            let subject = format!("all namespaces but {namespace}");
+            draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the copy was taken with --namespace"));
+        }
+
+        let is_custom = |unread: &Unread| unread.is_not_given && source::is_read_as_custom(&unread.resource);
+        if unrelated.contains(source::CUSTOM) && loaded.view.unread().iter().any(is_custom) {
+            let reason =
+                "they are not read for built-in objects, even if those own some; check the namespace instead";
+            draft.gaps.push(Gap::new(GapKind::Excluded, "custom resources", reason));
+        }
+
+        if let Some(reason) = views[0].requested_deprecated_apis().err().filter(|_| needs.releases) {
+            let kind = if input.live().is_some() { GapKind::Unreadable } else { GapKind::NotInInput };
+            draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason));
+        }
+        Ok(LoadedCluster { input, loaded, views, draft })
+    }
+
+    /// With `is_narrow`, only the selected objects get the data of their Secrets and ConfigMaps.
+    fn read(
+        &self,
+        needs: &Needs,
+        is_narrow: bool,
+        input: &Input,
+        frontend: &dyn Frontend,
+    ) -> Result<(Loaded, Vec<View>), Failure> {
+        // Namespaces may have annotations that waive findings. They are optional, unless a check needs them.
+        let mut requested = [&needs.reads()[..], &[NAMESPACES]].concat();
+        requested.extend(needs.copy.then_some(source::BUILT_IN));
+
+        let select: &dyn Fn(&[Value]) -> Vec<&Value> =
+            &|objects| bodies::used(objects, needs, is_narrow.then_some(&self.selection));
+        let resources = bodies::on_demand(needs);
+        let on_demand = OnDemand { resources: &resources, select, omits_releases: is_narrow };
+
+        let options = source::Options {
+            resources: Some(&requested),
+            releases: needs.releases,
+            deprecated_apis: needs.releases,
+            // A simulated copy has the keys of all Secrets and ConfigMaps.
+            on_demand: (!needs.copy).then_some(on_demand),
+            falls_back: true,
+            ..source::Options::default()
+        };
+        namespaces::read(input, &options, frontend)
+    }
+}
