@@ -85,7 +85,7 @@ serve:
   tokenSecret: ""
   # An existing Secret with the admin token in the key `token`. If empty, runs cannot be started or stopped manually.
   adminTokenSecret: ""
-  # Namespaces in which tasks may run workflows. Grants permission to create Jobs and read Secrets there. A task
+  # Namespaces in which tasks may run workflows, whose Jobs can use every Secret there. List a separate one. A task
   # without --namespace uses `default` if it is listed, else the first, else the release's namespace.
   workflowNamespaces: []
   # Like workflowNamespaces, and the server also runs the TestTriggers and scheduled TestWorkflows in them.

@@ -23,3 +23,9 @@ fixtures:
     kind: Job
     metadata: {name: once, namespace: default}
     spec: {template: {spec: {restartPolicy: Never, containers: [{name: once, image: "registry.example/once:1", command: [sh, -c, "echo done"]}]}}}
+- name: healthy, with a Role in one namespace
+  config: {namespace: default}
+- name: broken, with a Role in one namespace
+  config: {namespace: default}
+  cluster: {behaviours: [{pods: {label: app=web}, imageMissing: true}]}
+  finds: POD_IMAGE_PULL

@@ -14,9 +14,10 @@ metadata:
 spec:
   config:
     namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
+    readSecrets: {type: boolean, default: false, description: "Whether the role must allow listing Secrets. Otherwise, the Secrets that pods need are checked only if it does"}
   pod: {serviceAccountName: pod-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
   - name: looks at the cluster
-    run: {command: [seaworthy, check, --only, "pod-health", "--namespace={{ config.namespace }}"]}
+    run: {command: [seaworthy, check, --only, "pod-health", "--namespace={{ config.namespace }}", "--require-secrets={{ config.readSecrets }}"]}

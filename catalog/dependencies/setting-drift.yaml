@@ -19,4 +19,4 @@ spec:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
   - name: looks at the cluster
-    run: {command: [seaworthy, check, --only, "CONFIG_EDITED,LABEL_GONE", "--namespace={{ config.namespace }}", --strict]}
+    run: {command: [seaworthy, check, --only, "CONFIG_EDITED,LABEL_GONE", --without-secrets, "--namespace={{ config.namespace }}", --strict]}

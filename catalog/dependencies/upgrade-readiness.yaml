@@ -12,9 +12,11 @@ metadata:
     marketplace.testkube.io/display-name: Upgrade readiness
     marketplace.testkube.io/description: The next Kubernetes version serves the APIs in use and can read the stored objects
 spec:
+  config:
+    readSecrets: {type: boolean, default: false, description: "Whether the role must allow listing Secrets. Otherwise, Helm releases are checked only if it does"}
   pod: {serviceAccountName: upgrade-readiness}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
   - name: looks at what would be lost
-    run: {command: [seaworthy, check, --only, upgrade-readiness]}
+    run: {command: [seaworthy, check, --only, upgrade-readiness, "--require-secrets={{ config.readSecrets }}"]}

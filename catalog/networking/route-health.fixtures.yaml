@@ -47,3 +47,11 @@ fixtures:
       rules:
       - host: shop.example
         http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: outside, port: {number: 80}}}}]}
+- name: broken, the TLS Secret does not exist
+  config: {readSecrets: true}
+  objects:
+  - apiVersion: networking.k8s.io/v1
+    kind: Ingress
+    metadata: {name: shop, namespace: default}
+    spec: {tls: [{secretName: gone}], defaultBackend: {service: {name: web, port: {number: 80}}}}
+  finds: ROUTE_TLS_SECRET_MISSING

@@ -5,20 +5,30 @@ secrets:
 reports:
 - {apiGroups: [openreports.io], resources: [clusterreports, reports], resourceNames: [NAME], verbs: [list, create, patch, delete]}
 - {apiGroups: [wgpolicyk8s.io], resources: [clusterpolicyreports, policyreports], resourceNames: [NAME], verbs: [list, create, patch, delete]}
+# What triggers can watch: by one of `kinds`, in lowercase, or by one of `events` if the trigger names no kind.
 triggers:
-- {apiGroups: [""], resources: [configmaps, events, nodes, persistentvolumeclaims, pods, services], verbs: [watch]}
-- {apiGroups: [apps], resources: [daemonsets, deployments, statefulsets], verbs: [watch]}
-- {apiGroups: [cert-manager.io], resources: [certificates], verbs: [watch]}
-- {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [watch]}
+- {group: "", resource: configmaps, kinds: [configmap, cm]}
+- {group: "", resource: events, kinds: [event, ev]}
+- {group: "", resource: nodes, kinds: [node, "no"], events: [node-added, upgraded]}
+- {group: "", resource: persistentvolumeclaims, kinds: [persistentvolumeclaim, pvc], events: [claim-bound]}
+- {group: "", resource: pods, kinds: [pod, po]}
+- {group: "", resource: services, kinds: [service, svc]}
+- {group: apps, resource: daemonsets, kinds: [daemonset, ds], events: [rolled-out]}
+- {group: apps, resource: deployments, kinds: [deployment, deploy], events: [rolled-out]}
+- {group: apps, resource: statefulsets, kinds: [statefulset, sts], events: [rolled-out]}
+- {group: cert-manager.io, resource: certificates, kinds: [certificate, cert, certs], events: [certificate-renewed]}
+- {group: networking.k8s.io, resource: ingresses, kinds: [ingress, ing]}
+# A rule with `ifMentioned` is granted only if the tasks or their files contain that word.
 workflows:
 - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
 - {apiGroups: [""], resources: [pods], verbs: [get, list]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
-- {apiGroups: [""], resources: [secrets], verbs: [create, get]}
-- {apiGroups: [""], resources: [configmaps], verbs: [get]}
+- {apiGroups: [""], resources: [secrets], verbs: [create]}
+- {apiGroups: [""], resources: [secrets], verbs: [get], ifMentioned: secret}
+- {apiGroups: [""], resources: [configmaps], verbs: [get], ifMentioned: configmap}
 - {apiGroups: [""], resources: [events], verbs: [list]}
-- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create, patch, delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create, patch, delete], ifMentioned: pvcs}
 testkube:
 - {apiGroups: [tests.testkube.io], resources: [testtriggers], verbs: [list, watch]}
 - {apiGroups: [testworkflows.testkube.io], resources: [testworkflows, testworkflowtemplates], verbs: [list, watch]}

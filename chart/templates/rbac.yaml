@@ -20,6 +20,42 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ $name
 subjects: [{kind: ServiceAccount, name: {{ include "seaworthy.account" $root }}, namespace: {{ $root.Release.Namespace | quote }}}]
 {{- end }}
 
+{{- /* The rules for the configured triggers, as JSON. The argument is (list ROOT WATCHABLE). A TestTrigger can name any kind. */}}
+{{- define "seaworthy.watchRules" }}
+{{- $serve := (first .).Values.serve }}
+{{- $kinds := list }}{{ $events := list }}
+{{- range prepend $serve.tasks ($serve.check | default dict) }}
+{{- range .triggers }}
+{{- if .kind }}{{ $kinds = append $kinds (lower .kind) }}{{ else }}{{ $events = append $events .event }}{{ end }}
+{{- end }}
+{{- end }}
+{{- $rules := list }}
+{{- range last . }}
+{{- $isUsed := not (empty $serve.testkubeNamespaces) }}
+{{- range append .kinds .resource }}{{ $isUsed = or $isUsed (has . $kinds) }}{{ end }}
+{{- range .events }}{{ $isUsed = or $isUsed (has . $events) }}{{ end }}
+{{- if $isUsed }}{{ $rules = append $rules (dict "apiGroups" (list .group) "resources" (list .resource) "verbs" (list "watch")) }}{{ end }}
+{{- end }}
+{{- toJson $rules }}
+{{- end }}
+
+{{- /* The rules that the workflows use, as JSON. The argument is (list ROOT RULES). Workflows that the chart cannot see get all. */}}
+{{- define "seaworthy.workflowRules" }}
+{{- $values := (first .).Values }}
+{{- $text := list $values.files $values.serve.tasks $values.serve.notifications | toJson | lower }}
+{{- $isElsewhere := or $values.serve.testkubeNamespaces $values.extraVolumes }}
+{{- range $values.serve.tasks }}
+{{- range .run }}
+{{- $isElsewhere = or $isElsewhere (and (regexMatch "^(/|[.][.]/)" (toString .)) (not (hasPrefix "/etc/seaworthy/" (toString .)))) }}
+{{- end }}
+{{- end }}
+{{- $rules := list }}
+{{- range last . }}
+{{- if or $isElsewhere (contains (.ifMentioned | default "") $text) }}{{ $rules = append $rules (omit . "ifMentioned") }}{{ end }}
+{{- end }}
+{{- toJson $rules }}
+{{- end }}
+
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -44,16 +80,18 @@ metadata:
 {{- with .Values.rbac.apiGroups }}
 {{- $rules = append $rules (dict "apiGroups" . "resources" (list "*") "verbs" (list "list")) }}
 {{- end }}
-{{- $rules = concat $rules (ternary $more.secrets list .Values.check.readSecrets) (ternary $more.triggers list $serves) }}
+{{- $rules = concat $rules (ternary $more.secrets list .Values.check.readSecrets) }}
+{{- if $serves }}{{ $rules = concat $rules (include "seaworthy.watchRules" (list . $more.triggers) | fromJsonArray) }}{{ end }}
 {{- include "seaworthy.role" (list . $name "" (concat $rules .Values.rbac.extraRules)) }}
 {{- if .Values.check.reports }}
 {{- /* This role owns the Reports, so they are garbage-collected with it. */}}
 {{- include "seaworthy.role" (list . (print $name ":reports") "" $more.reports) }}
 {{- end }}
-{{- if $serves }}
+{{- if and $serves (or .Values.serve.tasks .Values.serve.testkubeNamespaces) }}
+{{- $workflows := include "seaworthy.workflowRules" (list . $more.workflows) | fromJsonArray }}
 {{- range concat .Values.serve.workflowNamespaces .Values.serve.testkubeNamespaces (include "seaworthy.taskNamespaces" . | fromJsonArray) | uniq }}
 {{- $theirs := ternary $more.testkube list (has . $.Values.serve.testkubeNamespaces) }}
-{{- include "seaworthy.role" (list $ $name . (concat $more.workflows $theirs)) }}
+{{- include "seaworthy.role" (list $ $name . (concat $workflows $theirs)) }}
 {{- end }}
 {{- end }}
 {{- end }}

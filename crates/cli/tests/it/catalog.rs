@@ -132,6 +132,23 @@ fn an_entry_is_shown_with_the_configured_image_and_never_with_the_placeholder() 
 }
 
 #[test]
+fn a_role_has_secrets_only_on_request_and_a_namespace_gives_a_role() {
+    let cli = seaworthy();
+    let roles = |name: &str, flags: &[&str]| {
+        cli.run(["catalog", "show", name, "--rbac"].iter().chain(flags)).exits(0).to_owned()
+    };
+
+    for name in ["pod-health", "route-health", "setting-drift", "setting-health", "upgrade-readiness"] {
+        assert!(!roles(name, &[]).contains("- secrets\n"), "{name}");
+    }
+    assert!(roles("route-health", &["--config=readSecrets=true"]).contains("- secrets\n"));
+
+    let namespaced = roles("pod-health", &["--config=namespace=shop"]);
+    assert!(namespaced.contains("kind: Role\n") && namespaced.contains("namespace: shop\n"), "{namespaced}");
+    assert!(!namespaced.contains("ClusterRole") && !namespaced.contains("nodes"), "{namespaced}");
+}
+
+#[test]
 fn the_rbac_objects_of_an_entry_do_not_replace_those_of_the_component() {
     let roles = seaworthy().run(["catalog", "show", "ingress-nginx", "--rbac"]);
     let text = roles.exits(0);

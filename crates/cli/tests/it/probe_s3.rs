@@ -72,6 +72,36 @@ fn a_service_annotation_gets_no_local_credentials() {
 }
 
 #[test]
+fn a_service_annotation_can_write_only_to_its_own_service() {
+    for (url, spec, writes) in [
+        ("s3://store.shop.svc:9000/a?write=true", "{selector: {app: store}}", true),
+        ("s3://a?write=true&endpoint=http://store.shop:9000", "{selector: {app: store}}", true),
+        ("s3://store.prod.svc:9000/a?write=true", "{selector: {app: store}}", false),
+        ("s3://store.shop.svc?write=true&endpoint=http://other.example", "{selector: {app: store}}", false),
+        ("s3://store.shop.svc:9000/a?write=true", "{type: ExternalName, externalName: other.example}", false),
+    ] {
+        let server = store();
+        let cli = cli(&[]);
+        let metadata =
+            format!("{{name: store, namespace: shop, annotations: {{probe.seaworthy.dev/url: '{url}'}}}}");
+        cli.write(
+            "service.yaml",
+            format!("{{apiVersion: v1, kind: Service, metadata: {metadata}, spec: {spec}}}"),
+        );
+
+        let address = server.url().replace("http://", "");
+        let ran = cli.run(["probe", "--services", "-f", "service.yaml", "--connect-to", &address]);
+        assert_eq!(
+            server.requests().iter().any(|request| request.method == "PUT"),
+            writes,
+            "{}",
+            ran.transcript()
+        );
+        assert!(writes || ran.exits(3).contains("nothing was written"), "{}", ran.transcript());
+    }
+}
+
+#[test]
 fn instance_metadata_is_not_requested_without_the_option() {
     let server = store();
     let stand_in = store();

@@ -16,6 +16,8 @@ mod s3;
 mod tcp;
 
 pub(crate) use self::http::HttpError;
+pub(crate) use s3::s3_host;
+
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;

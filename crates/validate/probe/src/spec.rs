@@ -173,6 +173,8 @@ pub struct ProbeSpec {
     /// Whether the spec comes from a cluster object that others can write. It then gets no files or variables
     /// of this machine.
     pub(crate) is_untrusted: bool,
+    /// Whether the URL of an annotation is the S3 server of the annotated Service itself.
+    pub(crate) is_own_service: bool,
     /// The directory of the file that has the spec. A relative path that does not exist otherwise is looked for there.
     pub(crate) directory: PathBuf,
     /// References that stand for others, by their text. An exported spec uses them for the variables and files of its URL.
@@ -220,6 +222,7 @@ impl ProbeSpec {
             insecure: fields.or("insecure", false, Node::bool)?,
             default_host: fields.text("host")?,
             is_untrusted: fields.or("untrusted", false, Node::bool)?,
+            is_own_service: fields.or("ownService", false, Node::bool)?,
             directory: directory.to_owned(),
             references: fields.or("references", Vec::new(), |node| {
                 node.entries()?.iter().map(|(name, node)| Ok(((*name).to_owned(), file(node)?))).collect()
@@ -291,6 +294,15 @@ impl ProbeSpec {
             }
         }
 
+        // Without a selector, the Service could lead to any address.
+        let has_own_pods =
+            service["spec"]["type"] != "ExternalName" && !service["spec"]["selector"].is_empty();
+        let own_names = ["", ".svc", ".svc.cluster.local", ".svc.cluster.local."]
+            .map(|end| format!("{name}.{namespace}{end}"));
+        let server = Target::parse_at(&spec.url, &spec.default_host, &|_| None).ok();
+        let server = server.and_then(|target| crate::protocols::s3_host(&target));
+        spec.is_own_service = has_own_pods && server.is_some_and(|host| own_names.contains(&host));
+
         Ok(spec)
     }
 
@@ -354,6 +366,7 @@ impl ProbeSpec {
         if self.is_untrusted {
             item.set(&["untrusted"], true);
         }
+        item.set_or_omit(&["ownService"], self.is_own_service);
         self.http.export(&mut item);
 
         // Building the target reveals which references it needs, including those in options and headers.
@@ -454,6 +467,7 @@ impl ProbeSpec {
     fn build(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
         let mut target = self.parse_url(resolve)?;
         target.is_untrusted = self.is_untrusted;
+        target.is_own_service = self.is_own_service;
         if let Some(reference) = &self.password {
             target.password = Some(Secret::new(
                 String::from_utf8_lossy(&resolve(reference)?).trim_end_matches(['\r', '\n']),

@@ -84,6 +84,8 @@ pub struct Target {
     has_empty_password: bool,
     /// Whether someone else may have written the connection string. Such a target gets no credentials of this machine.
     pub(crate) is_untrusted: bool,
+    /// Whether it is the Service whose annotation has the connection string.
+    pub(crate) is_own_service: bool,
     /// The number of earlier targets with the same name.
     earlier_duplicates: usize,
     /// The query to send. Empty selects the protocol's default.
@@ -186,6 +188,7 @@ impl Target {
             has_written_secret,
             has_empty_password: text.contains(":@"),
             is_untrusted: false,
+            is_own_service: false,
             earlier_duplicates: 0,
             query: String::new(),
             expected: None,

@@ -167,6 +167,41 @@ fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
 
 #[test]
 #[ignore = "needs real servers"]
+fn the_roles_have_only_what_the_triggers_and_workflows_use() {
+    with_tools(|| {
+        let granted = |values: &str, verb: &str| -> Result<Vec<String>, Unavailable> {
+            let objects = render(&cli(), &format!("mode=serve,check.reports=false,{values}"))?;
+            let rules = objects.iter().flat_map(|object| object["rules"].items());
+            let rules = rules.filter(|rule| rule["verbs"].items().contains(&verb.into()));
+            Ok(rules.flat_map(|rule| rule["resources"].items()).map(|name| name.str().to_owned()).collect())
+        };
+
+        assert_eq!(granted("", "watch")?, ["nodes", "daemonsets", "deployments", "statefulsets"]);
+        let on_pods = "serve.check.triggers[0].event=deleted,serve.check.triggers[0].kind=Pod";
+        assert_eq!(granted(on_pods, "watch")?, ["pods"]);
+        assert!(granted("serve.workflowNamespaces={tests}", "create")?.is_empty());
+
+        let task = "serve.tasks[0].name=a,serve.tasks[0].run={workflow,run,a}";
+        for (more, reads, deletes) in [
+            ("files.a=shell", &[][..], &["jobs"][..]),
+            ("files.a=secretKeyRef", &["secrets"], &["jobs"]),
+            ("files.a=pvcs", &[], &["jobs", "persistentvolumeclaims"]),
+            ("extraVolumes[0].name=more", &["secrets", "configmaps"], &["jobs", "persistentvolumeclaims"]),
+        ] {
+            let values = format!("{task},{more}");
+            assert_eq!(
+                granted(&values, "get")?,
+                [&["pods", "pods/log", "pods/exec"], reads].concat(),
+                "{more}"
+            );
+            assert_eq!(granted(&values, "delete")?, deletes, "{more}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs real servers"]
 fn values_that_would_do_nothing_are_refused() {
     with_tools(|| {
         for (values, expected) in [

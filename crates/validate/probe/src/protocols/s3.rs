@@ -66,6 +66,7 @@ struct S3Session {
     prefix: String,
     region: String,
     credentials: Option<Credentials>,
+    may_write: bool,
     /// The `Date` and `Server` headers of the last response.
     date: Option<SystemTime>,
     server: String,
@@ -89,6 +90,17 @@ pub(crate) enum S3Error {
     Unsignable,
     #[error("the server returned HTTP {status}, but no S3 response; check the endpoint and the port")]
     NotS3 { status: u16 },
+}
+
+/// Returns the host to which an S3 probe connects, if its URL names one.
+pub(crate) fn s3_host(target: &Target) -> Option<String> {
+    if target.scheme.name != "s3" {
+        return None;
+    }
+
+    let endpoint =
+        if target.has_port { target.clone() } else { Target::parse(target.option("endpoint")?).ok()? };
+    endpoint.hosts.first().map(|address| address.host.clone())
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
@@ -116,7 +128,17 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     context.target = Arc::new(target.at(endpoint));
     let http = HttpClient::open(context, false).await?;
     let credentials = context.phase(Phase::Login, credentials::load(&target, &region)).await?;
-    Ok(Box::new(S3Session { http, bucket, prefix, region, credentials, date: None, server: String::new() }))
+    let may_write = !target.is_untrusted || target.is_own_service;
+    Ok(Box::new(S3Session {
+        http,
+        bucket,
+        prefix,
+        region,
+        credentials,
+        may_write,
+        date: None,
+        server: String::new(),
+    }))
 }
 
 impl S3Session {
@@ -227,6 +249,9 @@ impl Session for S3Session {
             result.add_finding_as(Code::SERVER_CLOCK, outcome, title);
         }
         match context.target.flag("write") {
+            Some(true) if !self.may_write => {
+                result.add_unknown("nothing was written, because a Service annotation can use write=true only for its own Service");
+            }
             Some(true) if result.failed.is_some() => result.add_fact("nothing written, as the query failed"),
             Some(true) => self.write(result).await.unwrap_or_default(),
             _ => {}
