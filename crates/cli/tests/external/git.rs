@@ -181,6 +181,32 @@ fn tokens_and_keys_authenticate_and_wrong_ones_are_reported() {
 
 #[test]
 #[ignore = "needs git and sshd"]
+fn an_unknown_ssh_host_is_a_warning() {
+    with_tools(|| {
+        let servers = GitServers::start()?;
+        let cli = cli();
+
+        // ssh ignores HOME, and must not record the host in the user's own file.
+        let hosts = cli.write("known_hosts", "");
+        let path = std::env::var("PATH").unwrap();
+        let script =
+            format!("#!/bin/sh\nPATH='{path}' exec ssh -o UserKnownHostsFile='{}' \"$@\"\n", hosts.display());
+        let ssh = cli.write("bin/ssh", script);
+        assert!(Command::new("chmod").arg("+x").arg(&ssh).status().unwrap().success());
+        let cli = cli.with_env("PATH", &format!("{}:{path}", ssh.parent().unwrap().display()));
+
+        let git = json!({"uri": servers.ssh(), "sshKey": servers.read("client")});
+        let spec = json!({"content": {"git": git}, "steps": [{"shell": "true"}]});
+        for is_new in [true, false] {
+            let (ran, _) = run(&cli, &format!("  {spec}"), &["--kubeconfig=/dev/null"]);
+            assert_eq!(ran.exits(0).contains("GIT_HOST_KEY_UNVERIFIED"), is_new, "{}", ran.transcript());
+        }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs git and sshd"]
 fn revisions_and_paths_select_files_and_are_never_options() {
     with_tools(|| {
         let servers = GitServers::start()?;

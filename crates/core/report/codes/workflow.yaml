@@ -1,3 +1,11 @@
+GIT_HOST_KEY_UNVERIFIED:
+  meaning: a Test Workflow cloned a repository over SSH without verifying the host's key
+  example: 'TestWorkflow smoke: git@git.example.com:shop/tests.git was cloned without verifying the SSH host key'
+  causes:
+    - The workflow does not set `GIT_SSH_KNOWN_HOSTS`, so anyone who can intercept the connection could supply the code that its steps run.
+  fix:
+    - Get the host's key from its operator, and set the variable `GIT_SSH_KNOWN_HOSTS` in `container.env` to its lines of a `known_hosts` file.
+
 STEP_FAILED:
   meaning: a test step failed, for example in a Test Workflow or a simulation
   example: 'TestWorkflow smoke: step "front page" failed: the command exited with code 22'

@@ -72,6 +72,8 @@ pub enum RunError {
 
 pub(crate) struct ProcessRunner {
     runs: PathBuf,
+    /// The directory in which workflows record their Jobs.
+    jobs: PathBuf,
     program: PathBuf,
     directory: PathBuf,
     kubeconfigs: OsString,
@@ -106,12 +108,14 @@ pub(crate) fn read_report(directory: &Path) -> Result<Report, RunError> {
 impl ProcessRunner {
     pub(crate) fn new(
         runs: &Path,
+        jobs: &Path,
         options: &ServeOptions,
         kubeconfigs: &[PathBuf],
         store: &Store,
     ) -> io::Result<Self> {
         let runner = Self {
             runs: runs.to_owned(),
+            jobs: jobs.to_owned(),
             program: std::env::current_exe()?,
             directory: options.directory.clone(),
             kubeconfigs: std::env::join_paths(kubeconfigs).map_err(io::Error::other)?,
@@ -229,7 +233,8 @@ impl ProcessRunner {
             .args(args)
             .arg("--format=json")
             .current_dir(&self.directory)
-            .env("KUBECONFIG", &self.kubeconfigs);
+            .env("KUBECONFIG", &self.kubeconfigs)
+            .env(workflow::run::JOB_RECORDS_VARIABLE, &self.jobs);
         match args[0].as_str() {
             "trial" | "explore" => command.arg("--output").arg(directory.join(FILES)),
             "workflow" | "catalog" => command.arg("--artifacts").arg(directory.join(FILES)),

@@ -21,10 +21,14 @@ use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 pub(crate) const DATABASE: &str = "state.db";
 /// The directory with one subdirectory per run.
 pub(crate) const RUNS: &str = "runs";
+/// The subdirectory of the state with the records of workflows' Jobs.
+const JOBS: &str = "jobs";
+const JOBS_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub struct ServeOptions {
@@ -187,6 +191,14 @@ fn kubeconfigs(
     Ok(std::iter::once(path).chain(given).collect())
 }
 
+/// Deletes the Jobs of workflows whose process was killed, or could not reach the API server when it ended.
+async fn remove_abandoned_jobs(engine: &Engine, records: &Path) {
+    loop {
+        engine.track_problem("workflow Jobs", workflow::run::remove_abandoned_jobs(records).await);
+        tokio::time::sleep(JOBS_INTERVAL).await;
+    }
+}
+
 /// Runs tasks and serves the web UI until SIGTERM or SIGINT. Must run inside a `tokio::task::LocalSet`.
 pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), ServeError> {
     if !config.url.is_empty() && !config.url.ends_with(&options.path_prefix.0) {
@@ -202,14 +214,21 @@ pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), Ser
     let database = state.join(DATABASE);
     let _lock = lock(&state).map_err(|error| unusable(&state, error))?;
     DirBuilder::new().recursive(true).mode(0o700).create(&runs).map_err(|error| unusable(&runs, error))?;
+    let jobs = state.join(JOBS);
+    DirBuilder::new().recursive(true).mode(0o700).create(&jobs).map_err(|error| unusable(&jobs, error))?;
     let store = Store::open(&database).map_err(|error| unusable(&database, error))?;
     let tokens = Tokens::new(
         options.token.clone().map_or_else(|| stored_token(&state), Ok)?,
         options.admin_token.clone(),
         options.proxy_sign_in.clone(),
     )?;
-    let runner =
-        ProcessRunner::new(&runs, options, &kubeconfigs(&state, client_config, cluster.as_ref())?, &store);
+    let runner = ProcessRunner::new(
+        &runs,
+        &jobs,
+        options,
+        &kubeconfigs(&state, client_config, cluster.as_ref())?,
+        &store,
+    );
     let platform = Rc::new(LocalPlatform {
         cluster,
         runner: runner.map_err(|error| unusable(&runs, error))?,
@@ -242,8 +261,9 @@ pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), Ser
     tokio::select! {
         biased;
         () = shutdown => {}
-        () = engine.run() => {}
+        () = engine.clone().run() => {}
         () = web.serve(listener) => {}
+        () = remove_abandoned_jobs(&engine, &jobs) => {}
     }
     platform.runner.end_all().await;
     tracing::info!("{}", log_line(platform.now(), "stopped"));

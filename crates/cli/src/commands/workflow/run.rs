@@ -17,8 +17,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use workflow::Library;
 use workflow::run::{
-    CancelReason, CancelToken, ClusterRunner, ConfigSource, ContainerRunner, ProcessRunner, ResumeError,
-    RunContext, RunEvent, Runner,
+    CancelReason, CancelToken, ClusterRunner, ConfigSource, ContainerRunner, JOB_RECORDS_VARIABLE,
+    ProcessRunner, ResumeError, RunContext, RunEvent, Runner,
 };
 
 /// The timeout of a request of the cluster runner.
@@ -196,6 +196,7 @@ pub(in crate::commands) fn run_workflows(
         config: Arc::new(config),
         runtime: runtime.clone(),
         execution_counts: Mutex::default(),
+        unverified_repositories: Mutex::default(),
     };
 
     let mut draft = Draft::new("workflow run", Source::new("workflows", source));
@@ -322,7 +323,9 @@ impl RunArgs {
                     .filter(|name| !name.is_empty())
                     .map(str::to_owned)
                     .collect(),
+                job_records: std::env::var_os(JOB_RECORDS_VARIABLE).map(PathBuf::from),
                 runtime: crate::runtime::handle().clone(),
+                opened: Mutex::default(),
             }),
         };
         Ok(runner)

@@ -3,6 +3,7 @@
 //! Each test starts its own cluster and needs root, so only `cargo xtask workflows` runs them.
 
 mod chart;
+mod recovery;
 mod runner;
 
 use crate::real_cluster::{RealCluster, succeed, xtask};

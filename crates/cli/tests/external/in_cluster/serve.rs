@@ -131,6 +131,35 @@ fn a_restart_adopts_a_surviving_run_and_repeats_a_terminated_one() {
 }
 
 #[test]
+#[ignore = "needs real servers"]
+fn the_job_of_a_killed_run_is_deleted_whether_or_not_the_run_restarts() {
+    let cli = cli();
+    let cluster = Cluster::start(&cli);
+    let spec = "{pod: {nodeSelector: {disk: none}}, steps: [{shell: 'true'}]}";
+    let head = "apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {name: w}";
+    cli.write("w.yaml", format!("{{{head}, spec: {spec}}}"));
+    let tasks = "tasks: [{name: t, run: [workflow, run, w.yaml, --runner=cluster], schedule: '@every 1h'}]";
+
+    let jobs = || cluster.names("/apis/batch/v1/jobs");
+    let crash = |daemon: Daemon<'_>| {
+        drop(daemon);
+        Cli::new("/bin/sh").run(["-c", &format!("kill -KILL {}", cli.read("state/runs/1/pid"))]).exits(0);
+    };
+
+    let daemon = Daemon::start_with(&cli, tasks, &["--state=state"]);
+    let first = poll(jobs, |jobs| jobs.len() == 1);
+    crash(daemon);
+
+    let daemon = Daemon::start_with(&cli, tasks, &["--state=state"]);
+    let second = poll(jobs, |jobs| jobs.iter().any(|job| *job != first[0]));
+    assert_eq!(second.len(), 1, "{second:?}");
+    crash(daemon);
+
+    let _daemon = Daemon::start_with(&cli, "tasks: [{name: other, run: [check]}]", &["--state=state"]);
+    poll(jobs, Vec::is_empty);
+}
+
+#[test]
 #[ignore = "needs ps"]
 fn stopping_a_run_kills_its_child_processes() {
     let cli = cli();

@@ -334,6 +334,7 @@ codes! {
         CONTROLLER_UNHEALTHY: Fail,
     }
     Workflow {
+        GIT_HOST_KEY_UNVERIFIED: Warn,
         STEP_FAILED: Fail,
         STEP_TIMED_OUT: Fail,
         WORKFLOW_INVALID: Fail,

@@ -36,8 +36,12 @@ const CONTENT_LIST: &str = "/.seaworthy/tools/content";
 const HEARTBEAT_FILE: &str = "/.seaworthy/tools/alive";
 /// The init container exits when this file exists.
 const RELEASE_FILE: &str = "/.seaworthy/tools/released";
-/// The pod exits after this long without a heartbeat.
-const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(180);
+/// The variable of the init container that says after how many seconds without a heartbeat the pod exits.
+pub(super) const HEARTBEAT_VARIABLE: &str = "SEAWORTHY_HEARTBEAT_TIMEOUT";
+/// Passes that value to the other containers.
+const HEARTBEAT_TIMEOUT_FILE: &str = "/.seaworthy/tools/timeout";
+/// The value for the runners of earlier builds, which do not set the variable.
+const HEARTBEAT_SECONDS_DEFAULT: u64 = 180;
 const POLL: Duration = Duration::from_millis(50);
 
 /// Why a command of the agent failed.
@@ -153,6 +157,7 @@ fn record_content(added: &[(String, PathBuf)]) -> std::io::Result<()> {
 
 /// Runs in the init container: installs the tools, and delays the other containers until their files are there.
 fn prepare() -> Result<(), AgentError> {
+    fs::write(HEARTBEAT_TIMEOUT_FILE, std::env::var(HEARTBEAT_VARIABLE).unwrap_or_default())?;
     fs::write(HEARTBEAT_FILE, "")?;
     for directory in ["/testkube/outputs", "/testkube/results"] {
         fs::create_dir_all(directory)?;
@@ -164,9 +169,12 @@ fn prepare() -> Result<(), AgentError> {
 
 /// Waits for a condition, and fails if the heartbeat stops first.
 fn wait_until(mut is_done: impl FnMut() -> bool) -> Result<(), AgentError> {
+    let seconds = fs::read_to_string(HEARTBEAT_TIMEOUT_FILE).ok().and_then(|text| text.parse().ok());
+    let timeout = Duration::from_secs(seconds.unwrap_or(HEARTBEAT_SECONDS_DEFAULT));
+
     while !is_done() {
         let last = fs::metadata(HEARTBEAT_FILE)?.modified()?;
-        if SystemTime::now().duration_since(last).is_ok_and(|age| age > HEARTBEAT_TIMEOUT) {
+        if SystemTime::now().duration_since(last).is_ok_and(|age| age > timeout) {
             return Err(AgentError::Abandoned);
         }
         std::thread::sleep(POLL);

@@ -3,7 +3,7 @@
 //! A `seaworthy` command inside a step leaves its report among the step's outputs, which every runner can read back.
 //! Any program in the step can write there, so these files are untrusted.
 
-use report::{Chapter, Draft, Finding, Outcome, Report, Source};
+use report::{Chapter, Draft, Finding, GapKind, Outcome, Report, Source};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -27,7 +27,7 @@ const ERROR_WORDS: [&str; 10] =
     ["error", "fail", "fatal", "panic", "exception", "assert", "refused", "denied", "timed out", "not found"];
 
 /// Leaves the findings and errors of a command for the workflow step that runs it. A later run of the same command
-/// line replaces them, so a command that passes in the end leaves nothing.
+/// line replaces them, so a command that passes in the end leaves only what it was not allowed to read.
 pub fn leave_report(
     directory: &Path,
     command_line: &str,
@@ -36,11 +36,16 @@ pub fn leave_report(
 ) -> std::io::Result<()> {
     let path =
         directory.join(format!("{REPORT_PREFIX}{:016x}", object::fnv::digest(command_line.as_bytes())));
-    if has_passed {
+    let forbidden = report.coverage.iter().flat_map(|coverage| coverage.of_kind(GapKind::Forbidden));
+    let forbidden: Vec<String> = forbidden.filter(|_| has_passed).map(|gap| gap.subject.clone()).collect();
+    if has_passed && forbidden.is_empty() {
         return if path.exists() { std::fs::remove_file(path) } else { Ok(()) };
     }
     let mut chapter = Chapter::new("step", "Step");
-    for finding in report.ranked().into_iter().filter(|finding| finding.counts()).take(FINDINGS_MAX) {
+    chapter.prose = forbidden;
+    for finding in
+        report.ranked().into_iter().filter(|finding| finding.counts() && !has_passed).take(FINDINGS_MAX)
+    {
         let mut finding = finding.clone();
         finding.evidence.truncate(DETAILS_MAX);
         finding.affected.truncate(DETAILS_MAX);
@@ -65,6 +70,8 @@ pub struct Causes {
     findings: Vec<Finding>,
     /// What those commands could not check.
     errors: Vec<String>,
+    /// What those that passed were not allowed to read.
+    pub(super) forbidden: Vec<String>,
     /// The failed test cases in the JUnit reports that the step saved.
     pub(super) failed_tests: Vec<String>,
 }
@@ -87,6 +94,8 @@ impl Causes {
         }
         self.findings.sort_by_key(|finding| finding.outcome != Outcome::Fail);
         self.findings.truncate(FINDINGS_MAX);
+        self.forbidden.extend(report.chapters.iter().flat_map(|chapter| chapter.prose.iter().cloned()));
+        self.forbidden.truncate(NAMED_MAX);
         self.errors.extend(report.chapters.into_iter().flat_map(|chapter| chapter.errors));
         self.errors.truncate(FINDINGS_MAX);
         true

@@ -7,26 +7,32 @@
 //! The containers of a pod cannot change. If a step needs another container, such as one for another user or for
 //! its image's own entrypoint, the sandbox copies its files to the pod of a new Job.
 
+mod api;
 mod error;
 mod layout;
 mod log;
 mod objects;
 mod placement;
 mod pod;
+mod records;
 mod step;
 
 pub use error::ClusterError;
 pub(super) use layout::ENTRYPOINT_CONTAINER;
+pub use records::{JOB_RECORDS_VARIABLE, remove_abandoned_jobs};
 
+use self::api::{Api, Outages};
 use super::agent::LIMITS;
 use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
 use super::{CancelReason, CancelToken, SandboxError, parse_duration};
-use api::rbac::{PolicyRule, Role};
+use ::api::rbac::{PolicyRule, Role};
 use kubeclient::{Client, ClientConfig};
 use object::{Value, value};
 use placement::Placement;
-use pod::{Api, Pod};
+use pod::Pod;
+use std::collections::BTreeSet;
 use std::io::{Read, Write, empty, sink};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -44,6 +50,8 @@ const PROGRAM: &str = "/usr/bin/seaworthy";
 const POLL: Duration = Duration::from_millis(200);
 /// How long a pod or its containers may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
+/// How much longer a pod waits for a heartbeat than the runner waits for the API server.
+const HEARTBEAT_MARGIN: Duration = Duration::from_secs(60);
 /// How much longer than its own timeout a readiness probe may take, to start the agent.
 const PROBE_OVERHEAD: Duration = Duration::from_secs(30);
 
@@ -58,7 +66,20 @@ pub struct ClusterRunner {
     pub service_account: Option<String>,
     /// The names of Secrets that are added to each pod's `imagePullSecrets`.
     pub pull_secrets: Vec<String>,
+    /// The directory that [`JOB_RECORDS_VARIABLE`] names.
+    pub job_records: Option<PathBuf>,
     pub runtime: Handle,
+    /// Start with the default.
+    pub opened: Mutex<OpenedSandboxes>,
+}
+
+/// What the earlier sandboxes of a run pass on to later ones.
+#[derive(Debug, Default)]
+pub struct OpenedSandboxes {
+    /// The namespaces that have no Jobs of earlier runs.
+    namespaces: BTreeSet<String>,
+    /// A service or a worker must outlast an outage as long as the step that has started it.
+    patience: Duration,
 }
 
 impl ClusterRunner {
@@ -69,7 +90,8 @@ impl ClusterRunner {
             PolicyRule::new("", &["pods"], &["get", "list"]),
             PolicyRule::new("", &["pods/log"], &["get"]),
             PolicyRule::new("", &["pods/exec"], &["get", "create"]),
-            PolicyRule::new("", &["secrets"], &["create", "get"]),
+            PolicyRule::new("", &["secrets"], &["create"]),
+            PolicyRule::new("", &["secrets"], &["get"]),
             PolicyRule::new("", &["configmaps"], &["get"]),
             PolicyRule::new("", &["events"], &["list"]),
             PolicyRule::new("", &["persistentvolumeclaims"], &["create", "patch", "delete"]),
@@ -98,7 +120,27 @@ impl Runner for ClusterRunner {
         let namespace = settings["job"]["namespace"].as_str().unwrap_or(&self.namespace).to_owned();
         let client = self.runtime.block_on(Client::open(&self.client_config));
         let client = client.map_err(|error| ClusterError::Open(Box::new(error)))?;
-        let api = Arc::new(Api { client, namespace, runtime: self.runtime.clone() });
+
+        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        opened.patience = opened.patience.max(spec.patience);
+        spec.patience = opened.patience;
+
+        let outages =
+            if opened.namespaces.is_empty() { Outages::before_first_response() } else { Outages::default() };
+        let api = Arc::new(Api {
+            client,
+            namespace,
+            runtime: self.runtime.clone(),
+            patience: spec.patience,
+            records: self.job_records.clone(),
+            outages: Mutex::new(outages),
+        });
+        if !opened.namespaces.contains(&api.namespace) {
+            records::clear_namespace(&api, &spec.cancel)?;
+            opened.namespaces.insert(api.namespace.clone());
+        }
+        drop(opened);
+
         let cancel = spec.cancel.clone();
         let is_service = spec.is_service;
         let placement = Mutex::new(Placement::new(api, spec, self.image.clone(), timeout)?);
@@ -166,6 +208,12 @@ impl PodSandbox {
 }
 
 impl Sandbox for PodSandbox {
+    fn await_cluster(&self, cancel: &CancelToken) {
+        let pod = self.placement().pod.clone();
+        // The next request reports any error.
+        drop(pod.map(|pod| pod.get(cancel)));
+    }
+
     fn prepare(&self, task: &ContainerTask, cancel: &CancelToken) -> Result<(), SandboxError> {
         let _paused = cancel.pause_below(&self.cancel);
         match self.placement().place(task) {

@@ -4,7 +4,7 @@
 use super::ConfigSource;
 use super::error::{SandboxError, StepError};
 use super::executor::Executor;
-use super::git::{Checkout, run_tool};
+use super::git::{Checkout, HostKey, run_tool};
 use super::sandbox::{Sandbox, SandboxFiles};
 use super::task::{task, value_from};
 use crate::expression::{EvalError, Scope, absolute_path, render, text};
@@ -14,7 +14,7 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 /// Where a repository is placed if it has no `mountPath`.
@@ -70,10 +70,14 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
             fields.set(&["authority"], read_authority(executor, &files, absolute_path(path, &directory))?);
         }
         let checkout = Checkout::new(fields)?;
-        checkout.fetch_into(&*executor.sandbox, &executor.cancel).map_err(|source| StepError::GitFetch {
-            uri: checkout.uri().to_owned(),
-            source: Box::new(source),
+        let host_key = checkout.fetch_into(&*executor.sandbox, &executor.cancel).map_err(|source| {
+            StepError::GitFetch { uri: checkout.uri().to_owned(), source: Box::new(source) }
         })?;
+        if host_key == HostKey::Unverified {
+            let mut unverified =
+                executor.run.unverified_repositories.lock().unwrap_or_else(PoisonError::into_inner);
+            unverified.insert(checkout.uri().to_owned());
+        }
     }
 
     for tarball in content["tarball"].items() {

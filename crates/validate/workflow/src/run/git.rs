@@ -11,6 +11,7 @@ use host::files::Readers;
 use host::process::{Child, piped};
 use host::url::escape;
 use object::{Value, json, value};
+use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -33,8 +34,16 @@ const REJECTIONS: [&str; 5] = [
     "could not read Username",
     "returned error: 403",
     "Permission denied (",
-    "Host key verification failed",
+    UNKNOWN_HOST,
 ];
+const UNKNOWN_HOST: &str = "Host key verification failed";
+
+/// Whether a checkout has trusted an SSH host key that it did not know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HostKey {
+    VerifiedOrUnused,
+    Unverified,
+}
 
 /// Why a repository was not checked out.
 #[derive(Debug, thiserror::Error)]
@@ -102,7 +111,11 @@ impl Checkout {
     }
 
     /// Checks out the repository into a sandbox. A pod does that itself, unless the URI is a path on this machine.
-    pub(super) fn fetch_into(&self, sandbox: &dyn Sandbox, cancel: &CancelToken) -> Result<(), GitError> {
+    pub(super) fn fetch_into(
+        &self,
+        sandbox: &dyn Sandbox,
+        cancel: &CancelToken,
+    ) -> Result<HostKey, GitError> {
         let is_local =
             self.uri().starts_with("file://") || self.uri().starts_with('/') || !self.uri().contains(':');
         let stop_file = format!("/testkube/.stop-git-{}", random_hex::<4>());
@@ -116,16 +129,28 @@ impl Checkout {
             drop(sandbox.files().write(&stop_file, b"", 0o644));
         }
         let error = String::from_utf8_lossy(&response?).into_owned();
-        if error.is_empty() { Ok(()) } else { Err(GitError::InPod(error)) }
+        if error.is_empty() { Ok(self.host_key_in_pod()) } else { Err(GitError::InPod(error)) }
     }
 
-    fn fetch(&self, files: &dyn SandboxFiles, is_canceled: &dyn Fn() -> bool) -> Result<(), GitError> {
+    /// A pod knows no hosts but those of `knownHosts`.
+    fn host_key_in_pod(&self) -> HostKey {
+        // An address without a scheme has the form `user@host:path`.
+        let is_ssh = self.uri().split_once("://").is_none_or(|(scheme, _)| scheme.contains("ssh"));
+        if is_ssh && self.0["knownHosts"].str().is_empty() {
+            HostKey::Unverified
+        } else {
+            HostKey::VerifiedOrUnused
+        }
+    }
+
+    fn fetch(&self, files: &dyn SandboxFiles, is_canceled: &dyn Fn() -> bool) -> Result<HostKey, GitError> {
         let temp_dir = host::files::temporary_directory("git")?;
         let git = Git {
             fields: &self.0,
             directory: temp_dir.path(),
             deadline: Instant::now() + TIMEOUT,
             is_canceled,
+            host_key: Cell::new(HostKey::VerifiedOrUnused),
         };
         let mut delay = Duration::from_millis(self.0["delayMs"].as_i64().unwrap_or(0).unsigned_abs());
         let mut result = git.attempt();
@@ -146,7 +171,8 @@ impl Checkout {
         result?;
         let repository = temp_dir.path().join("repository");
         share_with_group(&repository)?;
-        Ok(super::content::copy(files, &repository, self.0["mountPath"].str())?)
+        super::content::copy(files, &repository, self.0["mountPath"].str())?;
+        Ok(git.host_key.get())
     }
 }
 
@@ -161,7 +187,7 @@ pub(super) fn clone_in_pod(
     let mut fields = request["fields"].clone();
     fields.set(&["isInPod"], true);
     match Checkout(fields).fetch(files, &is_canceled) {
-        Ok(()) => Ok(()),
+        Ok(_) => Ok(()),
         Err(error) => write!(output, "{error}").and_then(|()| output.flush()),
     }
 }
@@ -172,10 +198,22 @@ struct Git<'a> {
     directory: &'a Path,
     deadline: Instant,
     is_canceled: &'a dyn Fn() -> bool,
+    host_key: Cell<HostKey>,
 }
 
 impl Git<'_> {
+    /// ssh accepts a new host only on the second try, because it would not tell us that it has done so.
     fn attempt(&self) -> Result<(), GitError> {
+        let result = self.log_in_and_check_out();
+        if !mentions(&result, &[UNKNOWN_HOST]) || !self.fields["knownHosts"].str().is_empty() {
+            return result;
+        }
+
+        self.host_key.set(HostKey::Unverified);
+        self.log_in_and_check_out()
+    }
+
+    fn log_in_and_check_out(&self) -> Result<(), GitError> {
         let user = self.fields["username"].str();
         let token = self.fields["token"].str();
         match self.fields["authType"].str() {
@@ -299,7 +337,10 @@ impl Git<'_> {
             None if self.fields["isInPod"].bool() => {
                 " -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null".to_owned()
             }
-            None => " -o StrictHostKeyChecking=accept-new".to_owned(),
+            None if self.host_key.get() == HostKey::Unverified => {
+                " -o StrictHostKeyChecking=accept-new".to_owned()
+            }
+            None => " -o StrictHostKeyChecking=yes".to_owned(),
         };
 
         let own = self.fields["env"]

@@ -31,7 +31,7 @@ mod task;
 
 pub use cancel::{CancelReason, CancelToken};
 pub use cause::{Causes, STEP_OUTPUTS_VARIABLE, leave_report};
-pub use cluster::{ClusterError, ClusterRunner};
+pub use cluster::{ClusterError, ClusterRunner, JOB_RECORDS_VARIABLE, remove_abandoned_jobs};
 pub use config::ConfigSource;
 pub use container::ContainerRunner;
 pub use error::{InvalidDuration, ResumeError, RunnerError, SandboxError};
@@ -48,7 +48,7 @@ use error::StepError;
 use executor::Executor;
 use object::Value;
 use ring::rand::{SecureRandom, SystemRandom};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -112,12 +112,17 @@ pub struct RunContext<'a> {
     pub runtime: Handle,
     /// How often each workflow has run so far, for `execution.number`. Start with the default.
     pub execution_counts: Mutex<BTreeMap<String, usize>>,
+    /// The repositories that the current workflow has cloned from an unverified SSH host. Start with the default.
+    pub unverified_repositories: Mutex<BTreeSet<String>>,
 }
 
 impl RunContext<'_> {
     /// Runs a workflow. `overrides` are the values of its parameters.
     pub fn workflow(&self, workflow: &Manifest, overrides: &[(String, Value)]) -> WorkflowResult {
-        self.execute(workflow, overrides, None, &self.cancel, 0)
+        let result = self.execute(workflow, overrides, None, &self.cancel, 0);
+
+        let mut unverified = self.unverified_repositories.lock().unwrap_or_else(PoisonError::into_inner);
+        WorkflowResult { unverified_repositories: std::mem::take(&mut unverified), ..result }
     }
 
     fn execute(
@@ -142,6 +147,7 @@ impl RunContext<'_> {
             root: StepResult::default(),
             artifacts: Vec::new(),
             tests: Vec::new(),
+            unverified_repositories: BTreeSet::new(),
         };
 
         let id = random_hex::<12>();

@@ -4,12 +4,17 @@ use super::error::StepError;
 use super::executor::Executor;
 use super::sandbox::{ContainerTask, Sandbox, SandboxSpec};
 use super::task::{self, POD_VARIABLE};
-use super::{RunContext, random_hex};
+use super::{RunContext, parse_duration, random_hex};
 use crate::expression::{Scope, render};
 use crate::interpolate::interpolate_any;
 use crate::plan::{Action, Step};
 use object::{Key, Value, json};
 use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a step without a timeout waits for the API server. A pod whose runner was killed runs on for as long.
+const PATIENCE_DEFAULT: Duration = Duration::from_mins(10);
+const PATIENCE_MIN: Duration = Duration::from_mins(2);
 
 impl RunContext<'_> {
     /// Opens a sandbox for `steps`, and defines `pvcs.NAME.name` in `scope`.
@@ -35,6 +40,8 @@ impl RunContext<'_> {
             spec.shared = task::volumes(&spec.settings, &|mount| finish(mount, scope))?;
         }
         collect_tasks(steps, scope, &mut spec.expected);
+        spec.patience =
+            longest_timeout(steps, scope, spec.limit.unwrap_or(PATIENCE_DEFAULT)).max(PATIENCE_MIN);
         let sandbox = self.runner.open(&spec)?;
         task::populate_volumes(&spec, &*sandbox, &self.config)?;
         if reads_pod_fields(&spec.settings) {
@@ -47,6 +54,8 @@ impl RunContext<'_> {
 impl Executor<'_> {
     /// Evaluates a container, and gets the sandbox ready to run it.
     pub(crate) fn prepare_task(&self, container: &Value, scope: &Scope) -> Result<ContainerTask, StepError> {
+        // A Secret that cannot be read during an outage would count as missing.
+        self.sandbox.await_cluster(&self.cancel);
         let task = task::task(container, scope, &self.run.config)?;
         self.sandbox.prepare(&task, &self.cancel)?;
         if !reads_pod_fields(&container["env"]) {
@@ -55,6 +64,24 @@ impl Executor<'_> {
         // The container may have got a new pod.
         task::task(container, &scope.clone().with(POD_VARIABLE, self.sandbox.describe()?), &self.run.config)
     }
+}
+
+/// Returns the longest time that one of the steps may take. `inherited` applies to those without a known timeout.
+fn longest_timeout(steps: &[Step], scope: &Scope, inherited: Duration) -> Duration {
+    let mut longest = Duration::ZERO;
+    for step in steps {
+        let own =
+            step.timeout.as_ref().and_then(|timeout| parse_duration(&render(timeout, scope).ok()?).ok());
+        let timeout = own.unwrap_or(inherited);
+
+        for action in &step.actions {
+            longest = longest.max(match action {
+                Action::Steps(nested) => longest_timeout(nested, scope, timeout),
+                _ => timeout,
+            });
+        }
+    }
+    longest
 }
 
 fn reads_pod_fields(value: &Value) -> bool {

@@ -4,6 +4,7 @@ use super::cause::Causes;
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use report::{Chapter, CheckResult, Code, Evidence, Finding, ObjectRef, Outcome, Table, plural};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How many of a step's last log lines the report includes.
@@ -131,6 +132,8 @@ pub struct WorkflowResult {
     pub artifacts: Vec<String>,
     /// The JUnit reports among the artifacts.
     pub tests: Vec<JunitSummary>,
+    /// The repositories that were cloned from an SSH host whose key was not known.
+    pub unverified_repositories: BTreeSet<String>,
 }
 
 impl WorkflowResult {
@@ -154,6 +157,21 @@ impl WorkflowResult {
             others.into_iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")),
         );
         chapter.headline = format!("{}, {:.1}s", parts.join(", "), self.root.duration.as_secs_f64());
+
+        for uri in &self.unverified_repositories {
+            let title = format!("{uri} was cloned without verifying the SSH host key");
+            let finding = Finding::new(Code::GIT_HOST_KEY_UNVERIFIED, Outcome::Warn, object.clone(), title)
+                .about([self.name.as_str(), uri])
+                .remedy("set the variable GIT_SSH_KNOWN_HOSTS in container.env to the host's lines of a known_hosts file");
+            chapter.findings.push(finding);
+        }
+        for Row { label, causes, .. } in rows.iter().filter(|row| !row.causes.forbidden.is_empty()) {
+            let resources = causes.forbidden.join(", ");
+            chapter
+                .prose
+                .push(format!("Step {label:?} was not allowed to read, and did not check: {resources}."));
+        }
+
         if !self.artifacts.is_empty() {
             chapter.prose.push(format!("Artifacts: {}.", report::abbreviate(&self.artifacts, 10)));
         }

@@ -24,6 +24,8 @@ pub struct SandboxSpec {
     pub shared: Vec<Value>,
     /// The maximum lifetime.
     pub limit: Option<Duration>,
+    /// How long the sandbox must outlast an outage of the API server.
+    pub patience: Duration,
     /// Fires when the whole sandbox must end.
     pub cancel: CancelToken,
     /// The name and spec of each PVC to create.
@@ -38,6 +40,9 @@ pub struct SandboxSpec {
 
 /// A pod, or its local equivalent. Its containers share `/data`, `/tmp` and `/testkube`.
 pub trait Sandbox: Send + Sync {
+    /// Waits for the end of an outage of the sandbox's cluster.
+    fn await_cluster(&self, _cancel: &CancelToken) {}
+
     /// Gets ready to run a command. The time for this does not count toward the timeout of `cancel`.
     fn prepare(&self, _task: &ContainerTask, _cancel: &CancelToken) -> Result<(), SandboxError> {
         Ok(())

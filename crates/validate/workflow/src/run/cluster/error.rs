@@ -1,6 +1,7 @@
 //! Errors of the cluster runner.
 
 use kubeclient::{OpenError, RequestError};
+use std::time::Duration;
 
 /// Why a Job or one of its steps could not run. `status` describes the state of the pod.
 #[derive(Debug, thiserror::Error)]
@@ -10,6 +11,10 @@ pub enum ClusterError {
     /// `action` completes "could not".
     #[error("could not {action}: {source}{}", permission_hint(source))]
     Request { action: String, source: Box<RequestError> },
+    #[error("could not {action}, because the API server was unavailable for {seconds}s: {source}")]
+    Outage { action: String, seconds: u64, source: Box<RequestError> },
+    #[error("could not record the workflow's Job in the state directory of the server: {0}")]
+    Record(#[source] std::io::Error),
     #[error("the API server rejected the workflow's pod in namespace {namespace}: {message}")]
     Rejected { namespace: String, message: String },
     #[error(
@@ -44,6 +49,13 @@ pub enum ClusterError {
 }
 
 impl ClusterError {
+    pub(super) fn outage(action: &str, length: Duration, source: RequestError) -> Self {
+        match length.as_secs() {
+            0 => Self::request(action)(source),
+            seconds => Self::Outage { action: action.to_owned(), seconds, source: Box::new(source) },
+        }
+    }
+
     pub(super) fn request(action: impl Into<String>) -> impl FnOnce(RequestError) -> Self {
         |source| Self::Request { action: action.into(), source: Box::new(source) }
     }

@@ -1,10 +1,12 @@
 //! The objects that the cluster runner creates: Jobs, PVCs, and a Secret for a step that runs its image's entrypoint.
 
-use super::super::agent::{ENTRYPOINT_MARK, FILES_VOLUME, LAUNCHER, LIMITS, MOUNTS_VARIABLE, TOOLS, VOLUMES};
+use super::super::agent::{
+    ENTRYPOINT_MARK, FILES_VOLUME, HEARTBEAT_VARIABLE, LAUNCHER, LIMITS, MOUNTS_VARIABLE, TOOLS, VOLUMES,
+};
 use super::super::directories::SHARED_MOUNTS;
 use super::super::sandbox::{ContainerTask, SandboxSpec};
 use super::layout::{Layout, SHARED_RESOURCES};
-use super::{AGENT_CONTAINER, INIT_CONTAINER, LABEL, PROGRAM};
+use super::{AGENT_CONTAINER, HEARTBEAT_MARGIN, INIT_CONTAINER, LABEL, PROGRAM};
 use crate::fields::POD;
 use crate::merge::merge;
 use active_checks::USER;
@@ -196,7 +198,9 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
     volumes.push(empty(FILES_VOLUME));
     volumes.extend(settings["volumes"].items().iter().cloned());
 
-    let agent = agent_container(layout, &volumes, image, &context);
+    let mut agent = agent_container(layout, &volumes, image, &context);
+    let heartbeat_timeout = (sandbox.patience + HEARTBEAT_MARGIN).as_secs().to_string();
+    agent.push(&["env"], value!({"name": HEARTBEAT_VARIABLE, "value": heartbeat_timeout}));
     let agent = |name: &str, command: &str| {
         agent
             .clone()
@@ -210,8 +214,9 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
 
     let (policy, restarts_max) =
         if restarts(sandbox, layout) { ("OnFailure", RESTARTS_MAX) } else { ("Never", 0) };
+    // Without a grace period, a deleted pod would vanish from the API while its containers still run.
     let mut spec = value!({
-        "restartPolicy": policy, "terminationGracePeriodSeconds": 0, "enableServiceLinks": false,
+        "restartPolicy": policy, "terminationGracePeriodSeconds": 1, "enableServiceLinks": false,
         "securityContext": pod_context, "volumes": volumes,
         "initContainers": [agent(INIT_CONTAINER, "prepare")], "containers": containers,
     });

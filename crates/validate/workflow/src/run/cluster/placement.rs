@@ -2,8 +2,9 @@
 
 use super::super::sandbox::{ContainerTask, SandboxSpec};
 use super::super::{CancelToken, random_hex};
+use super::api::Api;
 use super::layout::{Common, Layout, StepContainer, content_mounts, is_known, parent};
-use super::pod::{Api, Job, Pod, container_status, failure};
+use super::pod::{Job, Pod, container_status, failure};
 use super::{ClusterError, START_TIMEOUT, objects};
 use kubeclient::MERGE_PATCH;
 use object::{ObjectExt, Value, json, value};
@@ -95,7 +96,7 @@ impl Placement {
 
     /// Creates the entrypoint's Secret and starts its container.
     pub(super) fn start_entrypoint(&self, pod: &Pod, task: &ContainerTask) -> Result<(), ClusterError> {
-        self.api.create("secrets", &objects::secret(&pod.job.object, task))?;
+        self.api.create("secrets", &objects::secret(&pod.job.object, task), self.cancel())?;
         let object = pod.release(self.container_timeout(), self.cancel())?;
         let status = container_status(&object, &pod.layout.name(0));
         match failure(status).filter(|_| status["state"]["terminated"].is_null()) {
@@ -254,7 +255,7 @@ impl Placement {
 
     fn start(&mut self, layout: &Layout) -> Result<Pod, ClusterError> {
         let job = objects::job(&self.spec, layout, &random_hex::<4>(), &self.image);
-        let job = Job { api: self.api.clone(), object: self.api.create("jobs", &job)? };
+        let job = Job::create(&self.api, &job, self.cancel())?;
         self.own_claims(&job.object)?;
         (self.pod, self.failed_job) = (None, None);
         let is_first = self.snapshot.is_none();
@@ -288,14 +289,12 @@ impl Placement {
             if self.claims.iter().any(|claim| claim.name() == name) {
                 let path = api.path(CLAIMS, Some(name));
                 let patch = value!({"metadata": metadata});
-                api.request(
-                    &format!("patch PVC {name}"),
-                    &self.spec.cancel,
-                    api.client.patch(&path, MERGE_PATCH, &patch),
-                )?;
+                api.request(&format!("patch PVC {name}"), &self.spec.cancel, async || {
+                    api.client.patch(&path, MERGE_PATCH, &patch).await
+                })?;
             } else {
                 let claim = value!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec.clone()});
-                self.claims.push(api.create(CLAIMS, &claim)?);
+                self.claims.push(api.create(CLAIMS, &claim, &self.spec.cancel)?);
             }
         }
         Ok(())
@@ -306,7 +305,7 @@ impl Drop for Placement {
     fn drop(&mut self) {
         (self.pod, self.failed_job) = (None, None);
         for claim in &self.claims {
-            self.api.delete(CLAIMS, claim);
+            self.api.delete(CLAIMS, claim.name(), &self.spec.cancel);
         }
     }
 }

@@ -2,103 +2,50 @@
 
 use super::super::agent::LAUNCHER;
 use super::super::{CancelReason, CancelToken};
+use super::api::{self, Api, interruption};
 use super::layout::Layout;
 use super::log::LogReader;
+use super::records::Record;
 use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, POLL, PROGRAM};
 use active_checks::{lacks_image, status_summary};
-use kubeclient::{Client, Container, RequestError, escape, path_of};
-use object::{GroupVersionResource, ObjectExt, Value, value};
+use kubeclient::Container;
+use object::{ObjectExt, Value, value};
 use std::io::{Read, Write, empty, sink};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
-use tokio::runtime::Handle;
+use std::time::Duration;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
-/// The timeout of a command of the agent, such as a transfer or a clone.
-const EXEC_TIMEOUT: Duration = Duration::from_mins(60);
-/// How long a command of the agent may continue after the run is canceled.
-const CANCEL_GRACE: Duration = Duration::from_secs(3);
 /// How long a rejection may last. A new namespace gets its ServiceAccount with a delay.
 const REJECTION_GRACE: Duration = Duration::from_secs(3);
 /// How long the Job may have no pod if the reason cannot be read.
 const UNEXPLAINED_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The client of one sandbox, shared by all threads that use it.
-pub(super) struct Api {
-    pub client: Client,
-    pub namespace: String,
-    pub runtime: Handle,
-}
-
-impl Api {
-    pub(super) fn path(&self, resource: &str, name: Option<&str>) -> String {
-        let group = if resource == "jobs" { "batch" } else { "" };
-        path_of(&GroupVersionResource::new(group, "v1", resource), &self.namespace, name)
-    }
-
-    /// Waits for a request until [`EXEC_TIMEOUT`], or until shortly after `cancel` fires.
-    pub(super) fn request<T>(
-        &self,
-        action: &str,
-        cancel: &CancelToken,
-        request: impl Future<Output = Result<T, RequestError>>,
-    ) -> Result<T, ClusterError> {
-        let canceled = async {
-            while interruption(cancel).is_none() {
-                tokio::time::sleep(POLL).await;
-            }
-            tokio::time::sleep(CANCEL_GRACE).await;
-        };
-        self.runtime.block_on(async {
-            tokio::select! {
-                result = request => result.map_err(ClusterError::request(action)),
-                () = canceled => Err(ClusterError::Canceled),
-                () = tokio::time::sleep(EXEC_TIMEOUT) => Err(ClusterError::Unresponsive),
-            }
-        })
-    }
-
-    pub(super) fn create(&self, resource: &str, object: &Value) -> Result<Value, ClusterError> {
-        // This is not canceled, because the object could then be neither used nor deleted.
-        let created = self.runtime.block_on(self.client.create(&self.path(resource, None), object));
-        created.map_err(ClusterError::request(format!(
-            "create {} {}/{}",
-            object.kind(),
-            self.namespace,
-            object.name()
-        )))
-    }
-
-    pub(super) fn delete(&self, resource: &str, object: &Value) {
-        let path = self.path(resource, Some(object.name()));
-        // If this fails, the pod exits when the heartbeat stops, and the Job's TTL removes it a minute later.
-        if let Err(error) = self.runtime.block_on(self.client.delete_by_uid(&path, object)) {
-            tracing::debug!(path, %error, "could not delete");
-        }
-    }
-
-    /// Returns the reason and message of the latest warning about an object.
-    fn warning(&self, object: &Value, cancel: &CancelToken) -> Result<Option<Value>, ClusterError> {
-        let selector = escape(&format!("involvedObject.uid={},type=Warning", object.uid()));
-        let path = format!("{}?fieldSelector={selector}", self.path("events", None));
-        let events = self.request("list events", cancel, self.client.list(&path))?;
-        Ok(events.into_iter().max_by_key(|event| event["lastTimestamp"].str().to_owned()))
-    }
-}
-
-/// Returns why waiting must end. A worker that `failFast` cancels still gets its pod, and then skips its steps.
-pub(super) fn interruption(cancel: &CancelToken) -> Option<CancelReason> {
-    cancel.reason().filter(|reason| *reason != CancelReason::FailedFast)
-}
-
 /// A Job that is deleted when this value is dropped.
 pub(super) struct Job {
     pub api: Arc<Api>,
     pub object: Value,
+    record: Option<Record>,
+    /// The token of the sandbox.
+    cancel: CancelToken,
 }
 
 impl Job {
+    pub(super) fn create(api: &Arc<Api>, object: &Value, cancel: &CancelToken) -> Result<Self, ClusterError> {
+        let record = api.records.as_deref().map(|directory| Record::write(directory, api, object.name()));
+        let record = record.transpose().map_err(ClusterError::Record)?;
+
+        match api.create("jobs", object, cancel) {
+            Ok(object) => Ok(Self { api: api.clone(), object, record, cancel: cancel.clone() }),
+            Err(error) => {
+                // After any other failure the Job may exist, so its record stays.
+                let is_rejected = matches!(&error, ClusterError::Request { source, .. } if matches!(source.code(), Some(400..=404 | 422)));
+                record.iter().filter(|_| is_rejected).for_each(Record::remove);
+                Err(error)
+            }
+        }
+    }
+
     /// Waits until the pod's init container runs. An exceeded quota is an error only after `quota_grace`.
     pub(super) fn await_pod(
         &self,
@@ -107,16 +54,16 @@ impl Job {
         cancel: &CancelToken,
     ) -> Result<Value, ClusterError> {
         let api = &self.api;
-        let started = Instant::now();
-        let selector = escape(&format!("job-name={}", self.object.name()));
-        let pods = format!("{}?labelSelector={selector}", api.path("pods", None));
+        let started = api.stopwatch();
+        let pods = api::pods_of(&api.namespace, self.object.name());
 
         while interruption(cancel).is_none() {
             let namespace = api.namespace.clone();
             let waited = started.elapsed();
             let is_late = waited > timeout;
 
-            if let Some(pod) = api.request("list pods", cancel, api.client.list(&pods))?.pop() {
+            if let Some(pod) = api.request("list pods", cancel, async || api.client.list(&pods).await)?.pop()
+            {
                 let init = container_status(&pod, INIT_CONTAINER);
                 if !init["state"]["running"].is_null() && !pod["status"]["podIP"].is_null() {
                     return Ok(pod);
@@ -170,7 +117,12 @@ impl Job {
 
 impl Drop for Job {
     fn drop(&mut self) {
-        self.api.delete("jobs", &self.object);
+        let is_deleted = self.api.delete("jobs", self.object.name(), &self.cancel);
+
+        // A canceled step runs until the kubelet has stopped it, and the next run must wait for that.
+        if is_deleted && self.cancel.reason() != Some(CancelReason::Canceled) {
+            self.record.iter().for_each(Record::remove);
+        }
     }
 }
 
@@ -222,7 +174,7 @@ impl Agent {
     ) -> Result<(), ClusterError> {
         let container = self.container(if self.is_released() { AGENT_CONTAINER } else { INIT_CONTAINER });
         let command = [&[PROGRAM, "workflow", "inside"], args].concat();
-        let exec = self.api.client.exec(container, &command, input, output);
+        let exec = async || self.api.client.exec(container, &command, input, output).await;
         self.api.request("run a command in the workflow's pod", cancel, exec)
     }
 
@@ -236,7 +188,8 @@ impl Agent {
     ) -> Result<Vec<u8>, ClusterError> {
         let command = [&[LAUNCHER], args].concat();
         let mut output = Vec::new();
-        let exec = self.api.client.exec(self.container(container), &command, &mut input, &mut output);
+        let exec =
+            async || self.api.client.exec(self.container(container), &command, &mut input, &mut output).await;
         self.api.request("run a command in the step's container", cancel, exec)?;
         Ok(output)
     }
@@ -277,11 +230,8 @@ impl Pod {
     /// Returns the current state of the pod.
     pub(super) fn get(&self, cancel: &CancelToken) -> Result<Value, ClusterError> {
         let api = &self.job.api;
-        api.request(
-            "get the workflow's pod",
-            cancel,
-            api.client.get(&api.path("pods", Some(self.object.name()))),
-        )
+        let path = api.path("pods", Some(self.object.name()));
+        api.request("get the workflow's pod", cancel, async || api.client.get(&path).await)
     }
 
     /// Lets the init container exit, and waits until every container has started or failed. Returns the pod.
@@ -293,7 +243,7 @@ impl Pod {
         }
         let names = (0..self.layout.containers.len()).map(|at| self.layout.name(at));
         let names: Vec<String> = names.chain([AGENT_CONTAINER.to_owned()]).collect();
-        let started = Instant::now();
+        let started = self.job.api.stopwatch();
         while interruption(cancel).is_none() {
             let pod = self.get(cancel)?;
             let is_starting = |name: &String| {

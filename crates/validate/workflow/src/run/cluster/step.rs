@@ -2,7 +2,7 @@
 
 use super::super::output::from_exit_code;
 use super::super::sandbox::{ContainerTask, ExitOutcome};
-use super::super::{CancelToken, DEFAULT_IMAGE, random_hex, shell};
+use super::super::{CancelReason, CancelToken, DEFAULT_IMAGE, random_hex, shell};
 use super::log::LogReader;
 use super::pod::{Pod, container_status};
 use super::{ClusterError, POLL};
@@ -16,8 +16,8 @@ use std::time::{Duration, Instant};
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A log that is silent for this long is opened again, because the connection may be dead.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long the API server or the kubelet may be unavailable.
-const OUTAGE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the log may be unavailable although the API server responds.
+const LOG_TIMEOUT: Duration = Duration::from_secs(60);
 const OOM_KILLED: &str = "OOMKilled; raise container.resources.limits.memory";
 
 /// Returns the request for the agent in a step's container.
@@ -55,28 +55,29 @@ impl RunningStep<'_> {
             let request = request(self.task, &mark);
             agent.run(&["submit", &name], &mut request.as_bytes(), &mut sink(), self.sandbox_cancel)?;
         }
-        if let Some(outcome) = self.wait(&mark, &|| cancel.reason().is_some())? {
+        if let Some(outcome) = self.wait(&mark, cancel)? {
             return Ok(outcome);
         }
         let reason = cancel.reason().ok_or(ClusterError::Canceled)?;
         // A canceled sandbox is about to be deleted with all its processes.
         if self.sandbox_cancel.reason().is_none() {
+            self.pod.job.api.give_up();
             agent.run(&["stop", &name], &mut empty(), &mut sink(), self.sandbox_cancel)?;
-            let stopped = Instant::now();
             if !self.restarts {
-                self.wait(&mark, &|| stopped.elapsed() > KILL_TIMEOUT)?;
+                self.wait(&mark, &self.sandbox_cancel.child(CancelReason::TimedOut, Some(KILL_TIMEOUT)))?;
             }
         }
         Ok(ExitOutcome::Stopped(reason))
     }
 
-    /// Passes on the command's output until it ends. Returns `None` if `gives_up` comes first.
-    fn wait(&self, mark: &str, gives_up: &dyn Fn() -> bool) -> Result<Option<ExitOutcome>, ClusterError> {
+    /// Passes on the command's output until it ends. Returns `None` if `cancel` fires first.
+    fn wait(&self, mark: &str, cancel: &CancelToken) -> Result<Option<ExitOutcome>, ClusterError> {
+        let api = &self.pod.job.api;
         let mut reader = self.pod.logs[self.at].lock().unwrap_or_else(PoisonError::into_inner);
         let mut ended = None;
-        let mut last_read = Instant::now();
-        while !gives_up() {
-            match self.follow(&mut reader, mark, gives_up) {
+        let mut last_read = api.stopwatch();
+        while cancel.reason().is_none() {
+            match self.follow(&mut reader, mark, cancel) {
                 Ok(Some(result)) => return Ok(Some(self.outcome_of_command(&result))),
                 // This connection was opened after the container had terminated, so it had all lines.
                 Ok(None) if ended.is_some() => {
@@ -85,18 +86,19 @@ impl RunningStep<'_> {
                     }
                     return Ok(ended);
                 }
-                Ok(None) => last_read = Instant::now(),
+                Ok(None) => last_read = api.stopwatch(),
                 // A container that never ran, or whose pod is gone, has no log.
                 Err(_) if matches!(ended, Some(ref outcome) if !matches!(outcome, ExitOutcome::Exited(_))) => {
                     return Ok(ended);
                 }
-                Err(error) if last_read.elapsed() > OUTAGE_TIMEOUT && !self.restarts => return Err(error),
+                Err(_) if self.restarts || cancel.reason().is_some() => {}
+                Err(error) if api.has_given_up() || last_read.elapsed() > LOG_TIMEOUT => return Err(error),
                 Err(_) => {}
             }
-            if gives_up() {
+            if cancel.reason().is_some() {
                 break;
             }
-            ended = match self.pod.get(self.sandbox_cancel) {
+            ended = match self.pod.get(cancel) {
                 Ok(pod) => self.outcome_of_container(&pod),
                 Err(ClusterError::Request { source, .. }) if source.code() == Some(404) => {
                     Some(ExitOutcome::Killed("terminated because its pod was deleted".to_owned()))
@@ -113,12 +115,12 @@ impl RunningStep<'_> {
         &self,
         reader: &mut LogReader,
         mark: &str,
-        gives_up: &dyn Fn() -> bool,
+        cancel: &CancelToken,
     ) -> Result<Option<Value>, ClusterError> {
         let api = &self.pod.job.api;
         let name = self.pod.layout.name(self.at);
         let since = reader.reconnect();
-        let opening = async {
+        let opening = async || {
             let log = api.client.follow(self.pod.agent.container(&name), &since).await?;
             if log.is_none() {
                 // An ordinary request returns the server's error.
@@ -127,10 +129,10 @@ impl RunningStep<'_> {
             }
             Ok(log)
         };
-        let log = api.request("read the step's log", self.sandbox_cancel, opening)?;
+        let log = api.request("read the step's log", cancel, opening)?;
         let mut log = log.ok_or(ClusterError::Unresponsive)?;
         let mut last_bytes = Instant::now();
-        while !gives_up() && last_bytes.elapsed() < SILENCE_TIMEOUT {
+        while cancel.reason().is_none() && last_bytes.elapsed() < SILENCE_TIMEOUT {
             let next = api.runtime.block_on(async { tokio::time::timeout(POLL, log.next()).await });
             let Ok(next) = next else { continue };
             let Some(bytes) = next else { break };

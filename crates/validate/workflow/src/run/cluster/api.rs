@@ -1,0 +1,234 @@
+//! The requests of one sandbox. They wait while the API server is unavailable, because the steps keep running meanwhile.
+
+use super::super::{CancelReason, CancelToken};
+use super::{ClusterError, POLL};
+use kubeclient::{Client, RequestError, escape, path_of};
+use object::{GroupVersionResource, ObjectExt, Value, value};
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+use tokio::time::sleep;
+
+/// The timeout of a command of the agent, such as a transfer or a clone.
+const EXEC_TIMEOUT: Duration = Duration::from_mins(60);
+/// How long a command of the agent may continue after the run is canceled.
+const CANCEL_GRACE: Duration = Duration::from_secs(3);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// An API server that has just started denies requests until it has loaded the roles.
+const STARTUP_TIME: Duration = Duration::from_secs(15);
+/// How long a deletion is retried if no server will do that later.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The client of one sandbox, shared by all threads that use it.
+pub(super) struct Api {
+    pub client: Client,
+    pub namespace: String,
+    pub runtime: Handle,
+    /// The longest outage that the sandbox waits for.
+    pub patience: Duration,
+    /// The directory for [records](super::records) of Jobs.
+    pub records: Option<PathBuf>,
+    pub outages: Mutex<Outages>,
+}
+
+/// When the API server was unavailable.
+#[derive(Debug, Default)]
+pub(super) struct Outages {
+    /// The start of the current outage.
+    since: Option<Instant>,
+    last_failure: Option<Instant>,
+    /// The length of all earlier ones.
+    past: Duration,
+    /// Whether requests fail at once, until one succeeds.
+    has_given_up: bool,
+}
+
+impl Outages {
+    /// Returns the state for a cluster that has never responded, whose address may simply be wrong.
+    pub(super) fn before_first_response() -> Self {
+        Self { has_given_up: true, ..Self::default() }
+    }
+
+    fn current(&self) -> Duration {
+        self.since.map_or(Duration::ZERO, |since| since.elapsed())
+    }
+
+    fn total(&self) -> Duration {
+        self.past + self.current()
+    }
+}
+
+/// Measures time without the outages.
+pub(super) struct Stopwatch<'a> {
+    api: &'a Api,
+    started: Instant,
+    lost_before: Duration,
+}
+
+impl Stopwatch<'_> {
+    pub(super) fn elapsed(&self) -> Duration {
+        let lost = self.api.outages().total().saturating_sub(self.lost_before);
+        self.started.elapsed().saturating_sub(lost)
+    }
+}
+
+impl Api {
+    pub(super) fn path(&self, resource: &str, name: Option<&str>) -> String {
+        path(resource, &self.namespace, name)
+    }
+
+    fn outages(&self) -> MutexGuard<'_, Outages> {
+        self.outages.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn stopwatch(&self) -> Stopwatch<'_> {
+        Stopwatch { api: self, started: Instant::now(), lost_before: self.outages().total() }
+    }
+
+    /// Stops waiting for the end of the current outage, if there is one.
+    pub(super) fn give_up(&self) {
+        let mut outages = self.outages();
+        outages.has_given_up |= outages.since.is_some();
+    }
+
+    pub(super) fn has_given_up(&self) -> bool {
+        self.outages().has_given_up
+    }
+
+    /// Sends a request until the API server is available, or until shortly after `cancel` fires.
+    pub(super) fn request<T>(
+        &self,
+        action: &str,
+        cancel: &CancelToken,
+        mut request: impl AsyncFnMut() -> Result<T, RequestError>,
+    ) -> Result<T, ClusterError> {
+        let canceled = async {
+            while interruption(cancel).is_none() {
+                sleep(POLL).await;
+            }
+            sleep(CANCEL_GRACE).await;
+        };
+        let limited = async || tokio::time::timeout(EXEC_TIMEOUT, request()).await.ok();
+
+        self.runtime.block_on(async {
+            tokio::select! {
+                result = self.through_outage(action, cancel, limited) => result,
+                () = canceled => Err(ClusterError::Canceled),
+            }
+        })
+    }
+
+    /// `request` returns `None` if it took too long.
+    async fn through_outage<T>(
+        &self,
+        action: &str,
+        cancel: &CancelToken,
+        mut request: impl AsyncFnMut() -> Option<Result<T, RequestError>>,
+    ) -> Result<T, ClusterError> {
+        let mut first_failure = None;
+        loop {
+            let sent = Instant::now();
+            let result = request().await.ok_or(ClusterError::Unresponsive)?;
+
+            {
+                let mut outages = self.outages();
+                let is_starting = outages.last_failure.is_some_and(|last| last.elapsed() < STARTUP_TIME);
+                match result {
+                    Err(source) if source.is_outage() => {
+                        outages.last_failure = Some(Instant::now());
+                        let since = *first_failure.get_or_insert(*outages.since.get_or_insert(sent));
+                        outages.has_given_up |= since.elapsed() > self.patience;
+
+                        if outages.has_given_up || interruption(cancel).is_some() {
+                            return Err(ClusterError::outage(action, since.elapsed(), source));
+                        }
+                    }
+                    Err(error) if is_starting && matches!(error.code(), Some(401 | 403)) => {}
+                    result => {
+                        *outages = Outages {
+                            past: outages.total(),
+                            last_failure: outages.last_failure,
+                            ..Outages::default()
+                        };
+                        return result.map_err(ClusterError::request(action));
+                    }
+                }
+            }
+            sleep(RETRY_DELAY).await;
+        }
+    }
+
+    pub(super) fn create(
+        &self,
+        resource: &str,
+        object: &Value,
+        cancel: &CancelToken,
+    ) -> Result<Value, ClusterError> {
+        let action = format!("create {} {}/{}", object.kind(), self.namespace, object.name());
+        let path = self.path(resource, None);
+
+        // A request in progress is not canceled, because the object could then be neither used nor deleted.
+        let create = async || Some(self.client.create(&path, object).await);
+        self.runtime.block_on(self.through_outage(&action, cancel, create))
+    }
+
+    /// Deletes an object, and returns whether it is gone.
+    pub(super) fn delete(&self, resource: &str, name: &str, cancel: &CancelToken) -> bool {
+        let is_interrupted = cancel.reason() == Some(CancelReason::Canceled);
+        let timeout = if self.records.is_some() || is_interrupted { Duration::ZERO } else { DELETE_TIMEOUT };
+        let path = self.path(resource, Some(name));
+
+        let began = Instant::now();
+        loop {
+            match self.runtime.block_on(delete(&self.client, &path)) {
+                Ok(()) => return true,
+                Err(error) if error.is_outage() && began.elapsed() < timeout => {
+                    std::thread::sleep(RETRY_DELAY)
+                }
+                Err(error) => {
+                    tracing::warn!(
+                        "could not delete {resource}/{name} in namespace {}: {error}",
+                        self.namespace
+                    );
+                    return false;
+                }
+            }
+        }
+    }
+
+    /// Returns the latest warning Event about an object.
+    pub(super) fn warning(
+        &self,
+        object: &Value,
+        cancel: &CancelToken,
+    ) -> Result<Option<Value>, ClusterError> {
+        let selector = escape(&format!("involvedObject.uid={},type=Warning", object.uid()));
+        let path = format!("{}?fieldSelector={selector}", self.path("events", None));
+        let events = self.request("list events", cancel, async || self.client.list(&path).await)?;
+        Ok(events.into_iter().max_by_key(|event| event["lastTimestamp"].str().to_owned()))
+    }
+}
+
+pub(super) fn path(resource: &str, namespace: &str, name: Option<&str>) -> String {
+    let group = if resource == "jobs" { "batch" } else { "" };
+    path_of(&GroupVersionResource::new(group, "v1", resource), namespace, name)
+}
+
+/// Returns the path that lists the pods of a Job.
+pub(super) fn pods_of(namespace: &str, job: &str) -> String {
+    format!("{}?labelSelector={}", path("pods", namespace, None), escape(&format!("job-name={job}")))
+}
+
+/// Deletes an object and, in the background, its dependents. Its name is random, so no other object can have taken it.
+pub(super) async fn delete(client: &Client, path: &str) -> Result<(), RequestError> {
+    match client.delete(path, Some(&value!({"propagationPolicy": "Background"}))).await {
+        Err(error) if error.code() != Some(404) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Returns why waiting must end. A worker that `failFast` cancels still gets its pod, and then skips its steps.
+pub(super) fn interruption(cancel: &CancelToken) -> Option<CancelReason> {
+    cancel.reason().filter(|reason| *reason != CancelReason::FailedFast)
+}
