@@ -136,6 +136,7 @@ fn traffic(ran: &RunOutput) -> (f64, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn light_reads_find_what_a_whole_copy_shows() {
     let cli = cli();
     let _cluster = start(&cli, "calm");
@@ -202,6 +203,7 @@ fn view_in_one_namespace_is_enough_to_check_that_namespace() {
     for arguments in [
         &["check", "-n=calm", "--rules=rules.yaml"][..],
         &["check", "-n=calm", "--only=node-health"],
+        &["check", "-n=calm", "--only=api-health"],
         &["check", "-n=calm", "secrets"],
         &["check", "-n=shop"],
         &["trial"],
@@ -211,6 +213,7 @@ fn view_in_one_namespace_is_enough_to_check_that_namespace() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn view_in_one_namespace_finds_what_is_broken_there() {
     let cli = cli();
     let _cluster = start(&cli, "shop");

@@ -322,11 +322,10 @@ impl<'a> CheckContext<'a> {
 
     /// Skips the check because the cluster, or the input, has no such objects.
     pub(crate) fn skip_without(&mut self, resource: &str, plural: &str) {
-        let was_given = !self.view.readable(resource).is_err_and(|unread| unread.is_not_given);
-        self.skip(&if was_given {
-            format!("no {plural} found")
-        } else {
-            format!("no {plural} in the input")
+        self.skip(&match self.view.readable(resource) {
+            Err(unread) if unread.is_outside_role() => format!("not allowed to list {resource}"),
+            Err(unread) if unread.is_not_given => format!("no {plural} in the input"),
+            _ => format!("no {plural} found"),
         });
     }
 

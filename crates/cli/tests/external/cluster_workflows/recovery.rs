@@ -70,7 +70,7 @@ fn a_killed_server_never_runs_a_step_twice_at_once() {
 fn a_step_outlasts_an_outage_of_the_api_server_within_its_timeout() {
     with_tools(|| {
         let (cluster, cli) = start()?;
-        let steps = "[{name: a, timeout: TIMEOUT, shell: 'echo begun; sleep 20; echo ended'}, {name: b, shell: 'true'}]";
+        let steps = "[{name: a, timeout: TIMEOUT, shell: 'echo begun; sleep 20; echo ended'}, {name: b, timeout: 30s, shell: 'true'}]";
         write_workflow(&cli, "patient", &steps.replace("TIMEOUT", "8m"));
         write_workflow(&cli, "hasty", &steps.replace("TIMEOUT", "30s"));
 

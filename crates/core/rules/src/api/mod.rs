@@ -5,6 +5,7 @@ mod certificate;
 mod extensions;
 mod leftovers;
 mod webhooks;
+use view::Unread;
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
@@ -140,4 +141,9 @@ fn evaluate(context: &mut CheckContext<'_>) {
     webhooks::judge(context);
     extensions::judge(context);
     leftovers::judge(context);
+
+    // A healthy Namespace alone says nothing about the APIs.
+    if !context.has_found() && context.view().readable(kinds[0]).is_err_and(Unread::is_outside_role) {
+        context.skip("not allowed to list apiservices");
+    }
 }

@@ -45,8 +45,9 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     let mut page = Page::new(*options);
     page.head(report);
     page.decision(report, usize::MAX);
+    let is_restricted = report.unread.iter().any(|unread| unread.forbidden && unread.not_given);
     for (at, chapter) in report.chapters.iter().enumerate() {
-        page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at));
+        page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at), is_restricted);
     }
     page.notes(report);
     page.problems(report);
@@ -69,7 +70,13 @@ impl Page {
         self.wrapped("", DIM, &super::source_facts(report).join(" · "));
     }
 
-    fn chapter<'a>(&mut self, chapter: &Chapter, findings: impl Iterator<Item = &'a Ranked<'a>>) {
+    /// `is_restricted` says whether checks may have been skipped for lack of permissions.
+    fn chapter<'a>(
+        &mut self,
+        chapter: &Chapter,
+        findings: impl Iterator<Item = &'a Ranked<'a>>,
+        is_restricted: bool,
+    ) {
         self.gap();
         self.wrapped(&format!("{} ", self.badge(chapter.outcome)), BOLD, &chapter.title);
         self.wrapped("      ", PLAIN, &chapter.headline);
@@ -106,7 +113,7 @@ impl Page {
         }
         self.figures(chapter);
         chapter.tables.iter().for_each(|table| self.table(table));
-        self.checks(chapter);
+        self.checks(chapter, is_restricted);
     }
 
     fn finding(&mut self, entry: &Ranked<'_>) {
@@ -184,7 +191,7 @@ impl Page {
         }
     }
 
-    fn checks(&mut self, chapter: &Chapter) {
+    fn checks(&mut self, chapter: &Chapter, is_restricted: bool) {
         let checks = &chapter.checks;
         let verbose = self.options.verbose;
         let is_alone = checks.len() == 1 && chapter.prose.is_empty();
@@ -213,7 +220,8 @@ impl Page {
         }
         if is_folded {
             let lead = format!("  {} ", self.badge(Outcome::Skip));
-            self.wrapped(&lead, DIM, &format!("nothing to check for {}", skipped.join(", ")));
+            let reason = if is_restricted { "no access, or nothing to check," } else { "nothing to check" };
+            self.wrapped(&lead, DIM, &format!("{reason} for {}", skipped.join(", ")));
         }
     }
 
