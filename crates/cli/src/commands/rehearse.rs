@@ -123,7 +123,7 @@ pub(crate) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         };
         return args.shared.run(
             &pipeline,
-            &LiveUpgrade { upgrade, direction, is_confirmed: args.yes },
+            &LiveUpgrade { upgrade, direction, is_resumed: args.start_at.is_some(), is_confirmed: args.yes },
             console,
         );
     }

@@ -14,6 +14,7 @@ use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict};
 pub struct Headline {
     passed: Option<String>,
     failed: Option<Failed>,
+    caveat: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +36,13 @@ impl Headline {
     #[must_use]
     pub fn failed(mut self, sentence: impl Into<String>) -> Self {
         self.failed = Some(Failed::Sentence(sentence.into()));
+        self
+    }
+
+    /// Sets a clause that ends the sentence for every exit code.
+    #[must_use]
+    pub fn caveat(mut self, clause: impl Into<String>) -> Self {
+        self.caveat = Some(clause.into());
         self
     }
 
@@ -77,7 +85,8 @@ impl LastLine<'_> {
             Verdict::CouldNotLook => self.incomplete(),
             Verdict::Usage | Verdict::Internal => result.words().to_owned(),
         };
-        line.replace('\n', " ")
+        let caveat = self.terms.headline.caveat.as_ref().map(|clause| format!("; {clause}"));
+        (line + &caveat.unwrap_or_default()).replace('\n', " ")
     }
 
     fn passed(&self, is_partial: bool) -> String {

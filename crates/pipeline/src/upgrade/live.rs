@@ -18,6 +18,8 @@ const STOPPED: &str = "stopped before it was complete";
 pub struct LiveUpgrade {
     pub upgrade: Upgrade,
     pub direction: Direction,
+    /// Whether `--start-at` was given.
+    pub is_resumed: bool,
     /// Whether the user has agreed to lose unmanaged pods and emptyDir data.
     pub is_confirmed: bool,
 }
@@ -98,7 +100,7 @@ impl Job for LiveUpgrade {
             self.upgrade.options.plan.as_deref().ok_or_else(|| Failure::usage("--live needs --plan"))?;
         let state_file = StateFile::beside(plan_path, access.context.as_deref().unwrap_or_default());
         let save = |state: &UpgradeState| state_file.write(state, frontend);
-        let store = StateStore { saved: state_file.read()?, save: &save };
+        let store = StateStore { saved: state_file.read()?, is_resumed: self.is_resumed, save: &save };
 
         self.confirm(cluster, &plan)?;
 
@@ -142,14 +144,12 @@ impl Job for LiveUpgrade {
         let action =
             if self.is_rollback() { "Rollback".to_owned() } else { format!("Upgrade to {}", plan.target()) };
         let ended = if draft.next.is_empty() { "completed with failures" } else { STOPPED };
-        let caveat = if upgraded.lacks_baseline {
-            "; no saved state shows the cluster before the upgrade"
-        } else {
-            ""
-        };
-        draft.headline = Headline::default()
-            .passed(format!("{action} completed{caveat}"))
-            .failed(format!("{action} {ended}{caveat}"));
+        draft.headline =
+            Headline::default().passed(format!("{action} completed")).failed(format!("{action} {ended}"));
+        if upgraded.lacks_baseline {
+            draft.headline =
+                draft.headline.clone().caveat("no saved state shows the cluster before the upgrade");
+        }
         draft.notes.push(state_file.note());
         Ok(())
     }

@@ -66,6 +66,8 @@ pub struct UpgradeResult {
 pub struct StateStore<'a> {
     /// What the last run saved. It is ignored if it belongs to another cluster or to other versions.
     pub saved: Option<UpgradeState>,
+    /// Whether the user says that there was an earlier run, which matters if this one starts at the first step again.
+    pub is_resumed: bool,
     /// Called before the first step, after each step and at the end.
     pub save: &'a dyn Fn(&UpgradeState),
 }
@@ -169,10 +171,11 @@ pub async fn upgrade<C: LiveClient>(
     let now = start.clone();
     let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
 
-    let saved = store.saved.filter(|saved| saved.is_continued_by(&now, full_plan, direction));
+    let is_first_run = direction == Direction::Forward { from: 1 } && !store.is_resumed;
+    let saved = store.saved.filter(|saved| saved.is_continued_by(&now, full_plan, is_first_run));
     let is_continued = saved.is_some();
     let observed = Observed { views: &start, outages, log_errors, tests: &before };
-    let mut state = saved.unwrap_or_else(|| UpgradeState::new(full_plan, direction, observed));
+    let mut state = saved.unwrap_or_else(|| UpgradeState::new(full_plan, is_first_run, observed));
     state.is_finished = false;
     (store.save)(&state);
 

@@ -94,7 +94,7 @@ impl UpgradeState {
         serde_json::to_string_pretty(self).expect("all maps have strings as keys") + "\n"
     }
 
-    pub(super) fn new(plan: &Plan, direction: Direction, observed: Observed<'_>) -> Self {
+    pub(super) fn new(plan: &Plan, is_first_run: bool, observed: Observed<'_>) -> Self {
         let Observed { views, outages, log_errors, tests } = observed;
         let [latest, earliest] = views;
 
@@ -115,7 +115,7 @@ impl UpgradeState {
             format: FORMAT,
             subject: Subject::new(earliest, plan),
             taken: earliest.now().rfc3339(),
-            is_from_first_step: direction == Direction::Forward { from: 1 },
+            is_from_first_step: is_first_run,
             failures,
             rule_violations: RuleComparison::new(&plan.parameters, views.clone()).into_known(),
             serving,
@@ -128,8 +128,8 @@ impl UpgradeState {
     }
 
     /// Returns whether a run continues this upgrade. Starting again at the first step does, unless it had finished.
-    pub(super) fn is_continued_by(&self, view: &View, plan: &Plan, direction: Direction) -> bool {
-        let is_new_upgrade = self.is_finished && direction == Direction::Forward { from: 1 };
+    pub(super) fn is_continued_by(&self, view: &View, plan: &Plan, is_first_run: bool) -> bool {
+        let is_new_upgrade = self.is_finished && is_first_run;
         self.subject == Subject::new(view, plan) && !is_new_upgrade
     }
 

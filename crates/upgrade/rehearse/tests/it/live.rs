@@ -208,7 +208,7 @@ fn run_in_turn(
             for (direction, finds_state) in runs {
                 let text = file.take().filter(|_| finds_state);
                 let saved = text.map(|text| UpgradeState::parse(&text).expect("a state"));
-                let store = StateStore { saved, save: &save };
+                let store = StateStore { saved, is_resumed: !at_end.borrow().is_empty(), save: &save };
                 let upgraded = upgrade(&team, &plan, direction, store, &|_, _| {}, &|_| {}).await;
                 at_end.borrow_mut().push(upgraded.expect("the cluster can be read"));
             }
@@ -546,9 +546,12 @@ fn a_rollback_that_repairs_the_damage_in_its_last_step_passes() {
 
 #[test]
 fn without_the_saved_state_a_resumed_run_cannot_pass_over_damage() {
-    let resumed = after_damage(Direction::Forward { from: 2 }, false, "{sleep: 1s}");
+    for from in [1, 2] {
+        let UpgradeResult { chapter, lacks_baseline, .. } =
+            after_damage(Direction::Forward { from }, false, "{sleep: 1s}");
 
-    assert!(resumed.lacks_baseline);
-    assert_eq!(resumed.chapter.outcome, report::Outcome::Error);
-    assert!(resumed.chapter.errors[0].contains("test \"the shop is ready\""), "{:?}", resumed.chapter.errors);
+        assert!(lacks_baseline);
+        assert_eq!(chapter.outcome, report::Outcome::Error);
+        assert!(chapter.errors[0].contains("test \"the shop is ready\""), "{:?}", chapter.errors);
+    }
 }
