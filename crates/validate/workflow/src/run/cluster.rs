@@ -125,8 +125,9 @@ impl Runner for ClusterRunner {
         opened.patience = opened.patience.max(spec.patience);
         spec.patience = opened.patience;
 
-        let outages =
-            if opened.namespaces.is_empty() { Outages::before_first_response() } else { Outages::default() };
+        // A server's cluster is known to exist, so its runs wait from the first request.
+        let may_be_wrong = opened.namespaces.is_empty() && self.job_records.is_none();
+        let outages = if may_be_wrong { Outages::before_first_response() } else { Outages::default() };
         let api = Arc::new(Api {
             client,
             namespace,

@@ -175,17 +175,18 @@ impl Api {
 
     /// Deletes an object, and returns whether it is gone.
     pub(super) fn delete(&self, resource: &str, name: &str, cancel: &CancelToken) -> bool {
-        let is_interrupted = cancel.reason() == Some(CancelReason::Canceled);
-        let timeout = if self.records.is_some() || is_interrupted { Duration::ZERO } else { DELETE_TIMEOUT };
         let path = self.path(resource, Some(name));
-
         let began = Instant::now();
+        let may_wait = || {
+            self.records.is_none()
+                && cancel.reason() != Some(CancelReason::Canceled)
+                && began.elapsed() < DELETE_TIMEOUT
+        };
+
         loop {
             match self.runtime.block_on(delete(&self.client, &path)) {
                 Ok(()) => return true,
-                Err(error) if error.is_outage() && began.elapsed() < timeout => {
-                    std::thread::sleep(RETRY_DELAY)
-                }
+                Err(error) if error.is_outage() && may_wait() => std::thread::sleep(RETRY_DELAY),
                 Err(error) => {
                     tracing::warn!(
                         "could not delete {resource}/{name} in namespace {}: {error}",

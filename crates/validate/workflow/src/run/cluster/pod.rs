@@ -120,7 +120,9 @@ impl Drop for Job {
         let is_deleted = self.api.delete("jobs", self.object.name(), &self.cancel);
 
         // A canceled step runs until the kubelet has stopped it, and the next run must wait for that.
-        if is_deleted && self.cancel.reason() != Some(CancelReason::Canceled) {
+        let is_canceled =
+            matches!(self.cancel.reason(), Some(CancelReason::Canceled | CancelReason::TimedOut));
+        if is_deleted && !is_canceled {
             self.record.iter().for_each(Record::remove);
         }
     }
