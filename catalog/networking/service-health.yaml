@@ -10,7 +10,7 @@ metadata:
     seaworthy.dev/stage: dependency
   annotations:
     marketplace.testkube.io/display-name: Services
-    marketplace.testkube.io/description: Every Service has ready endpoints, and no NetworkPolicy blocks DNS
+    marketplace.testkube.io/description: Every Service leads to pods, and no NetworkPolicy blocks DNS; pod-health checks that those pods are Ready
 spec:
   config:
     namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}

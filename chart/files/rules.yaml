@@ -18,15 +18,15 @@ triggers:
 - {group: apps, resource: statefulsets, kinds: [statefulset, sts], events: [rolled-out]}
 - {group: cert-manager.io, resource: certificates, kinds: [certificate, cert, certs], events: [certificate-renewed]}
 - {group: networking.k8s.io, resource: ingresses, kinds: [ingress, ing]}
-# A rule with `ifMentioned` is granted only if the tasks or their files contain that word.
+# A rule with `ifMentioned` is granted only if the tasks or their files match that regular expression, in lowercase.
 workflows:
 - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
 - {apiGroups: [""], resources: [pods], verbs: [get, list]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
 - {apiGroups: [""], resources: [secrets], verbs: [create]}
-- {apiGroups: [""], resources: [secrets], verbs: [get], ifMentioned: secret}
-- {apiGroups: [""], resources: [configmaps], verbs: [get], ifMentioned: configmap}
+- {apiGroups: [""], resources: [secrets], verbs: [get], ifMentioned: 'secret(keyref|ref|[(:])'}
+- {apiGroups: [""], resources: [configmaps], verbs: [get], ifMentioned: 'configmap(keyref|ref)'}
 - {apiGroups: [""], resources: [events], verbs: [list]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create, patch, delete], ifMentioned: pvcs}
 testkube:

@@ -51,7 +51,7 @@ subjects: [{kind: ServiceAccount, name: {{ include "seaworthy.account" $root }},
 {{- end }}
 {{- $rules := list }}
 {{- range last . }}
-{{- if or $isElsewhere (contains (.ifMentioned | default "") $text) }}{{ $rules = append $rules (omit . "ifMentioned") }}{{ end }}
+{{- if or $isElsewhere (regexMatch (.ifMentioned | default "") $text) }}{{ $rules = append $rules (omit . "ifMentioned") }}{{ end }}
 {{- end }}
 {{- toJson $rules }}
 {{- end }}

@@ -78,7 +78,7 @@ pub struct Needs {
     pub(crate) optional_secrets: bool,
     /// The entries that the user's rules read.
     pub(crate) of_user_rules: BTreeSet<String>,
-    /// The types on the command line.
+    /// The entries that the command line asks for by name.
     pub(crate) selected: BTreeSet<String>,
     /// Whether it compares ConfigMaps with their last applied configuration.
     pub(crate) finds_edits: bool,
@@ -202,7 +202,7 @@ impl Pipeline {
     pub(crate) fn needs(&self, job: &dyn Job) -> Needs {
         let mut needs = job.needs(&self.config);
         needs.resources.extend(self.selection.reads());
-        needs.selected = self.selection.types().collect();
+        needs.selected.extend(self.selection.types());
         needs.resources.retain(|resource| needs.secrets || resource != "secrets");
         needs
     }

@@ -117,16 +117,10 @@ pub(crate) struct CheckArgs {
     #[arg(long, conflicts_with = "manifests", help_heading = "Checks")]
     without_secrets: bool,
 
-    /// With false, read Secrets only if RBAC allows it, and leave them out of --rbac
-    #[arg(
-        long,
-        value_name = "BOOL",
-        default_value_t = true,
-        action = ArgAction::Set,
-        conflicts_with = "without_secrets",
-        help_heading = "Checks"
-    )]
-    require_secrets: bool,
+    /// With false, read Secrets only if RBAC allows it, and leave them out of --rbac. With true, report an error if they
+    /// are forbidden, even with a role for one namespace
+    #[arg(long, value_name = "BOOL", conflicts_with = "without_secrets", help_heading = "Checks")]
+    require_secrets: Option<bool>,
 
     /// List each check with the resources that it reads, its parameters and its finding codes, and exit
     #[arg(long, conflicts_with = "rbac", help_heading = "Checks")]
@@ -178,7 +172,7 @@ impl CheckArgs {
             list: self.list,
             previous: self.previous.clone(),
             without_secrets: self.without_secrets,
-            optional_secrets: !self.require_secrets,
+            require_secrets: self.require_secrets,
             active: self.active.wanted()?,
             image: self.active.image.clone(),
             step_timeout: self.active.step_timeout,

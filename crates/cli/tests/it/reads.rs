@@ -42,6 +42,12 @@ metadata:
   annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"data": {"mode": "calm"}}'}
 data: {mode: wild}
 ---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: shop},
+ spec: {storageClassName: gone, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: db, namespace: shop},
+ spec: {containers: [{name: a, image: "db:1"}], volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}}
+---
 {apiVersion: v1, kind: Secret, metadata: {name: tls, namespace: shop}, stringData: {tls.key: none}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: shop},
@@ -167,6 +173,20 @@ fn light_reads_find_what_a_whole_copy_shows() {
     }
     assert_eq!(json(check(&cli, &["pod/web"]).exits(0))["verdict"]["result"], "proven");
 
+    // A rule that runs alone can quote the Secret too.
+    let rule = "{code: QUOTE, kinds: [Animal0.zoo.example], require: 'false', \
+                message: '{{ object.status.conditions[0].message }}', remedy: none}";
+    cli.write(
+        "rules.yaml",
+        format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: [{rule}]}}"),
+    );
+    let quoted = check(&cli, &["--rules=rules.yaml", "--only=user-rules"]);
+    assert!(
+        quoted.exits(1).contains("rejected: *****") && !quoted.stdout.contains(MARKER),
+        "{}",
+        quoted.transcript()
+    );
+
     // The second namespace needs only its own lists.
     let requests = |namespaces: &str| traffic(&check(&cli, &["--only=api-health", "-n", namespaces])).1;
     assert_eq!(requests("calm,default") - requests("calm"), 5);
@@ -204,6 +224,8 @@ fn view_in_one_namespace_is_enough_to_check_that_namespace() {
         &["check", "-n=calm", "--rules=rules.yaml"][..],
         &["check", "-n=calm", "--only=node-health"],
         &["check", "-n=calm", "--only=api-health"],
+        &["check", "-n=calm", "--require-secrets=true"],
+        &["check", "-n=calm", "--only=SECRET_MISSING,pod-health"],
         &["check", "-n=calm", "secrets"],
         &["check", "-n=shop"],
         &["trial"],
@@ -221,6 +243,8 @@ fn view_in_one_namespace_finds_what_is_broken_there() {
     let ran = check(&cli, &["--kubeconfig=dev.yaml"]);
     ran.exits(1);
     assert!(findings(&ran).iter().any(|line| line.contains("colour")), "{}", ran.transcript());
+
+    check(&cli, &["--kubeconfig=dev.yaml", "-n=shop", "pod/db"]).exits(1);
 
     // With a role that has Secrets, they are checked although they are not required.
     let optional = findings(&check(&cli, &["--require-secrets=false", "-n=shop"]));

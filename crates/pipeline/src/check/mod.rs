@@ -29,8 +29,7 @@ pub struct CheckOptions {
     pub list: bool,
     pub previous: Option<PathBuf>,
     pub without_secrets: bool,
-    /// `--require-secrets=false`.
-    pub optional_secrets: bool,
+    pub require_secrets: Option<bool>,
     pub active: Vec<&'static active_checks::Check>,
     pub image: String,
     pub step_timeout: Duration,
@@ -79,6 +78,19 @@ impl<'a> Checks<'a> {
         }
 
         Ok(Self { options, built_in: selected.checks, user_rules, names })
+    }
+
+    /// Returns the resources that must be readable even with a small role, because the flags are about them.
+    fn named_resources(&self) -> BTreeSet<String> {
+        let CheckOptions { only, require_secrets, .. } = &self.options;
+
+        let mut named = only::subjects(only);
+        match require_secrets {
+            Some(true) => named.insert("secrets"),
+            Some(false) => named.remove("secrets"),
+            None => false,
+        };
+        named.into_iter().map(str::to_owned).collect()
     }
 
     /// Records what the flags leave out.
@@ -131,9 +143,9 @@ impl Job for Checks<'_> {
         Needs {
             resources: of_checks.chain(of_user_rules.iter().cloned()).collect(),
             of_user_rules,
-            selected: BTreeSet::new(),
+            selected: self.named_resources(),
             secrets: !self.options.without_secrets,
-            optional_secrets: self.options.optional_secrets,
+            optional_secrets: self.options.require_secrets == Some(false),
             finds_edits: self
                 .names
                 .iter()
@@ -147,6 +159,13 @@ impl Job for Checks<'_> {
 
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         self.note_omissions(draft);
+
+        let secrets = cluster.loaded.view.readable("secrets").err().filter(|unread| !unread.is_not_given);
+        if let Some(unread) = secrets.filter(|_| self.options.require_secrets == Some(true)) {
+            draft
+                .problems
+                .push(Failure::unchecked(format!("--require-secrets is set, but {unread}")).problem());
+        }
 
         let options = source::Options { namespace: cluster.input.namespace(), ..source::Options::default() };
         let previous =

@@ -35,7 +35,7 @@ pub(super) fn used<'o>(objects: &'o [Value], needs: &Needs, selection: Option<&S
     for object in objects {
         // A pod with a message may be reported as the cause of a finding about another one.
         if is_covered(object) || has_termination_message(object) {
-            add_names(object, &by_name, &mut named);
+            add_names(object, needs, &by_name, &mut named);
         }
     }
 
@@ -60,6 +60,7 @@ pub(super) fn used<'o>(objects: &'o [Value], needs: &Needs, selection: Option<&S
 /// Adds the kind, namespace and name of what an object uses. An empty namespace stands for any.
 fn add_names(
     object: &Value,
+    needs: &Needs,
     known: &BTreeMap<&str, Vec<&Value>>,
     named: &mut BTreeSet<(String, String, String)>,
 ) {
@@ -71,9 +72,10 @@ fn add_names(
     match object.kind() {
         "Ingress" => named.extend(references(object)),
         "Pod" => {
-            // A healthy pod has no message that could repeat a ConfigMap, which is often large.
-            let has_problem =
-                !object.is_ready() && object.phase() != "Succeeded" || has_termination_message(object);
+            // ConfigMaps are often large, and only a user's rule would quote a message about a healthy pod.
+            let has_problem = !needs.of_user_rules.is_empty()
+                || !object.is_ready() && object.phase() != "Succeeded"
+                || has_termination_message(object);
             let by_key = rules::config_maps_used_by_key(object);
             let is_needed = |(kind, _, name): &(String, String, String)| {
                 kind == "Secret" || kind == "ConfigMap" && (has_problem || by_key.contains(&name.as_str()))

@@ -38,7 +38,9 @@ pub(super) fn fallback<'a>(
 
     let forbidden: Vec<&Unread> =
         loaded.view.unread().iter().filter(|unread| unread.is_forbidden()).collect();
-    if loaded.objects == 0 && forbidden.iter().any(|unread| unread.resource.to_string() == "pods") {
+    let lacks_pods = needs.resources.contains("pods")
+        && forbidden.iter().any(|unread| unread.resource.to_string() == "pods");
+    if loaded.objects == 0 && lacks_pods {
         let place = match &input.namespaces()[..] {
             [] => "all namespaces, or in the namespace of the context".to_owned(),
             named => format!("namespace {}", input::sample(named)),
@@ -88,13 +90,12 @@ fn cluster_scoped(view: &View) -> BTreeSet<GroupResource> {
 }
 
 /// Records what [`tolerate`] has let pass, in at most three gaps, so that the summary names all of them.
-pub(super) fn record(view: &View, reads: &[&str], draft: &mut Draft) {
+pub(super) fn record(view: &View, optional: &[&str], draft: &mut Draft) {
     let cluster_scoped = cluster_scoped(view);
     let outside =
         view.unread().iter().filter(|unread| unread.is_outside_role()).map(|unread| &unread.resource);
-    let outside: BTreeSet<&GroupResource> = outside
-        .filter(|resource| resource.to_string() != "namespaces" || reads.contains(&"namespaces"))
-        .collect();
+    let outside: BTreeSet<&GroupResource> =
+        outside.filter(|resource| !optional.contains(&resource.to_string().as_str())).collect();
 
     let (custom, built_in): (Vec<_>, Vec<_>) =
         outside.into_iter().partition(|resource| source::is_custom_group(&resource.group));

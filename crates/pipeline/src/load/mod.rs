@@ -14,8 +14,6 @@ use source::{Loaded, OnDemand};
 use std::collections::BTreeSet;
 use view::{Unread, View};
 
-const NAMESPACES: &str = "namespaces";
-
 /// A cluster as it was read, and the start of its report.
 pub(crate) struct LoadedCluster {
     /// The input with the namespace that was read, if that is the context's.
@@ -38,14 +36,18 @@ impl Pipeline {
         let unrelated =
             if input.live().is_some() { self.selection.unrelated(&mut needs) } else { BTreeSet::new() };
         let reads = needs.reads();
+        let optional = optional_reads(&needs);
 
         let (mut loaded, mut views) = self.read(&needs, !unrelated.is_empty(), input, frontend)?;
         let own_namespace = forbidden::fallback(&loaded, input, &needs, job.command())?.map(str::to_owned);
 
         for view in views.iter_mut().chain([&mut loaded.view]) {
-            // No finding about the selected objects depends on these, so they do not make the result partial.
             let related = view.clone().map_unread(|unread| {
-                Some(unread).filter(|unread| !unrelated.contains(&unread.resource.to_string()))
+                let resource = unread.resource.to_string();
+                let is_not_given = unread.is_not_given || optional.contains(&resource.as_str());
+
+                // No finding about the selected objects depends on unrelated ones, so they do not make the result partial.
+                (!unrelated.contains(&resource)).then_some(Unread { is_not_given, ..unread })
             });
             *view = forbidden::tolerate(related, &needs, loaded.is_namespaced_user);
         }
@@ -57,12 +59,11 @@ impl Pipeline {
         let input =
             own_namespace.map_or_else(|| input.clone(), |namespace| input.in_namespace(Some(&namespace)));
         let mut draft = input::draft(job.command(), &loaded, &input, &reads);
-        draft.unread.retain(|unread| unread.resource != NAMESPACES || reads.contains(&NAMESPACES));
         draft.strict = self.options.strict;
         draft.records_coverage = true;
         self.config.note(&mut draft);
 
-        forbidden::record(&loaded.view, &reads, &mut draft);
+        forbidden::record(&loaded.view, &optional, &mut draft);
         if is_fallback {
             forbidden::record_fallback(&input, &mut draft);
         } else if !input.namespaces().is_empty() {
@@ -95,8 +96,7 @@ impl Pipeline {
         input: &Input,
         frontend: &dyn Frontend,
     ) -> Result<(Loaded, Vec<View>), Failure> {
-        // Namespaces may have annotations that waive findings. They are optional, unless a check needs them.
-        let mut requested = [&needs.reads()[..], &[NAMESPACES]].concat();
+        let mut requested = [needs.reads(), optional_reads(needs)].concat();
         requested.extend(needs.copy.then_some(source::BUILT_IN));
 
         let select: &dyn Fn(&[Value]) -> Vec<&Value> =
@@ -115,4 +115,20 @@ impl Pipeline {
         };
         namespaces::read(input, &options, frontend)
     }
+}
+
+/// Returns the resources that no selected check needs, but that are read if RBAC allows it.
+fn optional_reads(needs: &Needs) -> Vec<&'static str> {
+    // Namespaces may have annotations that waive findings.
+    let mut optional = vec!["namespaces"];
+
+    // Rule files can quote any message, so the values that it could repeat must be known.
+    if needs.operators || !needs.of_user_rules.is_empty() {
+        optional.push("configmaps");
+        optional.extend(needs.secrets.then_some("secrets"));
+    }
+    optional.extend((!needs.of_user_rules.is_empty()).then_some("pods"));
+
+    optional.retain(|resource| !needs.resources.contains(*resource));
+    optional
 }

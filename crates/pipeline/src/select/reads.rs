@@ -49,8 +49,8 @@ impl Selection {
     /// what was removed.
     pub(crate) fn unrelated(&self, needs: &mut Needs) -> BTreeSet<String> {
         let is_built_in = self.targets.iter().all(|target| built_in(&target.type_name).is_some());
-        let is_broad =
-            UNRELATED.iter().chain(&RELATED_TO_ALL).any(|resource| needs.selected.contains(*resource));
+        let types: BTreeSet<String> = self.types().collect();
+        let is_broad = UNRELATED.iter().chain(&RELATED_TO_ALL).any(|resource| types.contains(*resource));
         // A user's rule that reads Secrets may look for those of Helm.
         let needs_releases = needs.releases || needs.of_user_rules.contains("secrets");
         if self.targets.is_empty() || !is_built_in || is_broad || needs_releases {
@@ -62,7 +62,7 @@ impl Selection {
                 rules::ALL.iter().filter(|check| !check.waits_to_be_named() && check.reads.contains(&entry));
             readers.next().is_some_and(|check| check.name == "operator-health") && readers.next().is_none()
         };
-        let has_certificates = needs.operators && needs.selected.contains("ingresses.networking.k8s.io");
+        let has_certificates = needs.operators && types.contains("ingresses.networking.k8s.io");
         let is_unrelated = |entry: &String| {
             let is_needed = needs.of_user_rules.contains(entry)
                 || has_certificates && entry.ends_with(&OWNED_BY_INGRESSES[1..]);

@@ -183,7 +183,7 @@ fn the_roles_have_only_what_the_triggers_and_workflows_use() {
 
         let task = "serve.tasks[0].name=a,serve.tasks[0].run={workflow,run,a}";
         for (more, reads, deletes) in [
-            ("files.a=shell", &[][..], &["jobs"][..]),
+            ("files.a=uses no secret", &[][..], &["jobs"][..]),
             ("files.a=secretKeyRef", &["secrets"], &["jobs"]),
             ("files.a=pvcs", &[], &["jobs", "persistentvolumeclaims"]),
             ("extraVolumes[0].name=more", &["secrets", "configmaps"], &["jobs", "persistentvolumeclaims"]),

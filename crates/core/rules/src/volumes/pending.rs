@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use view::Unread;
 
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
@@ -90,29 +91,52 @@ fn reason(
     let consequence = || format!("cannot determine why PVC {} is Pending", claim.full_name());
     let name = match class::of_claim(claim) {
         Some("") => return Some(PendingReason::NoVolume),
-        None if !context.knows(CLASSES, "", consequence) => return without_class(context, claim),
+        None if !context.knows(CLASSES, "", consequence) => return without_class(context, claim, users),
         None if class::has_default(context.view()) => return Some(PendingReason::NotProvisioned),
         None => return Some(PendingReason::NoClass),
         Some(name) => name,
     };
     match context.get(CLASSES, "", name, consequence) {
-        Lookup::Unknown => without_class(context, claim),
+        Lookup::Unknown => without_class(context, claim, users),
         Lookup::Absent => Some(PendingReason::ClassMissing),
         Lookup::Found(class) => of_class(context, claim, class, users, drivers),
     }
 }
 
 const CLASSES: &str = "storageclasses.storage.k8s.io";
+const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+/// The message of the scheduler's `volumebinding` plugin about a PVC that does not wait for its consumer.
+const UNBOUND_IMMEDIATE: &str = "unbound immediate PersistentVolumeClaims";
 
-/// Checks a PVC by its Events when the input files lack its class. On a live cluster, unread classes are
+/// Checks a PVC by its Events and pods when the input files or the role lack its class. Otherwise, unread classes are
 /// already an error.
-fn without_class(context: &CheckContext<'_>, claim: &Value) -> Option<PendingReason> {
-    let is_unreadable = context.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
-    let has_event =
-        |reason| events::most_informative(context, claim, |event| event["reason"] == reason).is_some();
-    if is_unreadable || has_event("WaitForFirstConsumer") {
+fn without_class(context: &CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) -> Option<PendingReason> {
+    if context.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given) {
         return None;
     }
+
+    let consumers = users.of_claim(claim);
+    let has_waited = |pod: &&Value| !context.age(pod).is_within(context.duration(&PENDING_GRACE));
+    let is_placed =
+        claim.annotation(SELECTED_NODE).is_some() || consumers.iter().any(|pod| !pod.node_name().is_empty());
+    let is_immediate = consumers.iter().any(|pod| {
+        pod["status"]["conditions"]
+            .items()
+            .iter()
+            .any(|condition| condition["message"].str().contains(UNBOUND_IMMEDIATE))
+    });
+
+    // The scheduler's message does not name the PVC, so another one of the pod may be meant.
+    let has_event =
+        |reason| events::most_informative(context, claim, |event| event["reason"] == reason).is_some();
+    let waits_for_consumer = has_event("WaitForFirstConsumer");
+    if is_placed && consumers.iter().any(has_waited) || is_immediate && !waits_for_consumer {
+        return Some(PendingReason::NotProvisioned);
+    }
+    if waits_for_consumer {
+        return None;
+    }
+
     let has_failed = events::most_informative(context, claim, events::is_warning).is_some();
     Some(if has_failed { PendingReason::NotProvisioned } else { PendingReason::ClassNotGiven })
 }
@@ -148,7 +172,7 @@ fn of_class(
     }
 
     if class::waits_for_consumer(class) {
-        let is_chosen = claim.annotation("volume.kubernetes.io/selected-node").is_some();
+        let is_chosen = claim.annotation(SELECTED_NODE).is_some();
         let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
         let since = consumers.iter().filter_map(|pod| created_at(pod)).min();
         if !is_chosen && !is_bound || context.since(since).is_within(context.duration(&PENDING_GRACE)) {
@@ -240,9 +264,10 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
         }
         PendingReason::VolumeTaken => volume_taken(context, first, finding),
         PendingReason::ClassNotGiven => {
+            let is_forbidden = context.view().readable(CLASSES).is_err_and(Unread::is_outside_role);
+            let state = if is_forbidden { "could not be read" } else { "is not in the input" };
             let title = format!(
-                "Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass is not \
-                 in the input"
+                "Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass {state}"
             );
             let mut finding =
                 finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(describe_command(first));
