@@ -16,7 +16,10 @@ const OBJECTS: &str = r#"
 ---
 {apiVersion: v1, kind: Namespace, metadata: {name: calm}}
 ---
-{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: calm}, spec: {containers: [{name: a, image: "web:1"}]}}
+{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: calm}, stringData: {user: ada}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: web, namespace: calm},
+ spec: {containers: [{name: a, image: "web:1", envFrom: [{secretRef: {name: login}}]}]}}
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {mode: calm}}
 ---
