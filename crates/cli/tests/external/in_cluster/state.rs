@@ -101,6 +101,21 @@ fn a_state_directory_of_the_first_release_opens_with_all_its_history() {
 
 #[test]
 #[ignore = "needs real servers"]
+fn a_backup_of_commit_11eda786_is_restored_with_its_history() {
+    let cli = cli();
+    let packed = include_bytes!("../../fixtures/serve-11eda786/backup.db.gz");
+    let mut backup = Vec::new();
+    std::io::copy(&mut flate2::read::GzDecoder::new(&packed[..]), &mut backup).unwrap();
+    cli.write("backup.db", backup);
+
+    assert!(cli.run(["serve", "--restore=backup.db"]).exits(0).contains("1 run and 1 finding"));
+    let daemon = Daemon::start(&cli, "tasks: [{name: pods, run: [check, -f, objects.yaml]}]");
+    assert_eq!(daemon.api("runs")["items"][0]["state"], "fail");
+    assert_eq!(daemon.api("findings")["items"][0]["code"], "POD_CRASH_LOOP");
+}
+
+#[test]
+#[ignore = "needs real servers"]
 fn keep_days_deletes_old_history_but_not_the_current_state() {
     let cli = cli();
     copy_release_fixture(&cli);
