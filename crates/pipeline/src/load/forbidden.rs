@@ -23,17 +23,19 @@ const GROUPS_OUTSIDE_VIEW: [&str; 5] = [
 const NAMED_MAX: usize = 30;
 
 /// Returns the context's namespace if only that could be read, although the user named none.
-///
-/// # Errors
-/// If the role is too small for any result.
-pub(super) fn fallback<'a>(
-    loaded: &'a Loaded,
+pub(super) fn fallback<'a>(loaded: &'a Loaded, input: &Input) -> Option<&'a str> {
+    loaded.view.namespace().filter(|_| input.live().is_some() && input.namespaces().is_empty())
+}
+
+/// Fails if the role is too small for any result.
+pub(super) fn require_access(
+    loaded: &Loaded,
     input: &Input,
     needs: &Needs,
     command: &str,
-) -> Result<Option<&'a str>, Failure> {
+) -> Result<(), Failure> {
     if input.live().is_none() {
-        return Ok(None);
+        return Ok(());
     }
 
     let forbidden: Vec<&Unread> =
@@ -50,14 +52,13 @@ pub(super) fn fallback<'a>(
             .hint(format!("`seaworthy {command} --rbac` prints a role for the whole cluster")));
     }
 
-    let namespace = loaded.view.namespace().filter(|_| input.namespaces().is_empty());
-    match namespace {
+    match fallback(loaded, input) {
         Some(namespace) if needs.copy => Err(Failure::unchecked(format!(
             "{command} simulates the whole cluster, but you may not list all nodes and pods"
         ))
         .hint(format!("to check your namespace, run `seaworthy check -n {}`", redact::shell_word(namespace)))
         .hint(format!("`seaworthy {command} --rbac` prints the role that {command} needs"))),
-        _ => Ok(namespace),
+        _ => Ok(()),
     }
 }
 

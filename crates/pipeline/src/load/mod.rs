@@ -39,7 +39,12 @@ impl Pipeline {
         let optional = optional_reads(&needs);
 
         let (mut loaded, mut views) = self.read(&needs, !unrelated.is_empty(), input, frontend)?;
-        let own_namespace = forbidden::fallback(&loaded, input, &needs, job.command())?.map(str::to_owned);
+        let own_namespace = forbidden::fallback(&loaded, input).map(str::to_owned);
+
+        // Metrics and Reports must show that each check is blind, so they get the whole report instead.
+        if self.options.destinations.flag().is_none() {
+            forbidden::require_access(&loaded, input, &needs, job.command())?;
+        }
 
         for view in views.iter_mut().chain([&mut loaded.view]) {
             let related = view.clone().map_unread(|unread| {
