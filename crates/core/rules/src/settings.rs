@@ -140,9 +140,6 @@ pub(crate) const BINDINGS: [&str; 2] =
 
 const APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// The field managers that write the data together with the annotation [`APPLIED`].
-const CLIENT_SIDE_APPLIERS: [&str; 2] = ["argocd-controller", "kubectl-client-side-apply"];
-
 fn evaluate(context: &mut CheckContext<'_>) {
     let configs = context.subjects("configmaps");
     let count: usize = WITH_TEMPLATES.iter().map(|resource| context.subjects(resource).len()).sum();
@@ -248,37 +245,16 @@ fn referenced_kind(code: Code) -> &'static str {
     }
 }
 
-fn last_applied(config: &Value) -> Option<Value> {
-    object::json::parse(config.annotation(APPLIED)?.as_bytes()).ok()
-}
-
-/// Returns false if the metadata of a ConfigMap shows that its data equals its last applied configuration.
+/// Returns whether the data of a ConfigMap is compared with its last applied configuration.
 ///
-/// A manager that changes a key takes it over, and a deleted key leaves `managedFields`
-/// (kubernetes.io, Server-Side Apply).
+/// `managedFields` cannot spare us that, because a webhook or a restore changes the data without a new manager.
 pub fn may_be_edited(config: &Value) -> bool {
-    let Some(applied) = last_applied(config) else { return false };
-
-    let is_apply = |entry: &&Value| {
-        entry["operation"] == "Update" && CLIENT_SIDE_APPLIERS.contains(&entry["manager"].str())
-    };
-    fn keys(entry: &Value) -> impl Iterator<Item = &str> {
-        entry["fieldsV1"]["f:data"].entries().filter_map(|(key, _)| key.as_str().strip_prefix("f:"))
-    }
-    let (applies, others): (Vec<&Value>, Vec<&Value>) =
-        config["metadata"]["managedFields"].items().iter().partition(is_apply);
-    let [apply] = applies[..] else { return true };
-
-    let applied_keys: BTreeSet<&str> = applied["data"].entries().map(|(key, _)| key.as_str()).collect();
-    let has_annotation =
-        apply["fieldsV1"]["f:metadata"]["f:annotations"].get(&format!("f:{APPLIED}")).is_some();
-    !has_annotation
-        || applied_keys != keys(apply).collect()
-        || others.into_iter().flat_map(keys).next().is_some()
+    config.annotation(APPLIED).is_some()
 }
 
 fn edited(context: &mut CheckContext<'_>, config: &Value) {
-    let Some(applied) = last_applied(config).filter(|_| !view::is_metadata_only(config)) else { return };
+    let applied = config.annotation(APPLIED).filter(|_| !view::is_metadata_only(config));
+    let Some(applied) = applied.and_then(|text| object::json::parse(text.as_bytes()).ok()) else { return };
     let applied = &applied["data"];
     let data = &config["data"];
     let keys: BTreeSet<&str> = applied.entries().chain(data.entries()).map(|(key, _)| key.as_str()).collect();
@@ -377,32 +353,5 @@ fn selects(value: &Value, label: &str) -> Option<String> {
             key => selects(field, label).map(|path| format!("/{key}{path}")),
         }),
         _ => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use object::value;
-
-    #[test]
-    fn only_the_managers_can_show_that_a_config_map_is_unedited() {
-        let entry = |manager: &str, data: Value| {
-            let fields = value!({"f:data": data})
-                .with(&["f:metadata", "f:annotations", &format!("f:{APPLIED}")], Value::map());
-            value!({"manager": manager, "operation": "Update", "fieldsV1": fields})
-        };
-        let check = |entries: Vec<Value>| {
-            let annotations = value!({APPLIED: r#"{"data": {"a": "1", "b": "2"}}"#});
-            may_be_edited(&value!({"metadata": {"annotations": annotations, "managedFields": entries}}))
-        };
-        let apply = |data: Value| entry("kubectl-client-side-apply", data);
-        let both = value!({".": {}, "f:a": {}, "f:b": {}});
-
-        assert!(!check(vec![apply(both.clone())]));
-        assert!(check(vec![apply(value!({"f:a": {}}))]));
-        assert!(check(vec![apply(both.clone()), entry("kubectl-edit", value!({"f:c": {}}))]));
-        assert!(check(vec![entry("kubectl-create", both)]));
-        assert!(check(Vec::new()));
     }
 }
