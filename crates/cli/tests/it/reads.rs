@@ -21,6 +21,9 @@ const OBJECTS: &str = r#"
 {apiVersion: v1, kind: Pod, metadata: {name: web, namespace: calm},
  spec: {containers: [{name: a, image: "web:1", envFrom: [{secretRef: {name: login}}]}]}}
 ---
+{apiVersion: batch/v1, kind: CronJob, metadata: {name: backup, namespace: calm}, spec: {schedule: "0 0 29 2 *", jobTemplate:
+ {spec: {template: {spec: {priorityClassName: system-node-critical, restartPolicy: Never, containers: [{name: a, image: "a:1"}]}}}}}}
+---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {mode: calm}}
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop}, stringData: {user: ada}}
@@ -229,6 +232,7 @@ fn view_in_one_namespace_is_enough_to_check_that_namespace() {
         &["check", "-n=calm", "--only=api-health"],
         &["check", "-n=calm", "--require-secrets=true"],
         &["check", "-n=calm", "--only=SECRET_MISSING,pod-health"],
+        &["check", "-n=calm", "--only=PRIORITY_CLASS_MISSING"],
         &["check", "-n=calm", "secrets"],
         &["check", "-n=shop"],
         &["trial"],

@@ -9,11 +9,13 @@ use std::collections::BTreeSet;
 const SUGGESTIONS_MAX: usize = 3;
 
 /// The prefixes of codes that are about a resource which `view` lacks, although their check also runs without it.
-const SUBJECTS: [(&str, &str); 6] = [
+const SUBJECTS: [(&str, &str); 8] = [
     ("BINDING_", "rolebindings.rbac.authorization.k8s.io"),
     ("HELM_RELEASE_", "secrets"),
+    ("PRIORITY_CLASS_MISSING", "priorityclasses.scheduling.k8s.io"),
     ("PULL_SECRET_MISSING", "secrets"),
     ("ROUTE_TLS_", "secrets"),
+    ("RUNTIME_CLASS_MISSING", "runtimeclasses.node.k8s.io"),
     ("SECRET_MISSING", "secrets"),
     ("UPGRADE_RELEASE_BROKEN", "secrets"),
 ];
