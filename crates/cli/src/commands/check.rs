@@ -37,7 +37,8 @@ Examples:
 /// Find what is broken in a cluster, a dump or manifests
 ///
 /// By default, check reads the cluster of the current kubeconfig context, and needs only the RBAC verb list. If it cannot
-/// read a resource, the checks that need that resource report an error, not a pass.
+/// read a resource, the checks that need that resource report an error, not a pass. With a role for one namespace,
+/// such as view, the coverage line names what the role cannot see instead.
 ///
 /// With -f, check reads files instead of a cluster. The files can contain any part of a cluster, even a single pod. The
 /// report lists the kinds of objects that the checks needed but did not find in the files.
