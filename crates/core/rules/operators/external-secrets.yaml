@@ -13,16 +13,31 @@ rules:
     layer: dependencies
 
   - code: SECRET_NOT_SYNCED
-    description: a Ready ExternalSecret is refreshed at its refreshInterval
+    description: a Ready ExternalSecret is refreshed at its refreshInterval, as far as its syncWindows allow
     kinds: [ExternalSecret.external-secrets.io]
     variables:
       refreshed: object.field('status.refreshTime', '')
       interval: duration(object.field('spec.refreshInterval', '1h'))
+      windows: object.field('spec.syncWindows.windows', [])
+      # The fields are minute, hour, day of month, month and day of week. A time zone may come before them.
+      schedules: windows.map(w, w.field('schedule', '').findAll('\\S+').filter(word, !word.contains('TZ=')))
+      periods: >-
+        schedules.map(cron,
+          size(cron) == 2 && cron[0] == '@every' && cron[1].matches('^([0-9.]+[hms])+$') ? duration(cron[1])
+          : cron in [['@yearly'], ['@annually']] || size(cron) == 5 && !(cron[3] in ['*', '?']) ? duration('8784h')
+          : cron == ['@monthly'] || size(cron) == 5 && !(cron[2] in ['*', '?']) ? duration('1488h')
+          : cron == ['@weekly'] || size(cron) == 5 && !(cron[4] in ['*', '?']) ? duration('168h')
+          : duration('24h'))
+      lengths: windows.map(w, duration(w.field('duration', '0s')))
+      # The longest time for which the windows can hold back a refresh.
+      closed: "size(windows) == 0 ? duration('0s') : periods.max() + lengths.max()"
+      # Every attempt can miss a window that is shorter than the interval.
+      canMissWindows: object.field('spec.syncWindows.kind', '') == 'allow' && size(windows) > 0 && lengths.max() < interval
     when: >-
       object.condition('Ready').status == 'True' && refreshed != ''
       && object.field('spec.refreshPolicy', 'Periodic') == 'Periodic' && interval > duration('0s')
-      && !object.field('spec.target.immutable', false)
-    require: age(refreshed) < interval + interval + duration('10m')
+      && !object.field('spec.target.immutable', false) && !canMissWindows
+    require: age(refreshed) < closed + interval + interval + duration('10m')
     message: the last refresh was at {{ refreshed }}, although refreshInterval is {{ interval }}
     why: changes in the external store do not reach the Secret
     remedy: kubectl get pods -A -l app.kubernetes.io/name=external-secrets
@@ -86,3 +101,33 @@ tests:
         metadata: {name: registry}
         status: {provisionedNamespaces: [shop]}
     expect: []
+  - name: a sync window delays the refresh, but a window that passed without one is reported
+    now: 2026-06-10T12:00:00Z
+    objects:
+      - apiVersion: external-secrets.io/v1
+        kind: ExternalSecret
+        metadata: {name: nightly, namespace: shop}
+        spec: {refreshInterval: 1h, syncWindows: {kind: allow, windows: [{schedule: "0 1 * * *", duration: 2h}]}}
+        status: {refreshTime: "2026-06-10T02:30:00Z", conditions: [{type: Ready, status: "True"}]}
+      - apiVersion: external-secrets.io/v1
+        kind: ExternalSecret
+        metadata: {name: weekly, namespace: shop}
+        spec: {refreshInterval: 1h, syncWindows: {kind: allow, windows: [{schedule: "0 1 * * SUN", duration: 2h}]}}
+        status: {refreshTime: "2026-06-07T02:30:00Z", conditions: [{type: Ready, status: "True"}]}
+      - apiVersion: external-secrets.io/v1
+        kind: ExternalSecret
+        metadata: {name: frozen, namespace: shop}
+        spec: {refreshInterval: 1h, syncWindows: {kind: deny, windows: [{schedule: "0 0 * * 1-5", duration: 24h}]}}
+        status: {refreshTime: "2026-06-07T23:30:00Z", conditions: [{type: Ready, status: "True"}]}
+      - apiVersion: external-secrets.io/v1
+        kind: ExternalSecret
+        metadata: {name: narrow, namespace: shop}
+        spec: {refreshInterval: 1h, syncWindows: {kind: allow, windows: [{schedule: "0 1 * * *", duration: 5m}]}}
+        status: {refreshTime: "2026-06-01T01:00:00Z", conditions: [{type: Ready, status: "True"}]}
+      - apiVersion: external-secrets.io/v1
+        kind: ExternalSecret
+        metadata: {name: missed, namespace: shop}
+        spec: {refreshInterval: 1h, syncWindows: {kind: allow, windows: [{schedule: "0 1 * * *", duration: 2h}]}}
+        status: {refreshTime: "2026-06-07T02:30:00Z", conditions: [{type: Ready, status: "True"}]}
+    expect:
+      - {code: SECRET_NOT_SYNCED, object: ExternalSecret shop/missed, message: last refresh}
