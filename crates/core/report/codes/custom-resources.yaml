@@ -20,7 +20,7 @@ CUSTOM_RESOURCE_FAILED:
   parameters: [grace]
 
 CUSTOM_RESOURCE_NOT_READY:
-  meaning: a custom resource has not been Ready, Available or Synced for longer than the grace period
+  meaning: a custom resource has not been Ready, Available or Synced, or in a state that its rule file lists as healthy, for longer than the grace period
   example: 'Cache shop/sessions: condition Ready has been False for 60m: waiting for the primary'
   causes:
     - The pods, volumes or cloud resources that the operator creates for this object do not start.
@@ -28,6 +28,18 @@ CUSTOM_RESOURCE_NOT_READY:
   fix:
     - Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`, and read the log of the operator.
     - If this status is normal for the kind, list the kind under `replacesConventions` in a rule file.
+  parameters: [grace]
+
+CUSTOM_RESOURCE_NOT_RECONCILED:
+  meaning: the operator of a custom resource has never processed it, or has not processed its latest spec
+  example: 'Kustomization flux-system/tenants: no operator has reconciled it since it was created 9d ago'
+  causes:
+    - The operator is not running, has lost its leader election, or was uninstalled.
+    - The operator does not watch this namespace, or selects its objects by a label or a class that this object lacks.
+    - The operator fails before it writes the status, for example because RBAC forbids a request.
+  fix:
+    - Check that the pods of the operator are Ready, and read their log.
+    - Compare the namespace and the labels of the object with those that the operator watches.
   parameters: [grace]
 
 CUSTOM_RESOURCE_STUCK_DELETING:

@@ -1,7 +1,20 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://pkg.go.dev/github.com/argoproj/argo-cd/v3/pkg/apis/application/v1alpha1
-replacesConventions: [Application.argoproj.io, ApplicationSet.argoproj.io]
+states:
+  - kinds: [Application.argoproj.io]
+    healthy:
+      status.health.status: [Healthy, Suspended]
+      # An Application without automatic sync is OutOfSync until someone syncs it.
+      status.sync.status: [Synced, OutOfSync]
+      status.conditions: "*"
+      status.operationState: "*"
+      status.resources: "*"
+    transient: {status.health.status: [Progressing, Unknown], status.sync.status: Unknown}
+    grace: 1h
+  - kinds: [ApplicationSet.argoproj.io]
+    # Each generated Application is checked on its own.
+    healthy: {ErrorOccurred: "False", ResourcesUpToDate: "True", status.applicationStatus: "*", status.resources: "*"}
 rules:
   - code: APPLICATION_DEGRADED
     description: an Application is not Degraded

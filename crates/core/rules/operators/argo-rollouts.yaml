@@ -1,7 +1,21 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://pkg.go.dev/github.com/argoproj/argo-rollouts/pkg/apis/rollouts/v1alpha1
-replacesConventions: [Rollout.argoproj.io, AnalysisRun.argoproj.io, Experiment.argoproj.io]
+states:
+  - kinds: [Rollout.argoproj.io]
+    # A canary may take days. A Rollout becomes Degraded when it exceeds its own progress deadline.
+    healthy:
+      status.phase: [Healthy, Paused, Progressing]
+      status.blueGreen: "*"
+      status.canary: "*"
+      Available: "*"
+      Healthy: "*"
+      Progressing: "*"
+  - kinds: [AnalysisRun.argoproj.io, Experiment.argoproj.io]
+    # Without a count or a duration, they run until they are stopped.
+    healthy: {status.phase: [Successful, Running]}
+    transient: {status.phase: Pending}
+    grace: 1h
 rules:
   - code: ROLLOUT_FAILED
     description: a Rollout is not Degraded

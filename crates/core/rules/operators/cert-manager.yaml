@@ -1,8 +1,12 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://cert-manager.io/docs/reference/api-docs/
-# Requests, orders and challenges are steps of an issuance. The Certificate reports the result.
-replacesConventions: [Certificate.cert-manager.io, CertificateRequest.cert-manager.io, "*.acme.cert-manager.io"]
+# Orders and challenges are steps of an issuance. The Certificate reports the result.
+replacesConventions: ["*.acme.cert-manager.io"]
+states:
+  - kinds: [Certificate.cert-manager.io, CertificateRequest.cert-manager.io]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: "False"}
 rules:
   - code: CERTIFICATE_NOT_READY
     description: a Certificate is Ready
@@ -51,6 +55,22 @@ rules:
       {{ notAfter }}{{ issuing.status == 'False' ? ': ' + issuing.message : '' }}
     why: clients will reject TLS connections when the certificate expires
     remedy: kubectl -n {{ object.field('metadata.namespace', 'default') }} get certificaterequests,orders,challenges
+    severity: warn
+    layer: dependencies
+
+  # A request that has failed is never retried, and stays until someone deletes it.
+  - code: CERTIFICATE_NOT_READY
+    description: a CertificateRequest without an owner is not pending, and has not failed in the last day
+    kinds: [CertificateRequest.cert-manager.io]
+    variables:
+      ready: object.condition('Ready')
+      failed: object.field('status.failureTime', '')
+    when: size(object.field('metadata.ownerReferences', [])) == 0
+    require: ready.status != 'False' || failed != '' && age(failed) > duration('24h')
+    grace: default
+    message: "{{ ready.summary() }}"
+    why: the client that made the request gets no certificate
+    remedy: check spec.issuerRef and the log of cert-manager
     severity: warn
     layer: dependencies
 
@@ -126,3 +146,20 @@ tests:
         metadata: {name: acme}
         status: {conditions: [{type: Ready, status: "True"}]}
     expect: []
+  - name: a request is reported only if no Certificate reports for it, and if it is not history
+    now: 2026-03-02T12:00:00Z
+    objects:
+      - apiVersion: cert-manager.io/v1
+        kind: CertificateRequest
+        metadata: {name: alone, namespace: shop}
+        status: {conditions: [{type: Ready, status: "False", reason: Pending, message: the issuer does not exist}]}
+      - apiVersion: cert-manager.io/v1
+        kind: CertificateRequest
+        metadata: {name: old, namespace: shop}
+        status: {failureTime: "2026-02-01T00:00:00Z", conditions: [{type: Ready, status: "False", reason: Failed}]}
+      - apiVersion: cert-manager.io/v1
+        kind: CertificateRequest
+        metadata: {name: web-1, namespace: shop, ownerReferences: [{apiVersion: cert-manager.io/v1, kind: Certificate, name: web}]}
+        status: {conditions: [{type: Ready, status: "False", reason: Pending}]}
+    expect:
+      - {code: CERTIFICATE_NOT_READY, object: CertificateRequest shop/alone, message: does not exist}

@@ -1,7 +1,17 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://cloudnative-pg.io/documentation/current/cloudnative-pg.v1/
-replacesConventions: [Cluster.postgresql.cnpg.io, Backup.postgresql.cnpg.io, ScheduledBackup.postgresql.cnpg.io]
+states:
+  - kinds: [Cluster.postgresql.cnpg.io]
+    # The phase is a sentence about the current step. Ready says whether the cluster works.
+    healthy: {Ready: "True", ContinuousArchiving: "*", LastBackupSucceeded: "*"}
+    leftToRules: {Ready: "False"}
+  - kinds: [Backup.postgresql.cnpg.io]
+    healthy: {status.phase: completed}
+    transient: {status.phase: [pending, started, running, finalizing]}
+    leftToRules: {status.phase: [failed, invalid backup definition]}
+    grace: 24h
+  - kinds: [ScheduledBackup.postgresql.cnpg.io]
 rules:
   - code: DATABASE_NOT_READY
     description: a Cluster is Ready
@@ -75,9 +85,10 @@ rules:
         last.status == 'True' && last.lastTransitionTime > created
         || objects('Backup.postgresql.cnpg.io').exists(b, b.field('metadata.creationTimestamp', '') > created
           && b.field('spec.cluster.name', '') == cluster && b.field('status.phase', '') in ['completed', 'failed'])
+      isOld: created != '' && age(created) >= duration('192h')
     # A failure that the Cluster shows is reported there.
-    when: (created == '' || age(created) < duration('192h')) && last.reason != 'LastBackupFailed'
-    require: object.field('status.phase', '') != 'failed' || isSuperseded
+    when: last.reason != 'LastBackupFailed'
+    require: "!(object.field('status.phase', '') in ['failed', 'invalid backup definition']) || isOld || isSuperseded"
     message: "the backup failed: {{ object.field('status.error', '') }}"
     why: the database cannot be restored from this backup
     remedy: check the backup configuration of the Cluster, and read the log of the CloudNativePG operator
@@ -154,7 +165,13 @@ tests:
         metadata: {name: typo-1, namespace: data}
         spec: {cluster: {name: typo}}
         status: {phase: failed, error: unknown cluster}
+      - apiVersion: postgresql.cnpg.io/v1
+        kind: Backup
+        metadata: {name: mail-1, namespace: data}
+        spec: {cluster: {name: mail}}
+        status: {phase: invalid backup definition, error: no such method}
     expect:
+      - {code: BACKUP_FAILED, object: Backup data/mail-1, message: no such method}
       - {code: DATABASE_ARCHIVING_FAILED, object: Cluster data/orders, message: exit status 4}
       - {code: BACKUP_FAILED, object: Cluster data/users, message: exit status 2}
       - {code: BACKUP_FAILED, object: Backup data/typo-1, message: unknown cluster}

@@ -4,14 +4,25 @@ kind: RuleSet
 documentation: https://cluster-api.sigs.k8s.io/reference/api/crd-api-reference
 # Clusters and Machines repeat the conditions of their infrastructure and bootstrap objects.
 replacesConventions:
-  - Cluster.cluster.x-k8s.io
-  - Machine.cluster.x-k8s.io
   - MachineSet.cluster.x-k8s.io
-  - MachineDeployment.cluster.x-k8s.io
-  - MachinePool.cluster.x-k8s.io
-  - "*.controlplane.cluster.x-k8s.io"
   - "*.infrastructure.cluster.x-k8s.io"
   - "*.bootstrap.cluster.x-k8s.io"
+states:
+  - kinds: [Cluster.cluster.x-k8s.io, "*.controlplane.cluster.x-k8s.io", MachineDeployment.cluster.x-k8s.io, MachinePool.cluster.x-k8s.io]
+    healthy:
+      Available: "True"
+      Ready: "True"
+      # These repeat the state of Machines and MachineDeployments, which are checked on their own.
+      ControlPlaneMachinesReady: "*"
+      MachinesReady: "*"
+      WorkerMachinesReady: "*"
+      WorkersAvailable: "*"
+    transient: {Available: Unknown, Ready: Unknown}
+    leftToRules: {Available: "False", Ready: "False", status.phase: "Failed"}
+    grace: 1h
+  - kinds: [Machine.cluster.x-k8s.io]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: CLUSTER_NOT_READY
     description: a Cluster or control plane has no terminal failure

@@ -2,7 +2,10 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://docs.crossplane.io/latest/managed-resources/managed-resources/#conditions
-replacesConventions: ["*.crossplane.io", "*.upbound.io"]
+states:
+  - kinds: ["*.crossplane.io", "*.upbound.io"]
+    healthy: {Ready: "True", Synced: "True"}
+    leftToRules: {Ready: "False", Synced: "False"}
 rules:
   - code: CLOUD_RESOURCE_NOT_READY
     description: a managed resource is Synced

@@ -1,15 +1,24 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://www.elastic.co/docs/reference/cloud-on-k8s/api-docs
-replacesConventions:
-  - Agent.agent.k8s.elastic.co
-  - ApmServer.apm.k8s.elastic.co
-  - Beat.beat.k8s.elastic.co
-  - ElasticMapsServer.maps.k8s.elastic.co
-  - Elasticsearch.elasticsearch.k8s.elastic.co
-  - EnterpriseSearch.enterprisesearch.k8s.elastic.co
-  - Kibana.kibana.k8s.elastic.co
-  - Logstash.logstash.k8s.elastic.co
+states:
+  - kinds: [Elasticsearch.elasticsearch.k8s.elastic.co]
+    healthy: {status.health: green, status.phase: Ready, ReconciliationComplete: "True"}
+    transient: {status.health: unknown, status.phase: [ApplyingChanges, MigratingData], ReconciliationComplete: "False"}
+    leftToRules: {status.health: [red, yellow]}
+    # The nodes restart, or hand over their shards, one after the other.
+    grace: 12h
+  - kinds: &applications
+      - Agent.agent.k8s.elastic.co
+      - ApmServer.apm.k8s.elastic.co
+      - Beat.beat.k8s.elastic.co
+      - ElasticMapsServer.maps.k8s.elastic.co
+      - EnterpriseSearch.enterprisesearch.k8s.elastic.co
+      - Kibana.kibana.k8s.elastic.co
+      - Logstash.logstash.k8s.elastic.co
+    healthy: {status.health: green}
+    transient: {status.health: yellow}
+    leftToRules: {status.health: red}
 rules:
   - code: DATABASE_NOT_READY
     description: the health of an Elasticsearch cluster is not red
@@ -68,14 +77,7 @@ rules:
 
   - code: CUSTOM_RESOURCE_NOT_READY
     description: the health of Kibana, Logstash or another Elastic application is not red
-    kinds:
-      - Agent.agent.k8s.elastic.co
-      - ApmServer.apm.k8s.elastic.co
-      - Beat.beat.k8s.elastic.co
-      - ElasticMapsServer.maps.k8s.elastic.co
-      - EnterpriseSearch.enterprisesearch.k8s.elastic.co
-      - Kibana.kibana.k8s.elastic.co
-      - Logstash.logstash.k8s.elastic.co
+    kinds: *applications
     variables:
       elasticsearch: lookup('Elasticsearch.elasticsearch.k8s.elastic.co', object.field('spec.elasticsearchRef.name', ''))
       isScaledToZero: object.field('spec.count', object.field('spec.deployment.replicas', 1)) == 0

@@ -1,7 +1,11 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://fluxcd.io/flux/components/
-replacesConventions: ["*.toolkit.fluxcd.io"]
+states:
+  - kinds: ["*.toolkit.fluxcd.io"]
+    # A failed Helm test makes Ready False, unless the HelmRelease ignores such failures.
+    healthy: {Ready: "True", TestSuccess: "*"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: RELEASE_NOT_READY
     description: a Kustomization or HelmRelease does not wait for a dependency

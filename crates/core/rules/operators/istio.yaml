@@ -1,6 +1,11 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://istio.io/latest/docs/reference/config/config-status/
+states:
+  - kinds: [IstioOperator.install.istio.io]
+    healthy: {status.status: HEALTHY}
+    transient: {status.status: [RECONCILING, UPDATING]}
+    grace: 1h
 rules:
   - code: MESH_NOT_READY
     description: an IstioOperator has installed its components

@@ -1,7 +1,10 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://karpenter.sh/docs/concepts/
-replacesConventions: [NodeClaim.karpenter.sh, NodePool.karpenter.sh]
+states:
+  - kinds: [NodeClaim.karpenter.sh, NodePool.karpenter.sh]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: MACHINE_NOT_READY
     description: a NodeClaim is Launched, Registered, Initialized and Ready

@@ -2,7 +2,11 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://keda.sh/docs/latest/reference/scaledobject-spec/
-replacesConventions: [ScaledObject.keda.sh, ScaledJob.keda.sh]
+states:
+  - kinds: [ScaledObject.keda.sh, ScaledJob.keda.sh]
+    # Active is False while there is no load.
+    healthy: {Ready: "True", Active: "*"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: SCALER_NOT_READY
     description: a ScaledObject or ScaledJob is Ready

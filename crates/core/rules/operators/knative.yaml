@@ -2,7 +2,10 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://github.com/knative/specs/blob/main/specs/common/error-signalling.md
-replacesConventions: ["*.knative.dev"]
+states:
+  - kinds: ["*.knative.dev"]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: KNATIVE_NOT_READY
     description: a Knative resource has not failed

@@ -1,7 +1,10 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://pkg.go.dev/github.com/kserve/kserve/pkg/apis/serving/v1beta1
-replacesConventions: [InferenceService.serving.kserve.io]
+states:
+  - kinds: [InferenceService.serving.kserve.io]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: ["False", Unknown]}
 rules:
   - code: INFERENCE_NOT_READY
     description: an InferenceService is Ready

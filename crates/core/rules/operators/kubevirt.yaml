@@ -1,12 +1,27 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://kubevirt.io/api-reference/
-# Ready is False for stopped machines and for disks that wait for a machine. A failed migration leaves its machine running.
-replacesConventions:
-  - DataVolume.cdi.kubevirt.io
-  - VirtualMachine.kubevirt.io
-  - VirtualMachineInstance.kubevirt.io
-  - VirtualMachineInstanceMigration.kubevirt.io
+# A failed migration leaves its machine running.
+replacesConventions: [VirtualMachineInstanceMigration.kubevirt.io]
+states:
+  - kinds: [VirtualMachine.kubevirt.io]
+    # Ready is False for stopped machines, and for disks that wait for a machine.
+    healthy: {status.printableStatus: [Running, Migrating, Paused, Stopping, Stopped], Ready: "*", status.ready: "*"}
+    transient: {status.printableStatus: [Provisioning, Terminating, "WaitingFor*"]}
+    leftToRules: {status.printableStatus: [Starting, DataVolumeError, "Err*", "*BackOff"]}
+    # A machine waits while its disks are imported.
+    grace: 24h
+  - kinds: [VirtualMachineInstance.kubevirt.io]
+    healthy: {status.phase: [Running, Succeeded], Ready: "True"}
+    transient: {status.phase: [Pending, Scheduling, Scheduled]}
+    leftToRules: {Ready: "False"}
+  - kinds: [DataVolume.cdi.kubevirt.io]
+    healthy:
+      status.phase: [Succeeded, Paused, PendingPopulation, UploadReady, WaitForFirstConsumer]
+      Bound: "*"
+      Ready: "*"
+    transient: {status.phase: [Pending, PVCBound, "*Scheduled", "*InProgress"]}
+    grace: 24h
 rules:
   - code: VIRTUAL_MACHINE_NOT_READY
     description: a VirtualMachine that should run can start

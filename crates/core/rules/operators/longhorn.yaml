@@ -3,17 +3,30 @@ kind: RuleSet
 documentation: https://longhorn.io/docs/latest/
 # A Volume shows the failures of its engines, replicas and other parts.
 replacesConventions:
-  - Backup.longhorn.io
-  - BackupTarget.longhorn.io
   - Engine.longhorn.io
   - InstanceManager.longhorn.io
-  - Node.longhorn.io
   - Orphan.longhorn.io
   - Replica.longhorn.io
   - ShareManager.longhorn.io
   - Snapshot.longhorn.io
-  - Volume.longhorn.io
   - VolumeAttachment.longhorn.io
+states:
+  - kinds: [Volume.longhorn.io]
+    # The robustness of a detached volume is unknown.
+    healthy: {status.state: [attached, detached], status.robustness: [healthy, unknown], Scheduled: "True"}
+    transient: {status.state: [creating, attaching, detaching, deleting]}
+    leftToRules: {status.robustness: degraded}
+  - kinds: [Node.longhorn.io]
+    healthy: {Ready: "True", Schedulable: "*", status.diskStatus: "*"}
+    leftToRules: {Ready: "False"}
+  - kinds: [BackupTarget.longhorn.io]
+    healthy: {Unavailable: "False"}
+    leftToRules: {Unavailable: "True"}
+  - kinds: [Backup.longhorn.io]
+    healthy: {status.state: Completed}
+    transient: {status.state: [New, Pending, InProgress, Deleting]}
+    leftToRules: {status.state: Error}
+    grace: 24h
 rules:
   - code: STORAGE_UNAVAILABLE
     description: a Volume is not faulted

@@ -1,7 +1,12 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://github.com/minio/operator/blob/master/docs/tenant_crd.adoc
-replacesConventions: [Tenant.minio.min.io]
+states:
+  # The operator also writes its validation errors to currentState.
+  - kinds: [Tenant.minio.min.io]
+    healthy: {status.currentState: Initialized, status.healthStatus: green}
+    transient: {status.currentState: ["Provisioning *", "Restarting *", "Updating *", "Waiting *"]}
+    grace: 1h
 rules:
   - code: STORAGE_UNAVAILABLE
     description: a Tenant has enough drives online to accept writes

@@ -2,11 +2,16 @@ apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://pkg.go.dev/github.com/operator-framework/api/pkg/operators/v1alpha1
 # A Subscription reports the failure of its current InstallPlan, and an Operator repeats the status of its components.
-replacesConventions:
-  - Subscription.operators.coreos.com
-  - ClusterServiceVersion.operators.coreos.com
-  - InstallPlan.operators.coreos.com
-  - Operator.operators.coreos.com
+replacesConventions: [InstallPlan.operators.coreos.com, Operator.operators.coreos.com]
+states:
+  - kinds: [Subscription.operators.coreos.com]
+    # An upgrade may wait for a manual approval, and OLM deletes old InstallPlans.
+    healthy: {status.state: [AtLatestKnown, UpgradeAvailable, UpgradePending], InstallPlanMissing: "*"}
+  - kinds: [ClusterServiceVersion.operators.coreos.com]
+    healthy: {status.phase: Succeeded}
+    transient: {status.phase: [Replacing, Deleting]}
+    leftToRules: {status.phase: [Pending, InstallReady, Installing, Failed]}
+    grace: 1h
 rules:
   - code: OPERATOR_INSTALL_FAILED
     description: a Subscription can be resolved and installed

@@ -1,11 +1,19 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://pkg.go.dev/github.com/openshift/api
-replacesConventions:
-  - ClusterOperator.config.openshift.io
-  - ClusterVersion.config.openshift.io
-  - MachineConfigPool.machineconfiguration.openshift.io
-  - Route.route.openshift.io
+states:
+  - kinds: [ClusterOperator.config.openshift.io, MachineConfigPool.machineconfiguration.openshift.io]
+    healthy: {Available: "True", Degraded: "False", Upgradeable: "*"}
+    leftToRules: {Available: "False", Degraded: "True"}
+  - kinds: [ClusterVersion.config.openshift.io]
+    # A disconnected cluster cannot retrieve updates.
+    healthy: {Failing: "False", RetrievedUpdates: "*", Upgradeable: "*", status.conditionalUpdates: "*"}
+    transient: {Failing: Unknown}
+    leftToRules: {Failing: "True"}
+    grace: 2h
+  - kinds: [Route.route.openshift.io]
+    # One router that admits the Route is enough.
+    leftToRules: {status.ingress: "*"}
 rules:
   - code: OPERATOR_DEGRADED
     description: a ClusterOperator is Available

@@ -1,16 +1,25 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://docs.percona.com/percona-operators/
-# The conditions of these clusters are a history: an old error keeps the status True.
-replacesConventions: ["*.pxc.percona.com", "*.psmdb.percona.com", "*.pgv2.percona.com", "*.ps.percona.com"]
-rules:
-  - code: DATABASE_NOT_READY
-    description: a cluster has no error, and does not stop without spec.pause
-    kinds: &clusters
+states:
+  - kinds: &clusters
       - PerconaXtraDBCluster.pxc.percona.com
       - PerconaServerMongoDB.psmdb.percona.com
       - PerconaPGCluster.pgv2.percona.com
       - PerconaServerMySQL.ps.percona.com
+    # The conditions are a history: an old error keeps the status True.
+    healthy: {status.state: [ready, paused], status.conditions: "*"}
+    leftToRules: {status.state: initializing}
+  # Backups and restores.
+  - kinds: ["*.pxc.percona.com", "*.psmdb.percona.com", "*.pgv2.percona.com", "*.ps.percona.com"]
+    healthy: {status.state: [ready, succeeded]}
+    transient: {status.state: [new, requested, "*ing", "*ing cluster"]}
+    leftToRules: {status.state: [error, failed, rejected]}
+    grace: 24h
+rules:
+  - code: DATABASE_NOT_READY
+    description: a cluster has no error, and does not stop without spec.pause
+    kinds: *clusters
     variables:
       state: &state object.field('status.state', '').lowerAscii()
     when: "!object.field('spec.pause', false)"
@@ -79,9 +88,9 @@ rules:
         : object.kind == 'PerconaPGBackup' ? objects('PerconaPGBackup.pgv2.percona.com')
         : objects('PerconaServerMySQLBackup.ps.percona.com')
       clusterFields: "['spec.pxcCluster', 'spec.psmdbCluster', 'spec.pgCluster', 'spec.clusterName']"
-    when: created == '' || age(created) < duration('192h')
+      isOld: created != '' && age(created) >= duration('192h')
     require: >-
-      !(state in failed) || backups.exists(b, b.field('metadata.creationTimestamp', '') > created
+      !(state in failed) || isOld || backups.exists(b, b.field('metadata.creationTimestamp', '') > created
         && b.field('status.state', '').lowerAscii() in failed + ['succeeded', 'ready']
         && clusterFields.all(path, b.field(path, '') == object.field(path, '')))
     message: "the backup failed: {{ object.field('status.error', object.field('status.stateDescription', '')) }}"
@@ -99,8 +108,7 @@ rules:
     variables:
       state: *state
       created: object.field('metadata.creationTimestamp', '')
-    when: created == '' || age(created) < duration('24h')
-    require: "!(state in ['failed', 'error', 'rejected'])"
+    require: "!(state in ['failed', 'error', 'rejected']) || created != '' && age(created) >= duration('24h')"
     message: >-
       the restore failed:
       {{ object.field('status.error', object.field('status.comments', object.field('status.stateDescription', ''))) }}

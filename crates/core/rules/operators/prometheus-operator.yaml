@@ -1,11 +1,14 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://prometheus-operator.dev/docs/api-reference/api/
-replacesConventions: &kinds
-  - Alertmanager.monitoring.coreos.com
-  - Prometheus.monitoring.coreos.com
-  - PrometheusAgent.monitoring.coreos.com
-  - ThanosRuler.monitoring.coreos.com
+states:
+  - kinds: &kinds
+      - Alertmanager.monitoring.coreos.com
+      - Prometheus.monitoring.coreos.com
+      - PrometheusAgent.monitoring.coreos.com
+      - ThanosRuler.monitoring.coreos.com
+    healthy: {Available: "True", Reconciled: "True"}
+    leftToRules: {Available: ["False", Degraded], Reconciled: "False"}
 rules:
   - code: ALERTING_NOT_READY
     description: a Prometheus, Alertmanager or ThanosRuler is Available

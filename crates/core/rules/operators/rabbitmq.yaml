@@ -1,7 +1,14 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://www.rabbitmq.com/kubernetes/operator/operator-overview
-replacesConventions: ["*.rabbitmq.com"]
+states:
+  - kinds: [RabbitmqCluster.rabbitmq.com]
+    # NoWarnings is advice on the spec.
+    healthy: {AllReplicasReady: "True", ClusterAvailable: "True", ReconcileSuccess: "True", NoWarnings: "*"}
+    leftToRules: {AllReplicasReady: "False"}
+  - kinds: ["*.rabbitmq.com"]
+    healthy: {Ready: "True"}
+    leftToRules: {Ready: "False"}
 rules:
   - code: DATABASE_NOT_READY
     description: a RabbitmqCluster accepts connections

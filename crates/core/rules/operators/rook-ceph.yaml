@@ -1,14 +1,24 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://rook.io/docs/rook/latest/CRDs/specification/
-replacesConventions:
-  - CephBlockPool.ceph.rook.io
-  - CephCluster.ceph.rook.io
-  - CephFilesystem.ceph.rook.io
-  - CephFilesystemSubVolumeGroup.ceph.rook.io
-  - CephNFS.ceph.rook.io
-  - CephObjectStore.ceph.rook.io
-  - CephObjectStoreUser.ceph.rook.io
+states:
+  - kinds: [CephCluster.ceph.rook.io]
+    healthy: {status.phase: [Ready, Connected], status.ceph.health: HEALTH_OK, Progressing: "False"}
+    transient: {status.phase: [Progressing, Connecting], Progressing: "True"}
+    leftToRules: {status.ceph.health: HEALTH_WARN}
+    # An upgrade restarts the OSDs one after the other.
+    grace: 12h
+  - kinds: &resources
+      - CephBlockPool.ceph.rook.io
+      - CephFilesystem.ceph.rook.io
+      - CephFilesystemSubVolumeGroup.ceph.rook.io
+      - CephNFS.ceph.rook.io
+      - CephObjectStore.ceph.rook.io
+      - CephObjectStoreUser.ceph.rook.io
+    healthy: {status.phase: [Ready, Connected, Created]}
+    transient: {status.phase: [Progressing, Connecting, Processing, Reconciling]}
+    leftToRules: {status.phase: [Failure, Failed, ReconcileFailed]}
+    grace: 1h
 rules:
   - code: STORAGE_UNAVAILABLE
     description: Ceph does not report HEALTH_ERR
@@ -57,13 +67,7 @@ rules:
 
   - code: STORAGE_UNAVAILABLE
     description: a pool, file system or object store has not failed
-    kinds:
-      - CephBlockPool.ceph.rook.io
-      - CephFilesystem.ceph.rook.io
-      - CephFilesystemSubVolumeGroup.ceph.rook.io
-      - CephNFS.ceph.rook.io
-      - CephObjectStore.ceph.rook.io
-      - CephObjectStoreUser.ceph.rook.io
+    kinds: *resources
     variables:
       phase: object.field('status.phase', '')
       # If Ceph reports an error, only the CephCluster is reported.

@@ -1,14 +1,19 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://strimzi.io/docs/operators/latest/configuring.html
-replacesConventions:
-  - Kafka.kafka.strimzi.io
-  - KafkaBridge.kafka.strimzi.io
-  - KafkaConnect.kafka.strimzi.io
-  - KafkaConnector.kafka.strimzi.io
-  - KafkaMirrorMaker2.kafka.strimzi.io
-  - KafkaTopic.kafka.strimzi.io
-  - KafkaUser.kafka.strimzi.io
+states:
+  - kinds:
+      - Kafka.kafka.strimzi.io
+      - KafkaBridge.kafka.strimzi.io
+      - KafkaConnect.kafka.strimzi.io
+      - KafkaConnector.kafka.strimzi.io
+      - KafkaMirrorMaker2.kafka.strimzi.io
+      - KafkaTopic.kafka.strimzi.io
+      - KafkaUser.kafka.strimzi.io
+    # Warning is advice, for example on a deprecated field.
+    healthy: {Ready: "True", Warning: "*"}
+    # Strimzi writes the status only at the end of a rolling update.
+    grace: 1h
 # Strimzi reports a failure as NotReady=True or as Ready=False, depending on the kind and the version.
 # It resets lastTransitionTime whenever the status changes, so the grace period starts when the object is created.
 rules:

@@ -3,6 +3,19 @@ kind: RuleSet
 documentation: https://velero.io/docs/main/api-types/
 # Uploads, downloads and requests are steps of a Backup or a Restore, which reports their errors.
 replacesConventions: ["*.velero.io"]
+states:
+  - kinds: [Backup.velero.io]
+    healthy: {status.phase: Completed}
+    transient: {status.phase: [New, Queued, ReadyToStart, Deleting]}
+    leftToRules: {status.phase: [Failed, PartiallyFailed, FailedValidation, InProgress, "WaitingForPluginOperations*", "Finalizing*"]}
+    grace: 24h
+  - kinds: [Restore.velero.io]
+    healthy: {status.phase: Completed}
+    transient: {status.phase: [New, InProgress, "WaitingForPluginOperations*", "Finalizing*"]}
+    leftToRules: {status.phase: [Failed, PartiallyFailed, FailedValidation]}
+    grace: 24h
+  - kinds: [BackupRepository.velero.io, BackupStorageLocation.velero.io, Schedule.velero.io]
+    healthy: {status.phase: [Available, Enabled, Ready]}
 rules:
   - code: BACKUP_LOCATION_UNAVAILABLE
     description: Velero can reach a BackupStorageLocation
@@ -118,8 +131,7 @@ rules:
     variables:
       phase: object.field('status.phase', '')
       ended: object.field('status.completionTimestamp', object.field('metadata.creationTimestamp', ''))
-    when: ended == '' || age(ended) < duration('24h')
-    require: "!(phase in ['Failed', 'PartiallyFailed', 'FailedValidation'])"
+    require: "!(phase in ['Failed', 'PartiallyFailed', 'FailedValidation']) || ended != '' && age(ended) >= duration('24h')"
     message: "status.phase is {{ phase }}: {{ object.field('status.failureReason', object.field('status.validationErrors', []).join('; ')) }}"
     why: some objects or volumes were not restored
     remedy: velero -n {{ object.field('metadata.namespace', 'default') }} restore describe {{ object.metadata.name }} --details

@@ -1,7 +1,15 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://kubernetes.io/docs/concepts/storage/volume-snapshots/
-replacesConventions: [VolumeSnapshot.snapshot.storage.k8s.io, VolumeSnapshotContent.snapshot.storage.k8s.io]
+states:
+  - kinds: [VolumeSnapshot.snapshot.storage.k8s.io]
+    # The rule judges the error, which may outlive a recovery.
+    healthy: {status.readyToUse: true, status.error: "*"}
+    transient: {status.readyToUse: false}
+    grace: 24h
+  - kinds: [VolumeSnapshotContent.snapshot.storage.k8s.io]
+    # The VolumeSnapshot shows that its content is not ready.
+    leftToRules: {status.readyToUse: "*"}
 rules:
   - code: SNAPSHOT_FAILED
     description: a snapshot is ready to use, or has no error

@@ -1,7 +1,12 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 documentation: https://postgres-operator.readthedocs.io/en/latest/reference/cluster_manifest/
-replacesConventions: [postgresql.acid.zalan.do]
+states:
+  - kinds: [postgresql.acid.zalan.do]
+    healthy: {status.PostgresClusterStatus: Running}
+    transient: {status.PostgresClusterStatus: [Creating, Updating]}
+    leftToRules: {status.PostgresClusterStatus: [UpdateFailed, SyncFailed]}
+    grace: 1h
 rules:
   - code: DATABASE_NOT_READY
     description: the operator has created the PostgreSQL cluster

@@ -1,90 +1,150 @@
-//! Applies the conventions to the objects of one custom resource.
+//! Applies the conventions, and the states of a rule file, to the objects of one custom resource.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{GroupResource, ObjectExt, Value};
 use report::{Code, Evidence, Finding, Outcome, count_of};
+use view::View;
 
-use super::status::{self, Problem};
+use super::reconciled::{Progress, Reconciliation, is_untouched};
+use super::status::{self, Problem, Reading};
 use super::words::ends_with;
-use super::{DELETION_GRACE, GRACE, is_paused, runs};
+use super::{DELETION_GRACE, GRACE, is_paused, runs, state_of, states};
 use crate::context::CheckContext;
 use crate::format::{agreeing, quoted_names, span};
+use crate::rule_file::States;
 
 /// The last words of kinds whose status is data about other objects.
 const REPORTS: &[&str] = &["event", "log", "report", "result", "review"];
 
+/// How the status of a kind is read.
+#[derive(Clone, Copy)]
+pub(super) enum Method<'p> {
+    Conventions,
+    States(&'p States),
+}
+
+/// The namespaces and names of some objects.
+type Names<'p> = BTreeSet<(&'p str, &'p str)>;
+
 /// How the objects of a resource are checked, apart from their deletion.
 #[derive(Clone, Copy)]
 pub(super) struct Plan<'p> {
-    /// Whether the conventions read the status.
-    pub(super) reads_status: bool,
-    /// Whether a built-in rule applies to the kind.
-    pub(super) has_rules: bool,
-    /// The namespaces and names of the objects that a rule has reported.
-    pub(super) reported: &'p BTreeSet<(&'p str, &'p str)>,
+    pub(super) method: Option<Method<'p>>,
+    /// The objects that a built-in rule applies to, or `None` if the kind has no such rule.
+    pub(super) applied: Option<&'p Names<'p>>,
+    /// The objects that a rule has reported.
+    pub(super) reported: &'p Names<'p>,
 }
 
 /// Returns the findings on a resource, and the number of its objects that were checked.
 pub(super) fn check(
     context: &mut CheckContext<'_>,
     resource: &GroupResource,
-    plan: Plan<'_>,
+    mut plan: Plan<'_>,
 ) -> (Vec<Finding>, usize) {
     let view = context.view();
+    let kind = view.list(resource).next().map_or("", ObjectExt::kind);
+    plan.method =
+        plan.method.filter(|method| matches!(method, Method::States(_)) || !ends_with(kind, REPORTS));
+
     let grace = context.duration(&GRACE);
-    let is_report = view.list(resource).next().is_some_and(|first| ends_with(first.kind(), REPORTS));
+    let reconciliation = match plan.method {
+        Some(Method::States(states)) => {
+            // A whole API group also has kinds that never get a status.
+            let is_named = states.kinds.iter().any(|name| name.kind == kind && name.group == *resource.group);
+            let has_status = is_named && states.names().any(|name| states.is_complete(name));
+            Reconciliation::new(view, resource, states.grace.unwrap_or(grace), has_status)
+        }
+        _ => Reconciliation::new(view, resource, grace, false),
+    };
+
     let mut findings = Vec::new();
     let mut failed_runs = Vec::new();
     let mut checked = 0;
-    let mut first_by_message = BTreeMap::new();
+    let mut first_by_cause = BTreeMap::new();
+
+    // Objects with the same cause are one problem, as when each node has its own object.
+    let mut group = |mut finding: Finding, namespace, message: String| {
+        let key = (namespace, finding.outcome, message);
+        let first = first_by_cause.entry(key).or_insert_with(|| finding.identity.clone());
+        finding.caused_by = (*first != finding.identity).then(|| first.clone());
+        finding
+    };
 
     for object in view.list(resource) {
-        if plan.reported.contains(&(object.namespace(), object.name())) {
+        let name = (object.namespace(), object.name());
+        if plan.reported.contains(&name) {
             checked += 1;
-        } else if object.is_deleting() {
+            continue;
+        }
+        if object.is_deleting() {
             checked += 1;
             findings.extend(stuck_deletion(context, object));
-        } else {
-            let reading = if plan.reads_status && !is_report {
-                status::read(view, object, grace)
-            } else {
-                status::Reading::default()
-            };
-            let is_judged_by_rules = plan.has_rules && !object["status"].is_empty();
-            checked += usize::from(reading.is_understood || is_judged_by_rules);
-            match reading.problem.filter(|_| !is_paused(object)) {
-                Some(_) if runs::is_superseded_migration(view, resource, object) => {
-                    context.note_on(
-                        object,
-                        format!(
-                            "{} {} failed, but another one for its resource succeeded",
-                            object.kind(),
-                            object.full_name()
-                        ),
-                    );
-                }
-                Some(problem) if runs::is_run(object, &problem) => failed_runs.push((object, problem)),
-                Some(problem) => {
-                    let message = problem.message.clone();
-                    let mut finding = finding(context, object, problem);
+            continue;
+        }
 
-                    // Objects with the same error are one problem, as when each node has its own object.
-                    if !message.is_empty() {
-                        let key = (object.namespace(), finding.outcome, message);
-                        let first = first_by_message.entry(key).or_insert_with(|| finding.identity.clone());
-                        finding.caused_by = (*first != finding.identity).then(|| first.clone());
-                    }
-                    findings.push(finding);
-                }
-                None => {}
+        // The rules exempt objects that are paused, or that another object reports for.
+        let is_exempt = plan.applied.is_some_and(|applied| !applied.contains(&name));
+        let is_judged_by_rules = plan.applied.is_some() && !is_untouched(object);
+        let reading = match plan.method {
+            Some(Method::States(states)) if !is_exempt => states::read(view, object, states, grace),
+            Some(Method::Conventions) => {
+                let reading = status::read(view, object, grace);
+                Reading { is_understood: reading.is_understood || is_judged_by_rules, ..reading }
             }
+            _ => {
+                checked += usize::from(is_judged_by_rules && !lacks_reporting_owner(view, object));
+                continue;
+            }
+        };
+
+        let Some(problem) = reading.problem.filter(|_| !is_paused(object)) else {
+            match reconciliation.of(object) {
+                Progress::Current => checked += usize::from(reading.is_understood),
+                Progress::Unknown => {}
+                Progress::Late(title, evidence) => {
+                    let finding = reconciliation.finding(context, object, title).evidence(*evidence);
+                    findings.push(group(finding.about([&*subject(object)]), "", String::new()));
+                    checked += 1;
+                }
+            }
+            continue;
+        };
+
+        checked += 1;
+        if runs::is_superseded_migration(view, resource, object) {
+            let note =
+                format!("{kind} {} failed, but another one for its resource succeeded", object.full_name());
+            context.note_on(object, note);
+        } else if runs::is_run(object, &problem) {
+            failed_runs.push((object, problem));
+        } else if problem.message.is_empty() {
+            findings.push(finding(context, object, problem));
+        } else {
+            let message = problem.message.clone();
+            findings.push(group(finding(context, object, problem), object.namespace(), message));
         }
     }
+
     if !failed_runs.is_empty() {
         findings.extend(recent_runs(context, resource, failed_runs));
     }
     (findings, checked)
+}
+
+/// Returns whether an object has a problem that its owner would report, but the view does not have the owner.
+fn lacks_reporting_owner(view: &View, object: &Value) -> bool {
+    let is_absent = |owner: &Value| {
+        let resource =
+            view.resource_of(schema::split_api_version(owner["apiVersion"].str()).0, owner["kind"].str());
+        [object.namespace(), ""]
+            .iter()
+            .all(|namespace| view.get(&resource, namespace, owner["name"].str()).is_none())
+    };
+    let owners = object["metadata"]["ownerReferences"].items();
+
+    !owners.is_empty() && owners.iter().all(is_absent) && state_of(object).is_some()
 }
 
 fn finding(context: &CheckContext<'_>, object: &Value, problem: Problem) -> Finding {

@@ -1,15 +1,19 @@
 //! Operator health: the status that operators report on their custom resources.
 //!
 //! The rule files in `operators/` describe well-known operators. [`conventions`] checks all other custom resources,
-//! and [`unchecked`] says what neither could check.
+//! and what the rules and [`states`] of a file leave open. [`reconciled`] finds the objects that no operator has
+//! processed, and [`unchecked`] says what could not be checked.
 
 mod conventions;
 mod files;
 mod paused;
+mod reconciled;
 mod runs;
+mod states;
 mod status;
 mod unchecked;
 mod words;
+mod writers;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -18,17 +22,18 @@ use std::time::Duration;
 use object::{GroupResource, ObjectExt};
 use report::{Code, Finding, ObjectRef, Rule};
 use schema::{KubernetesVersion, Schema};
-use view::Unread;
+use view::{Unread, View};
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::kubectl;
 use crate::rule_file::{Gap, RuleResult};
-use crate::{Parameter, Parameters, devices, gateways};
-use conventions::Plan;
+use crate::{Parameter, Parameters, RuleSet, devices, gateways};
+use conventions::{Method, Plan};
 pub use files::OPERATOR_FILES;
 pub(crate) use files::RULES;
 pub(crate) use paused::is_paused;
+pub(crate) use status::state_of;
 pub use status::unfinished_state;
 pub use unchecked::not_checked;
 
@@ -60,6 +65,10 @@ pub(crate) const CHECK: Check = Check {
             .matters("the operator reports an error on this object", READ_LOG),
         Rule::new(Code::CUSTOM_RESOURCE_NOT_READY)
             .matters("applications that depend on this object may fail", READ_LOG),
+        Rule::new(Code::CUSTOM_RESOURCE_NOT_RECONCILED).matters(
+            "the spec is not applied, and the status does not show whether the object works",
+            &["check that the operator of this kind is running and watches this object, and read its log"],
+        ),
         Rule::new(Code::CUSTOM_RESOURCE_STUCK_DELETING)
             .see("concepts/overview/working-with-objects/finalizers")
             .matters(
@@ -172,12 +181,14 @@ fn evaluate(context: &mut CheckContext<'_>) {
         .collect();
     unchecked::unlisted(context, &unlisted);
     unchecked::helm_releases(context);
-    let required: usize = REQUIRED.iter().map(|resource| context.subjects(resource).len()).sum();
+    for resource in REQUIRED {
+        context.subjects(resource);
+    }
 
     let resources: Vec<&GroupResource> =
         view.resources().filter(|resource| is_custom(&resource.group)).collect();
     let releases = view.with_label("secrets", "owner", "helm").count();
-    let mut checked = required + releases;
+    let mut checked = releases;
     if !resources.is_empty() || releases > 0 {
         let result = apply_rules(context);
         checked += apply_conventions(context, &resources, &result);
@@ -240,35 +251,42 @@ fn apply_conventions(
             .filter(|object| object.kind == kind && schema::split_api_version(&object.api_version).0 == group)
             .map(|object| (&*object.namespace, &*object.name))
             .collect();
-        let is_replaced = RULES.replaces_conventions(view, group, kind)
-            || user_rules.replaces_conventions(view, group, kind);
-        let plan = Plan {
-            reads_status: !is_replaced && !has_own_check(&name),
-            has_rules: rules.checked.contains_key(*resource),
-            reported: &reported,
-        };
+        let method = method(view, &user_rules, group, kind).filter(|_| !has_own_check(&name));
+        let plan = Plan { method, applied: rules.applied.get(*resource), reported: &reported };
 
         let (findings, checked) = conventions::check(context, resource, plan);
         for finding in findings {
             report(context, finding);
         }
 
-        if REQUIRED.contains(&&*name) {
-            continue;
-        }
         total += checked;
         context.count_checked(&name, checked);
 
         let has_user_rule =
             user_rules.rules().flat_map(|rule| &rule.kinds).any(|name| name.matches_in(view, group, kind));
         // Kinds that a rule file exempts, such as CertificateRequests, are left out on purpose.
-        if checked < view.count(*resource) && !is_replaced && !has_user_rule && !has_own_check(&name) {
+        let is_exempt = method.is_none() && plan.applied.is_none();
+        if checked < view.count(*resource) && !is_exempt && !has_user_rule {
             without_status.push((name, view.count(*resource) - checked));
         }
     }
 
     unchecked::without_status(context, without_status);
     total
+}
+
+/// Returns how the status of a kind is read, or `None` if a file turns that off. The user's files come first.
+fn method<'r>(view: &View, user_rules: &'r RuleSet, group: &str, kind: &str) -> Option<Method<'r>> {
+    for files in [user_rules, &RULES] {
+        if let Some(states) = files.states(view, group, kind) {
+            return Some(Method::States(states));
+        }
+        if files.replaces_conventions(view, group, kind) {
+            return None;
+        }
+    }
+
+    Some(Method::Conventions)
 }
 
 /// Reports a finding whose remedy starts with `kubectl describe`. Short names are ambiguous between operators, so the

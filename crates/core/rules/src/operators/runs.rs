@@ -38,9 +38,19 @@ const SUFFIXES: &[&str] = &["at", "message", "time", "timestamp"];
 
 /// Returns whether an object with a problem is a run.
 pub(super) fn is_run(object: &Value, problem: &Problem) -> bool {
-    let has_end = END_TIMES.iter().any(|field| object["status"][*field].as_time().is_some());
-    let has_run_kind = ends_with(object.kind(), KINDS) && !problem.is_readiness;
-    (has_end || has_run_kind) && !has_word(object.kind(), SCHEDULERS) && object["spec"]["schedule"].is_null()
+    (has_ended(object) || has_run_kind(object) && !problem.is_readiness) && !is_scheduler(object)
+}
+
+pub(super) fn has_ended(object: &Value) -> bool {
+    END_TIMES.iter().any(|field| object["status"][*field].as_time().is_some())
+}
+
+pub(super) fn has_run_kind(object: &Value) -> bool {
+    ends_with(object.kind(), KINDS) && !is_scheduler(object)
+}
+
+fn is_scheduler(object: &Value) -> bool {
+    has_word(object.kind(), SCHEDULERS) || !object["spec"]["schedule"].is_null()
 }
 
 /// Returns the last time that a run's status mentions.

@@ -202,6 +202,7 @@ pub(super) const STOPPED: &[&str] = &[
     "hibernating",
     "hibernation",
     "paused",
+    "sleeping",
     "stopped",
     "suspended",
 ];
@@ -244,6 +245,15 @@ pub(super) fn has_word(text: &str, table: &[&str]) -> bool {
 /// Returns whether the last word of a text is in a table and is not negated: `Paused`, but not `NotPaused`.
 pub(super) fn ends_with(text: &str, table: &[&str]) -> bool {
     words(text).last().is_some_and(|word| is_in(word, table)) && !has_word(text, &["no", "not"])
+}
+
+/// Returns whether a name is about a whole object: `Ready` or, for a `RedisCluster`, `ClusterReady`, but not
+/// `BackupReady`.
+pub(super) fn is_about_whole(name: &str, heads: &[&str], kind: &str) -> bool {
+    let is_subject = |word| is_in(word, &["current", "overall"]) || has_word(kind, &[word]);
+    let mut rest = words(name).skip_while(|word| !is_in(word, heads) && is_subject(word));
+
+    rest.next().is_some_and(|head| is_in(head, heads)) && rest.next().is_none()
 }
 
 /// Returns how bad it is if a condition of this type is True. `ErrorPagesReady` is good, but `FailedReady` is not.

@@ -33,6 +33,8 @@ pub(crate) struct RuleResult<'a> {
     pub(crate) gaps: BTreeSet<Gap<'a>>,
     /// The number of objects that a rule applied to. Of several rules, the highest number.
     pub(crate) checked: BTreeMap<GroupResource, usize>,
+    /// The namespaces and names of the custom resources that any rule applied to.
+    pub(crate) applied: BTreeMap<GroupResource, BTreeSet<(&'a str, &'a str)>>,
     /// How often any rule applied to an object.
     pub(super) judged: usize,
     /// The identities of the findings. For one code and object, only the first violated rule is reported.
@@ -71,12 +73,15 @@ impl FileRule {
         let mut first_failure = None;
 
         for resource in resources {
-            let mut checked = 0;
+            let mut applied = Vec::new();
             for object in view.list(&resource).filter(|object| self.selects(object)) {
                 let evaluator = Evaluator::new(&cluster, object, &self.variables);
                 let judgement = self.judge(&evaluator, view, object, default_grace);
                 let gaps = cluster.take_gaps();
-                checked += usize::from(!matches!(judgement, Ok(Judgement::Exempt)));
+                if !matches!(judgement, Ok(Judgement::Exempt)) {
+                    applied.push((object.namespace(), object.name()));
+                }
+
                 let failure = match judgement {
                     Ok(Judgement::Violated(finding, failure)) => {
                         result.add(*finding, &gaps);
@@ -105,7 +110,12 @@ impl FileRule {
                 budget = left;
             }
 
+            let checked = applied.len();
             result.judged += checked;
+            if resource.group.contains('.') {
+                result.applied.entry(resource.clone()).or_default().extend(applied);
+            }
+
             let known = result.checked.entry(resource).or_default();
             *known = checked.max(*known);
         }

@@ -15,6 +15,7 @@ mod kind;
 mod mistakes;
 mod parse;
 mod path;
+mod states;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -37,6 +38,7 @@ use expression::{Expression, Template};
 pub use field_check::FieldError;
 use field_uses::FieldUse;
 pub use kind::KindName;
+pub(crate) use states::{Meaning, States, state_text};
 
 /// The name that selects all rules of the user, as in `--only user-rules`.
 pub const USER_RULES: &str = "user-rules";
@@ -53,6 +55,7 @@ struct RuleFile {
     rules: Vec<FileRule>,
     /// The kinds that the conventions for custom resources do not apply to.
     replaces_conventions: Vec<KindName>,
+    states: Vec<States>,
     examples: Vec<Example>,
     upgrade_data: DataFile,
 }
@@ -195,6 +198,12 @@ impl RuleSet {
             .iter()
             .flat_map(|file| &file.replaces_conventions)
             .any(|name| name.matches_in(view, group, kind))
+    }
+
+    /// Returns the first entry of `states` for a kind.
+    pub(crate) fn states(&self, view: &View, group: &str, kind: &str) -> Option<&States> {
+        let mut all = self.files.iter().flat_map(|file| &file.states);
+        all.find(|states| states.kinds.iter().any(|name| name.matches_in(view, group, kind)))
     }
 
     /// Runs the rules with one code. The name of the result is the code.

@@ -6,7 +6,7 @@ use report::{Code, Impact, Outcome};
 
 use super::examples::Example;
 use super::expression::Compiler;
-use super::{FileRule, Grace, KindName, RuleFile};
+use super::{FileRule, Grace, KindName, RuleFile, States};
 use crate::upgrade::{self, DataFile};
 use crate::{Check, Layer, operators, parameters};
 
@@ -22,6 +22,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         text: text.to_owned(),
         rules: Vec::new(),
         replaces_conventions: Vec::new(),
+        states: Vec::new(),
         examples: Vec::new(),
         upgrade_data: DataFile::default(),
     };
@@ -44,6 +45,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         fields.header("RuleSet")?;
         let documentation = fields.text("documentation")?;
         file.replaces_conventions.extend(fields.or("replacesConventions", Vec::new(), kinds)?);
+        let states = fields.or("states", Vec::new(), Node::items)?;
         let rules = fields.or("rules", Vec::new(), Node::items)?;
         let examples = fields.or("tests", Vec::new(), Node::items)?;
         fields.finish()?;
@@ -54,12 +56,19 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         for node in &rules {
             file.rules.push(rule(node, text, &documentation, &operators::CHECK)?);
         }
+        for node in &states {
+            file.states.push(States::read(node)?);
+        }
         for node in &examples {
             file.examples.push(Example::read(node)?);
         }
     }
 
-    if file.rules.is_empty() && file.replaces_conventions.is_empty() && !has_upgrade_data {
+    if file.rules.is_empty()
+        && file.replaces_conventions.is_empty()
+        && file.states.is_empty()
+        && !has_upgrade_data
+    {
         return Err(DocumentError::of_file(
             name,
             "the file has no rules; `seaworthy rules new` writes an example",
@@ -149,7 +158,7 @@ pub(super) fn line_of(node: &Node<'_>) -> usize {
 }
 
 /// Reads a non-empty list, or a single value that stands for a list of one.
-fn one_or_more<'a>(node: &Node<'a>) -> Read<Vec<Node<'a>>> {
+pub(super) fn one_or_more<'a>(node: &Node<'a>) -> Read<Vec<Node<'a>>> {
     let items = if node.value.as_list().is_some() { node.items()? } else { vec![node.clone()] };
     if items.is_empty() { Err(node.error("this list must not be empty")) } else { Ok(items) }
 }
@@ -184,7 +193,7 @@ fn code(node: &Node<'_>, check: &Check) -> Read<String> {
     Ok(code.to_owned())
 }
 
-fn kinds(node: &Node<'_>) -> Read<Vec<KindName>> {
+pub(super) fn kinds(node: &Node<'_>) -> Read<Vec<KindName>> {
     let kind = |node: &Node<'_>| KindName::parse(node.text()?).map_err(|error| node.error(error.to_string()));
     one_or_more(node)?.iter().map(kind).collect()
 }

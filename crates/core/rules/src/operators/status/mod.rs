@@ -1,5 +1,7 @@
 //! Reads the status of a custom resource by convention, with no knowledge of its kind.
 
+mod conditions;
+
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
@@ -7,48 +9,15 @@ use report::{Code, Evidence, Outcome};
 use view::View;
 
 use super::words::{
-    CHANGING, FINISHED, STOPPED, Tone, WORKING, condition_tone, ends_with, has_word, is_in, tone, words,
+    CHANGING, FINISHED, STOPPED, Tone, WORKING, ends_with, has_word, is_about_whole, is_in, tone, words,
 };
 use super::{is_paused, runs};
 use crate::age::{Age, created_at};
-use crate::condition;
 use crate::format::cause;
+pub(super) use conditions::is_outdated;
 
 /// Conditions that say whether the whole object works.
 const READINESS: &[&str] = &["available", "healthy", "ready"];
-/// Other conditions that must be True.
-const REQUIRED: &[&str] =
-    &["accepted", "admitted", "established", "programmed", "reconciled", "synced", "valid"];
-/// With those above, the last words of conditions about one step or part, such as `DatabaseProvisioned`.
-const STEPS: &[&str] = &[
-    "applied",
-    "bound",
-    "configured",
-    "connected",
-    "deployed",
-    "initialized",
-    "installed",
-    "provisioned",
-    "reachable",
-    "refs",
-    "succeeded",
-    "success",
-    "successful",
-    "validated",
-];
-/// The last words of reasons for which a condition may be False: `NotRequired`, `ScaledToZero`.
-const HARMLESS: &[&str] = &[
-    "applicable",
-    "idle",
-    "inactive",
-    "needed",
-    "requested",
-    "skipped",
-    "standby",
-    "unmanaged",
-    "unused",
-    "zero",
-];
 
 /// The last words of fields that hold a state.
 const STATES: &[&str] = &["health", "outcome", "phase", "result", "state", "status"];
@@ -70,6 +39,9 @@ const FLAGS: &[&str] = &[
 /// The flags that give the result of a run.
 const VERDICTS: &[&str] = &["pass", "passed", "succeeded", "success"];
 const ERRORS: &[&str] = &["err", "error", "errors", "failure"];
+/// What operators write in a field for errors when there is none.
+const NO_ERRORS: &[&str] =
+    &["-", "0", "<nil>", "false", "n/a", "nil", "no error", "no errors", "none", "null", "ok"];
 /// Fields with the operator's explanation, the best one first.
 const MESSAGES: &[&str] = &[
     "failureMessage",
@@ -169,8 +141,10 @@ impl Path<'_> {
 }
 
 struct Reader<'a> {
-    view: &'a View,
-    grace: Duration,
+    /// The view and the grace period. Without them, every sign counts, however new or outdated.
+    clock: Option<(&'a View, Duration)>,
+    /// Whether something else judges the value at a JSON pointer.
+    is_excepted: &'a dyn Fn(&str) -> bool,
     object: &'a Value,
     /// A condition such as `Ready` that is True. Every other sign is then a warning at most.
     ready: Option<&'a Value>,
@@ -183,26 +157,26 @@ struct Reader<'a> {
 
 /// Reads an object's status. It does not allocate unless there is a problem.
 pub(super) fn read(view: &View, object: &Value, grace: Duration) -> Reading {
-    let status = &object["status"];
-    let holding = |types: &[&str]| {
-        object.conditions().iter().find(|condition| {
-            is_in(condition["type"].str(), types) && truth(&condition["status"]) == Some(true)
-        })
-    };
-    let is_in_state = |states| STATES.iter().any(|field| is_in(status[*field].str(), states));
-    let ready = holding(READINESS);
-    let is_finished = is_in_state(FINISHED) || holding(&["complete", "completed", "succeeded"]).is_some();
-    let is_working = ready.is_some() || is_finished || is_in_state(WORKING) || status["ready"].bool();
-    let mut reader =
-        Reader { view, grace, object, ready, is_finished, is_working, reading: Reading::default() };
-    if status.as_str().is_some() {
-        reader.state(status, &Value::Null, Path::Status, true);
-    }
-    reader.fields(status, Path::Status, 0);
-    if !reader.reading.is_understood {
-        reader.replicas(status);
-    }
-    reader.reading
+    read_except(view, object, grace, &|_| false)
+}
+
+/// Like [`read`], without the problems at some JSON pointers.
+pub(super) fn read_except(
+    view: &View,
+    object: &Value,
+    grace: Duration,
+    is_excepted: &dyn Fn(&str) -> bool,
+) -> Reading {
+    Reader::new(object, Some((view, grace)), is_excepted).read()
+}
+
+/// Returns one line with what a status says about why the object is not healthy or not finished. There is no grace
+/// period.
+pub(crate) fn state_of(object: &Value) -> Option<String> {
+    let problem = Reader::new(object, None, &|_| false).read().problem.filter(|_| !is_paused(object));
+    let unfinished = || Some(with_message(&unfinished_state(object)?, message_in(&object["status"])));
+
+    problem.map(|problem| problem.title).or_else(unfinished)
 }
 
 /// Describes a state such as `status.phase is Pending`. The checks do not report it, because a snapshot does not show
@@ -235,10 +209,10 @@ fn truth_text(flag: bool) -> &'static str {
 fn text_of(value: &Value) -> &str {
     let value = value.items().first().unwrap_or(value);
     let text = value.as_str().unwrap_or(value["message"].str()).trim();
-    if is_in(text, &["<nil>", "false", "nil", "none", "null"]) { "" } else { text }
+    if is_in(text, NO_ERRORS) { "" } else { text }
 }
 
-fn message_in(parent: &Value) -> &str {
+pub(super) fn message_in(parent: &Value) -> &str {
     MESSAGES.iter().map(|field| text_of(&parent[*field])).find(|text| !text.is_empty()).unwrap_or_default()
 }
 
@@ -246,24 +220,86 @@ fn changed(condition: &Value) -> Option<Time> {
     condition["lastTransitionTime"].as_time()
 }
 
-fn with_message(fact: &str, message: &str) -> String {
+pub(super) fn with_message(fact: &str, message: &str) -> String {
     if message.is_empty() { fact.to_owned() } else { format!("{fact}: {}", cause(message)) }
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(
+        object: &'a Value,
+        clock: Option<(&'a View, Duration)>,
+        is_excepted: &'a dyn Fn(&str) -> bool,
+    ) -> Self {
+        let status = &object["status"];
+        let holding = |types: &[&str]| {
+            object.conditions().iter().find(|condition| {
+                is_about_whole(condition["type"].str(), types, object.kind())
+                    && truth(&condition["status"]) == Some(true)
+            })
+        };
+        let is_in_state = |states| {
+            status.entries().any(|(key, value)| {
+                let state = value.as_str().unwrap_or(value["status"].str());
+                is_about_whole(key.as_str(), STATES, object.kind())
+                    && is_about_whole(state, states, object.kind())
+            })
+        };
+
+        // `ClusterReady` is only a step if the object also has a plain `Ready`.
+        let is_plain = |condition: &Value| is_in(condition["type"].str(), READINESS);
+        let mut plain = object.conditions().iter().filter(|condition| is_plain(condition)).peekable();
+        let ready = match plain.peek() {
+            Some(_) => plain.find(|condition| truth(&condition["status"]) == Some(true)),
+            None => holding(READINESS),
+        };
+
+        let is_finished = is_in_state(FINISHED) || holding(&["complete", "completed", "succeeded"]).is_some();
+        let is_working = ready.is_some() || is_finished || is_in_state(WORKING) || status["ready"].bool();
+        Self { clock, is_excepted, object, ready, is_finished, is_working, reading: Reading::default() }
+    }
+
+    fn read(mut self) -> Reading {
+        let status = &self.object["status"];
+        if status.as_str().is_some() {
+            self.state(status, &Value::Null, Path::Status, true);
+        }
+
+        self.fields(status, Path::Status, 0);
+        if !self.reading.is_understood {
+            self.replicas(status);
+        }
+        self.reading
+    }
+
     fn fields(&mut self, parent: &Value, path: Path<'_>, depth: usize) {
         for (key, value) in parent.entries() {
             let key = key.as_str();
             let last = words(key).last().unwrap_or_default();
             let path = Path::Field(&path, key);
-            let is_error = || is_in(last, ERRORS) || has_word(key, ERRORS) && is_in(last, MESSAGES);
+
+            // `onFailure` and `ignoreErrors` are settings.
+            let is_error = || {
+                (is_in(last, ERRORS) || has_word(key, ERRORS) && is_in(last, MESSAGES))
+                    && tone(key) != Tone::Neutral
+            };
 
             if is_in(last, &["conditions"]) {
                 self.conditions(value, path, depth == 0 && key == last);
             } else if has_word(key, NOT_CURRENT) && !is_error() {
                 // This field does not describe the object as it is now.
             } else if is_in(last, STATES) && value.as_str().is_some() {
-                self.state(value, parent, path, depth == 0 && !has_word(key, &["last"]));
+                // A good summary outranks an earlier operation and doubts about a part. `Ready` outranks any part.
+                let is_past = has_word(key, &["last"]);
+                let is_part = !is_about_whole(key, STATES, self.object.kind());
+                let is_minor =
+                    is_past || is_part && (self.ready.is_some() || tone(value.str()) != Tone::Failed);
+                if self.is_working && is_minor {
+                    self.reading.is_understood = true;
+                } else {
+                    self.state(value, parent, path, depth == 0 && !is_past);
+                }
+            } else if depth == 0 && key == "containerState" {
+                self.container_state(value, path);
             } else if let Some(flag) = truth(value).filter(|_| is_in(key, FLAGS)) {
                 self.reading.is_understood = true;
                 // A run that has ended is no longer ready, but its verdict still counts.
@@ -308,6 +344,7 @@ impl Reader<'_> {
                 self.reading.is_understood |= is_known;
                 return;
             }
+            Tone::Doubtful if self.ready.is_some() && !is_in(text, &["amber", "orange", "yellow"]) => return,
             _ => Outcome::Warn,
         };
         let fact = format!("{} is {}", path.dotted(), cause(text));
@@ -318,6 +355,20 @@ impl Reader<'_> {
             parent,
             Evidence::new(path.pointer(), cause(text)),
         );
+    }
+
+    /// Reads a copy of the `ContainerState` of a pod, as in a Kubeflow Notebook.
+    fn container_state(&mut self, state: &Value, path: Path<'_>) {
+        self.reading.is_understood |= !state["running"].is_null();
+
+        for (name, details) in state.entries() {
+            let reason = details["reason"].str();
+            if tone(reason) != Tone::Neutral || details["exitCode"].int() != 0 {
+                let fact = format!("the container is {}", cause(name.as_str()));
+                let evidence = Evidence::new(path.pointer(), cause(name.as_str())).expected("running");
+                self.field_problem(Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn, &fact, details, evidence);
+            }
+        }
     }
 
     fn error(&mut self, text: &str, parent: &Value, path: Path<'_>) {
@@ -367,123 +418,42 @@ impl Reader<'_> {
         );
     }
 
-    /// Reads a list of conditions, or a map from their types to conditions.
-    fn conditions(&mut self, conditions: &Value, path: Path<'_>, is_of_whole: bool) {
-        for (name, condition) in conditions.entries() {
-            self.condition(name.as_str(), condition, Path::Field(&path, name.as_str()), is_of_whole);
-        }
-        let all = conditions.items();
-        for (at, condition) in all.iter().enumerate() {
-            let name = condition["type"].str();
-            let is_replaced = || {
-                // Some operators append conditions instead of updating them.
-                let is_later = |(index, other): (usize, &Value)| {
-                    other["type"] == name && (changed(other), index) > (changed(condition), at)
-                };
-                all.iter().enumerate().any(is_later)
-            };
-            self.reading.is_understood |=
-                truth(&condition["status"]).is_some() && !self.is_outdated(condition);
-            if self.judge(name, condition).is_some() && !is_replaced() {
-                self.condition(name, condition, Path::Item(&path, at), is_of_whole);
-            }
-        }
-    }
-
-    fn is_outdated(&self, condition: &Value) -> bool {
-        condition["observedGeneration"]
-            .as_i64()
-            .is_some_and(|seen| 0 < seen && seen < self.object.generation())
-    }
-
-    /// Returns the code and the severity of a condition that shows a problem.
-    fn judge(&self, name: &str, condition: &Value) -> Option<(Code, Outcome)> {
-        let status = truth(&condition["status"]);
-        let reason = condition["reason"].str();
-        if self.is_outdated(condition) || status == Some(true) && is_in(name, READINESS) {
-            return None;
-        }
-
-        let of_type = condition_tone(name);
-        if of_type != Tone::Neutral {
-            // An error from before the object became Ready was never cleared. Degraded outlives a recovery by design.
-            let is_past = |ready| changed(condition).is_some() && changed(condition) < changed(ready);
-            let is_past = self.ready.is_some_and(is_past) && !has_word(name, &["degraded"]);
-            let outcome =
-                if of_type == Tone::Failed && !self.is_finished { Outcome::Fail } else { Outcome::Warn };
-            return (status == Some(true) && !is_past).then_some((Code::CUSTOM_RESOURCE_FAILED, outcome));
-        }
-
-        // Some operators write a word such as `Failed` in place of `False`.
-        let of_reason = tone(reason).max(tone(condition["status"].str()));
-        let is_harmless = || {
-            self.is_finished
-                || [STOPPED, FINISHED].iter().any(|table| ends_with(reason, table))
-                || words(reason).last().is_some_and(|last| is_in(last, HARMLESS))
-        };
-        let is_mild = is_in(condition["severity"].str(), &["info", "warning"]);
-        let is_changing = of_reason != Tone::Failed && has_word(reason, CHANGING);
-        let is_step = [READINESS, REQUIRED, STEPS].iter().any(|table| ends_with(name, table));
-
-        match status {
-            Some(true) => (of_reason == Tone::Failed && !self.is_working && !is_step)
-                .then_some((Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn)),
-            _ if condition["status"].is_null() || of_reason != Tone::Failed && is_harmless() => None,
-            _ if is_in(name, READINESS) || is_in(name, REQUIRED) => {
-                let is_plain = (status.is_some() || of_reason == Tone::Failed) && !is_mild && !is_changing;
-                Some((Code::CUSTOM_RESOURCE_NOT_READY, if is_plain { Outcome::Fail } else { Outcome::Warn }))
-            }
-            _ if self.is_working && (condition["severity"] == "Info" || of_reason != Tone::Failed) => None,
-            _ if of_reason != Tone::Neutral || condition["severity"] == "Error" => {
-                Some((Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn))
-            }
-            Some(false) if is_step && !is_changing => Some((Code::CUSTOM_RESOURCE_NOT_READY, Outcome::Warn)),
-            _ => None,
-        }
-    }
-
-    fn condition(&mut self, name: &str, condition: &Value, path: Path<'_>, is_of_whole: bool) {
-        self.reading.is_understood |= truth(&condition["status"]).is_some() && !self.is_outdated(condition);
-        let Some((code, outcome)) = self.judge(name, condition) else { return };
-        let status = truth(&condition["status"]).map(truth_text).or(condition["status"].as_str());
-        let status = status.filter(|status| !status.is_empty()).unwrap_or("Unknown");
-        let since = changed(condition).or_else(|| created_at(self.object));
-        let place = match path {
-            Path::Item(list, _) | Path::Field(list, _) if !is_of_whole => format!(" in {}", list.dotted()),
-            _ => String::new(),
-        };
-        let fact = format!(
-            "condition {}{place} has been {status} {}",
-            cause(name),
-            Age::of(self.view, since).lasted()
-        );
-        let detail = condition::message(condition);
-        let evidence = Evidence::new(Path::Field(&path, "status").pointer(), status);
-        let problem = Problem {
-            code,
-            outcome: if is_of_whole { outcome } else { Outcome::Warn },
-            title: with_message(
-                &fact,
-                if detail.is_empty() { message_in(&self.object["status"]) } else { &detail },
-            ),
-            evidence: evidence.expected(truth_text(status != "True")),
-            is_readiness: is_of_whole && is_in(name, READINESS),
-            message: condition["message"].str().to_owned(),
-        };
-        self.add(since, problem);
-    }
-
     /// Keeps a problem if its grace period is over and it is the strongest so far.
     fn add(&mut self, since: Option<Time>, mut problem: Problem) {
         self.reading.is_understood = true;
+        if (self.is_excepted)(&problem.evidence.path) {
+            return;
+        }
+
         if self.ready.is_some() && !problem.is_readiness {
             problem.outcome = Outcome::Warn;
         }
         let since = since.or_else(|| created_at(self.object));
         let is_stronger =
             self.reading.problem.as_ref().is_none_or(|known| problem.strength() > known.strength());
-        if is_stronger && !Age::of(self.view, since).is_within(self.grace) {
+        let is_new = self.clock.is_some_and(|(view, grace)| Age::of(view, since).is_within(grace));
+        if is_stronger && !is_new {
             self.reading.problem = Some(problem);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_state_of_an_object_has_its_reason_and_no_grace_period() {
+        let state = |status: &str| state_of(&object::yaml::parse(&format!("status: {status}")).unwrap());
+
+        assert_eq!(
+            state("{state: pending, reason: wrong status 404}").unwrap(),
+            "status.state is pending: wrong status 404"
+        );
+        assert_eq!(
+            state("{conditions: [{type: Ready, status: 'False', reason: Pending}]}").unwrap(),
+            "condition Ready is False: Pending"
+        );
+        assert_eq!(state("{state: valid}").or(state("{}")), None);
     }
 }
