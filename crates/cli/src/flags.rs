@@ -101,8 +101,8 @@ impl PipelineArgs {
     }
 
     pub(crate) fn notifier(&self) -> Result<Notifier, Failure> {
-        let NotifyArgs { slack, webhook, notify_on } = &self.notify;
-        Notifier::new(slack.as_deref(), webhook.as_deref(), *notify_on == NotifyOn::Problems)
+        let NotifyArgs { slack, webhook, notify_on, notify_logs } = &self.notify;
+        Notifier::new(slack.as_deref(), webhook.as_deref(), *notify_on == NotifyOn::Problems, *notify_logs)
     }
 
     pub(crate) fn baseline_file(&self) -> Option<&Path> {
@@ -212,6 +212,10 @@ struct NotifyArgs {
         help_heading = "Notifications"
     )]
     notify_on: NotifyOn,
+
+    /// Include the log lines and termination messages that findings quote in the notifications
+    #[arg(long, requires = "receivers", help_heading = "Notifications")]
+    notify_logs: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

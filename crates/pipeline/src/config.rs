@@ -28,6 +28,7 @@ pub struct ConfigSources {
     pub no_config_file: bool,
     /// `CHECK.KEY=VALUE`.
     pub param: Vec<String>,
+    pub no_grace: bool,
     /// `CODE=fail` or `CODE=warn`.
     pub severity: Vec<String>,
 }
@@ -79,6 +80,9 @@ impl ConfigSources {
 
         for setting in &self.param {
             set_parameter(&mut config.parameters, setting)?;
+        }
+        if self.no_grace {
+            config.parameters = config.parameters.with_grace(rules::GracePeriods::Off);
         }
         for setting in &self.severity {
             config.severities.push(severity(setting, &config)?);

@@ -13,6 +13,8 @@ use std::path::Path;
 pub struct Notifier {
     receivers: Vec<Receiver>,
     only_problems: bool,
+    /// Whether messages have what applications wrote.
+    with_logs: bool,
 }
 
 fn receiver(kind: ReceiverKind, reference: &str) -> Result<Receiver, Failure> {
@@ -31,10 +33,15 @@ fn receiver(kind: ReceiverKind, reference: &str) -> Result<Receiver, Failure> {
 
 impl Notifier {
     /// Resolves and validates the URLs, so that a mistake is reported before the run.
-    pub fn new(slack: Option<&str>, webhook: Option<&str>, only_problems: bool) -> Result<Self, Failure> {
+    pub fn new(
+        slack: Option<&str>,
+        webhook: Option<&str>,
+        only_problems: bool,
+        with_logs: bool,
+    ) -> Result<Self, Failure> {
         let given = [(ReceiverKind::Slack, slack), (ReceiverKind::Webhook, webhook)];
         let receivers = given.into_iter().filter_map(|(kind, reference)| Some(receiver(kind, reference?)));
-        Ok(Self { receivers: receivers.collect::<Result<_, _>>()?, only_problems })
+        Ok(Self { receivers: receivers.collect::<Result<_, _>>()?, only_problems, with_logs })
     }
 
     /// Posts the report to every receiver, even if one of them fails.
@@ -43,7 +50,7 @@ impl Notifier {
             return Ok(());
         }
         let errors = self.receivers.iter().filter_map(|receiver| {
-            let error = frontend.block_on(receiver.send_report(report)).err()?;
+            let error = frontend.block_on(receiver.send_report(report, self.with_logs)).err()?;
             Some(format!("could not send the --{} notification: {error}", receiver.name))
         });
         let errors: Vec<String> = errors.collect();

@@ -84,6 +84,10 @@ pub struct Needs {
     pub(crate) finds_edits: bool,
     /// Whether it reads Helm releases and the requests to deprecated APIs.
     pub(crate) releases: bool,
+    /// Whether it reads the logs of containers.
+    pub(crate) logs: bool,
+    /// Whether it explains the problems of pods, which takes [`rules::DIAGNOSIS_READS`] if RBAC allows them.
+    pub(crate) diagnoses_pods: bool,
     /// Whether it builds a simulated copy, which has all built-in resources.
     pub(crate) copy: bool,
     /// Whether it checks the custom resources of well-known operators.
@@ -223,12 +227,17 @@ impl Pipeline {
             needs.resources.extend(rbac::built_in_resources());
         }
 
+        if needs.diagnoses_pods {
+            needs.resources.extend(rules::DIAGNOSIS_READS.map(str::to_owned));
+        }
+
         let reads = needs.reads().into_iter().collect();
         let mut role =
             rbac::check_role(needs.operators, &reads, installed.then_some(&self.options.input), frontend)?;
         role.name = format!("seaworthy-{}", job.command());
         let only_lists =
             !needs.copy && needs.writes.is_empty() && self.options.destinations.reports.is_none();
+        role.rules.extend(needs.logs.then(|| PolicyRule::new("", &["pods/log"], &["get"])));
         role.rules.extend(needs.writes);
         role.rules.extend(
             self.options.destinations.reports.iter().flat_map(|name| daemon::publish::rbac_rules(name)),

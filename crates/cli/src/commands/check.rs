@@ -25,6 +25,9 @@ Examples:
   # Check the cluster of the current kubeconfig context
   seaworthy check
 
+  # During an incident, also read logs and report even the most recent problems
+  seaworthy check -n shop --logs --no-grace
+
   # Check one Deployment, its pods, and the objects that they use
   seaworthy check deploy/cart -n shop
 
@@ -92,6 +95,15 @@ pub(crate) struct CheckArgs {
         value_parser = one_of(&Stage::ALL, Stage::as_str)
     )]
     stage: Vec<Stage>,
+
+    /// Read the logs of containers. Findings quote the decisive lines, and a container that keeps logging infrastructure
+    /// errors is a warning. This needs the RBAC verb get on pods/log
+    #[arg(long, help_heading = "Checks")]
+    logs: bool,
+
+    /// Turn off all grace periods, and report every problem however recent it is. Pods that are still starting count too
+    #[arg(long, help_heading = "Checks")]
+    no_grace: bool,
 
     /// Also report best-practice warnings (requests, limits, probes, image tags)
     #[arg(long, help_heading = "Checks")]
@@ -164,12 +176,14 @@ impl CheckArgs {
         let mut options = self.shared.options();
         options.selection.objects = self.selection.objects.clone();
         options.selection.selector = self.selection.selector.clone();
+        options.config.no_grace = self.no_grace;
 
         let checks = CheckOptions {
             only: self.only.clone(),
             layer: self.layer.clone(),
             stage: self.stage.clone(),
             advice: self.advice,
+            logs: self.logs,
             list: self.list,
             previous: self.previous.clone(),
             without_secrets: self.without_secrets,

@@ -7,7 +7,7 @@ use crate::runtime::block_on;
 use crate::sources::SourceArgs;
 use ::drift::{
     Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster, dry_run_requests,
-    record_dry_runs,
+    record_dry_runs, replaced_since,
 };
 use clap::Args;
 use kubeclient::{Client, ClientConfig};
@@ -98,6 +98,7 @@ pub(crate) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, 
     let mut result = compare(&declared, &running.view);
     if let Some(earlier) = &earlier {
         result = result.with_findings(added_since(&earlier.view, &running.view));
+        draft.notes.extend(replaced_since(&earlier.view, &running.view));
     }
     draft.chapters.push(Chapter::of_checks("drift", "Drift", [result]));
     earlier.as_ref().map_or(&origins, |earlier| &earlier.origins).locate(&mut draft.chapters);

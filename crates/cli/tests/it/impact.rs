@@ -118,7 +118,8 @@ fn a_lost_node_says_what_it_breaks() {
             {"type": "Ready", "status": "Unknown", "reason": "NodeStatusUnknown", "lastTransitionTime": OLD}]}}));
     let report = check("objects.json", &objects);
     let first = report.ranked()[0];
-    assert_eq!((first.code.as_str(), first.impact), ("POD_NODE_LOST", Some(Impact::Outage)));
+    assert_eq!((first.code.as_str(), first.impact), ("NODE_SILENT", Some(Impact::Outage)));
+    assert_eq!(find(&report, "POD_NODE_LOST").caused_by.as_ref(), Some(&first.identity));
     assert!(first.consequences[0].ends_with("web.example.com/app is down"));
 }
 

@@ -14,6 +14,7 @@ mod config;
 mod conventions;
 mod copy;
 mod coverage;
+mod diagnosis;
 mod drift;
 mod dump;
 mod explain;

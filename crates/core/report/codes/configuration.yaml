@@ -88,3 +88,21 @@ STATEFULSET_SERVICE_MISSING:
     - The Service was not applied with the StatefulSet, or has a different name.
   fix:
     - 'Create a Service with the name in `spec.serviceName`, `clusterIP: None`, and a selector that matches the pods.'
+
+OBJECT_STUCK_DELETING:
+  meaning: a built-in object was deleted long ago, and a finalizer still keeps it
+  example: 'ConfigMap shop/routes: the deletion was requested 3d ago and still waits for finalizer "example.com/archive"'
+  causes:
+    - The controller that removes the finalizer is down, was uninstalled, or lacks the RBAC permission to update the object.
+  fix:
+    - Read the log of the controller that owns the finalizer.
+    - Remove the finalizer from `metadata.finalizers` only if that controller is gone. Whatever it should clean up then stays.
+  parameters: [deletion-grace]
+
+VARIABLE_DEFINED_TWICE:
+  meaning: a container defines an environment variable twice with different values, so the first has no effect
+  example: 'Deployment shop/web: container "app" defines the environment variable CART_HOST twice: "localhost" hides the earlier "cart"'
+  causes:
+    - A patch or a chart value appended a variable instead of replacing it.
+  fix:
+    - Remove the entry of `env` that is not meant. The last one takes effect.

@@ -92,6 +92,17 @@ POD_INIT_STUCK:
     - 'If the container is meant to keep running, set `restartPolicy: Always` on it to make it a sidecar.'
   parameters: [not-ready-grace]
 
+POD_IP_DUPLICATE:
+  meaning: two running pods have the same IP address
+  example: 'Pod shop/cart-6d5f8b7c9-k2x7q: IP address 10.8.0.11 is also that of pod shop/web-0 on node worker-2'
+  causes:
+    - Two nodes have overlapping pod CIDRs.
+    - The CNI plugin lost its record of the addresses in use.
+  fix:
+    - Compare `spec.podCIDR` of the nodes, and read the log of the CNI plugin.
+    - Delete one of the pods, so that its replacement gets another address.
+  parameters: [node-grace]
+
 POD_JOB_FAILED:
   meaning: a Job has failed, and the status of its failed pods shows the cause
   reasons: [BackoffLimitExceeded, DeadlineExceeded, PodFailurePolicy]
@@ -103,6 +114,18 @@ POD_JOB_FAILED:
     - Read the error with `kubectl logs -n NAMESPACE POD`.
     - Fix the cause, then delete and recreate the Job. For a CronJob, run `kubectl create job -n NAMESPACE NAME --from=cronjob/CRONJOB`.
   parameters: [ended-window]
+
+POD_LOGS_ERRORS:
+  meaning: a container that looks healthy keeps logging infrastructure errors
+  example: 'Deployment shop/web: container "app" keeps logging refused connections: 36 lines in 3m'
+  causes:
+    - A dependency is down, or its address, certificate or credentials have changed.
+    - The container has run out of connections, file descriptors or disk space.
+    - The ServiceAccount of the pod lacks an RBAC permission.
+  fix:
+    - Read the log line under the finding, and test the dependency that it names with `seaworthy probe`.
+    - If the errors are normal for the application, waive the finding.
+  parameters: [containers]
 
 POD_NODE_GONE:
   meaning: a pod is bound to a node that does not exist

@@ -43,6 +43,17 @@ SERVICE_ENDPOINTS_STALE:
     - Check the log of kube-controller-manager, and restart it if it has stalled.
   parameters: [grace]
 
+SERVICE_ENDPOINT_GONE:
+  meaning: an EndpointSlice sends traffic to a pod that no longer exists, or no longer has that IP address
+  example: 'Service shop/cart: 1 stale endpoint in EndpointSlice cart-m4t9z: 10.8.0.16 belongs to pod cart-59c4d7f6b-k2x7q, which no longer exists'
+  causes:
+    - The EndpointSlice was mirrored from Endpoints that were restored or applied before their Service.
+    - The EndpointSlice controller has stalled, or its updates are rejected.
+  fix:
+    - Delete the EndpointSlice. If the controller manages it, the controller creates a correct one.
+    - If no new EndpointSlice appears, check the log of kube-controller-manager.
+  parameters: [grace]
+
 SERVICE_NO_ADDRESS:
   meaning: the external IP of a LoadBalancer Service is still pending
   reasons: [SyncLoadBalancerFailed, AllocationFailed]
@@ -66,6 +77,17 @@ SERVICE_NO_ENDPOINTS:
     - Check the log of kube-controller-manager for errors of the EndpointSlice controller.
   parameters: [grace]
 
+SERVICE_PORT_UNDECLARED:
+  meaning: the numeric targetPort of a Service is none of the ports that its pods declare
+  example: 'Service shop/cart: port 80 has targetPort 7700, but the pods of Deployment shop/cart declare only containerPort 8080'
+  causes:
+    - The `targetPort` is wrong, or is left out and so defaults to `port`.
+    - The container listens on a port that it does not declare, which Kubernetes allows.
+  fix:
+    - Set `spec.ports[].targetPort` to the port on which the container listens.
+    - If the Service is right, add the port to the container's `ports`.
+  parameters: [grace]
+
 SERVICE_PORT_UNSERVED:
   meaning: the targetPort of a Service matches no container port of its pods
   example: 'Service shop/cart: port 9090 has targetPort "metrics", but no selected pod has that container port'
@@ -84,4 +106,25 @@ SERVICE_SELECTS_NOTHING:
   fix:
     - Compare the selector with `kubectl -n NAMESPACE get pods --show-labels`.
     - Correct `spec.selector`, or delete the Service.
+  parameters: [grace]
+
+SERVICE_SELECTS_TOO_MUCH:
+  meaning: the selector of a Service also matches the pods of a workload that does not seem to serve it
+  example: 'Service shop/cart: spec.selector app=cart matches Deployment shop/cart, and also Deployment shop/cart-worker, whose pods do not declare port 8080'
+  causes:
+    - A worker, a Job or another application has the labels of the pods that serve the Service.
+  fix:
+    - Add a label that only the right pods have to `spec.selector`, or change the labels of the other pods.
+    - If the other pods do serve the port, add it to their container's `ports`.
+  parameters: [grace]
+
+SERVICE_UNAVAILABLE:
+  meaning: an established Service has no ready endpoints, because none of its pods is Ready
+  example: 'Service shop/cart: has had no ready endpoints for 3m: 2 pods are not Ready'
+  causes:
+    - The pods fail their readiness probe, crash, or cannot be scheduled.
+    - The node of the only pod is down, or the pod is being replaced.
+  fix:
+    - Read the cause under the finding, and run `seaworthy check --logs` to see the logs of the pods.
+    - Run at least two replicas, so that the loss of one pod is no outage.
   parameters: [grace]

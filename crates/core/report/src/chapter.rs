@@ -337,10 +337,27 @@ pub(crate) fn counted(count: usize, resource: &str) -> String {
     let one = match name.strip_suffix("ies") {
         Some(stem) => format!("{stem}y"),
         None => {
-            let stem = name.strip_suffix("es").filter(|stem| stem.ends_with("ss")).or(name.strip_suffix('s'));
+            let takes_es = |stem: &&str| {
+                ["ss", "sh", "x", "tch", "rch", "nch", "eus", "tus"].iter().any(|end| stem.ends_with(end))
+            };
+            let stem = name.strip_suffix("es").filter(takes_es).or(name.strip_suffix('s'));
             stem.unwrap_or(name).to_owned()
         }
     };
     let name = if count == 1 { &one } else { name };
     format!("{} {name}", number(count as f64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::counted;
+
+    #[test]
+    fn one_object_is_counted_in_the_singular() {
+        let resources = ["elasticsearches.k8s.elastic.co", "caches", "prometheuses", "ingresses", "leases"];
+        assert_eq!(
+            resources.map(|resource| counted(1, resource)),
+            ["1 elasticsearch", "1 cache", "1 prometheus", "1 ingress", "1 lease"]
+        );
+    }
 }

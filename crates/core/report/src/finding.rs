@@ -6,7 +6,7 @@ use std::fmt;
 use object::{ObjectExt, Value};
 use serde::{Deserialize, Serialize};
 
-use crate::{Code, Outcome};
+use crate::{Code, Observation, Outcome};
 
 /// A reference to a Kubernetes object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -232,6 +232,9 @@ pub struct Finding {
     pub title: String,
     #[serde(default)]
     pub evidence: Vec<Evidence>,
+    /// What explains the problem, the most decisive first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub diagnosis: Vec<Observation>,
     /// Why it matters.
     #[serde(default)]
     pub why: String,
@@ -295,6 +298,7 @@ impl Finding {
             affected: Vec::new(),
             title: title.into(),
             evidence: Vec::new(),
+            diagnosis: Vec::new(),
             why: String::new(),
             remedy: Vec::new(),
             subject,

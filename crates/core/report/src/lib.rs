@@ -39,6 +39,7 @@ mod finding;
 mod headline;
 mod model;
 mod note;
+mod observation;
 mod outcome;
 mod phrase;
 mod rank;
@@ -56,6 +57,7 @@ pub use finding::{Basis, Evidence, Finding, Impact, Location, ObjectRef, Standin
 pub use headline::Headline;
 pub use model::{Draft, Report, SCHEMA_VERSION, Source, Tool, Unread};
 pub use note::{Note, NoteKind};
+pub use observation::{Observation, ObservationKind};
 pub use outcome::Outcome;
 pub use phrase::{abbreviate, count_of, first_items, plural};
 pub use rule::Rule;

@@ -9,12 +9,12 @@ use report::{Code, Evidence, ObjectRef, Rule, count_of};
 use view::View;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
-use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
-use crate::property::is_live;
+use crate::parameters::Parameter;
+use crate::workload::is_live;
 
 pub(crate) const CHECK: Check = Check {
     name: "capacity-health",

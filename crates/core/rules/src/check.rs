@@ -1,17 +1,13 @@
-//! The list of all checks, and running them together.
+//! What a check is. [`registry`](crate::registry) lists the checks, which this module does not know.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use report::{CheckResult, Code, Finding, Note, ObjectRef, Rule};
+use report::{CheckResult, Code, Rule};
 use view::View;
 
 use crate::context::CheckContext;
 use crate::indexes::ViewIndexes;
-use crate::{
-    Parameter, Parameters, advice, api, capacity, devices, gateways, impact, manifests, nodes, operators,
-    pods, routes, services, settings, upgrade, volumes, workloads,
-};
+use crate::parameters::{Parameter, Parameters};
 
 /// The layer of a cluster that a check covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,7 +95,7 @@ impl Check {
         self.judge(view, Rc::new(ViewIndexes::of(view)), previous, parameters)
     }
 
-    fn judge<'a>(
+    pub(crate) fn judge<'a>(
         &self,
         view: &'a View,
         indexes: Rc<ViewIndexes<'a>>,
@@ -125,124 +121,7 @@ impl Check {
         }
     }
 
-    pub fn is_advice(&self) -> bool {
-        self.name == advice::CHECK.name
-    }
-
-    /// Returns whether the check runs only on request: advice, manifest validation and upgrade readiness.
-    pub fn waits_to_be_named(&self) -> bool {
-        self.is_advice() || [manifests::CHECK.name, upgrade::CHECK.name].contains(&self.name)
-    }
-
     pub fn rule(&self, code: &str) -> Option<&'static Rule> {
         self.rules.iter().find(|rule| rule.code.as_str() == code)
-    }
-}
-
-/// All checks, in report order. A static, so that other crates do not compile them again.
-pub static ALL: &[Check] = &[
-    pods::CHECK,
-    volumes::CHECK,
-    routes::CHECK,
-    nodes::CHECK,
-    capacity::CHECK,
-    workloads::CHECK,
-    services::CHECK,
-    gateways::CHECK,
-    api::CHECK,
-    settings::CHECK,
-    operators::CHECK,
-    devices::CHECK,
-    manifests::CHECK,
-    upgrade::CHECK,
-    advice::CHECK,
-];
-
-pub fn find(name: &str) -> Option<&'static Check> {
-    ALL.iter().find(|check| check.name == name)
-}
-
-/// Finds a rule and its check by code.
-pub fn find_rule(code: &str) -> Option<(&'static Check, &'static Rule)> {
-    ALL.iter().find_map(|check| Some((check, check.rule(code)?)))
-}
-
-/// Runs the checks that `wanted` names by name, layer or code. If it is empty, runs all default checks.
-/// The user's rules in `parameters` run too, with one result per code.
-///
-/// Symptoms are suppressed: a pod that waits for a volume is reported once, by the check that knows the
-/// cause.
-pub fn run_all(
-    view: &View,
-    previous: Option<&View>,
-    parameters: &Parameters,
-    wanted: &[&str],
-) -> Vec<CheckResult> {
-    let names = |check: &Check, wanted: &str| {
-        wanted == check.name || !check.waits_to_be_named() && wanted == check.layer.as_str()
-    };
-    let is_wanted = |check: &&Check| {
-        wanted.is_empty() && !check.waits_to_be_named()
-            || wanted.iter().any(|w| names(check, w) || check.rule(w).is_some())
-    };
-    let checks: Vec<&Check> = ALL.iter().filter(is_wanted).collect();
-    let indexes = Rc::new(ViewIndexes::of(view));
-    let mut results: Vec<CheckResult> =
-        checks.iter().map(|check| check.judge(view, indexes.clone(), previous, parameters)).collect();
-    explain(&mut results);
-    for (check, result) in checks.iter().zip(&mut results) {
-        if !wanted.is_empty() && !wanted.iter().any(|w| names(check, w)) {
-            result.findings.retain(|finding| wanted.contains(&finding.code.as_str()));
-            result.judge();
-        }
-    }
-    let mut of_user = parameters.rules().run_wanted(view, &indexes, parameters, wanted);
-    // A user's rule may repeat a built-in operator rule.
-    let built_in = results.iter().flat_map(|result| &result.findings);
-    let known: BTreeSet<&str> = built_in.map(|finding| finding.identity.as_str()).collect();
-    for result in &mut of_user {
-        result.findings.retain(|finding| !known.contains(finding.identity.as_str()));
-        result.judge();
-    }
-    results.append(&mut of_user);
-    impact::assess(view, &indexes, &mut results);
-    results
-}
-
-/// Replaces each finding that another one explains with a note.
-fn explain(results: &mut [CheckResult]) {
-    // For each suppressed code: the objects, and the check that found the cause.
-    let mut explained: BTreeMap<&str, BTreeMap<ObjectRef, &'static str>> = BTreeMap::new();
-    for finding in results.iter().flat_map(|result| &result.findings) {
-        let Some((check, rule)) = find_rule(&finding.code) else { continue };
-        for code in rule.explains.iter().chain(check.explains) {
-            let concerned = finding.affected.iter().chain([&finding.object]).chain(&finding.owner);
-            let concerned = concerned.map(|object| (object.clone(), check.name));
-            explained.entry(code.as_str()).or_default().extend(concerned);
-        }
-    }
-    for result in results {
-        let explains = |finding: &Finding| {
-            let known = explained.get(finding.code.as_str())?;
-            let own = std::slice::from_ref(&finding.object);
-            let shown = if finding.affected.is_empty() { own } else { &finding.affected };
-            let checks: BTreeSet<&str> =
-                shown.iter().map(|object| known.get(object).copied()).collect::<Option<_>>()?;
-            checks.first().copied()
-        };
-        let mut notes = Vec::new();
-        result.findings.retain(|finding| {
-            let cause = explains(finding);
-            notes.extend(cause.map(|cause| {
-                let text =
-                    format!("{}: {} (the check {cause} reports the cause)", finding.object, finding.title);
-                Note::about([finding.object.clone()], text)
-            }));
-            cause.is_none()
-        });
-        if !notes.is_empty() {
-            result.notes.extend(notes);
-            result.judge();
-        }
     }
 }

@@ -5,15 +5,15 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Code, Finding, Gap, NotGiven, Note, ObjectRef, ResourceCount};
+use report::{CheckResult, Code, Finding, Gap, NotGiven, Note, ObjectRef, ResourceCount, Rule};
 use view::{Unread, View};
 
 use crate::age::{Age, created_at};
-use crate::check::Stage;
+use crate::check::{Check, Stage};
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
-use crate::parameters::Arguments;
-use crate::{Check, Parameter, Parameters, Rule, RuleSet};
+use crate::parameters::{Arguments, GracePeriods, Parameter, Parameters};
+use crate::rule_file::{GraceSettings, RuleSet};
 
 /// More notes per check would bury the rest of the report.
 const NOTES_MAX: usize = 50;
@@ -66,6 +66,8 @@ pub(crate) struct CheckContext<'a> {
     indexes: Rc<ViewIndexes<'a>>,
     previous: Option<&'a View>,
     arguments: Arguments,
+    grace: GracePeriods,
+    rule_grace: GraceSettings,
     user_rules: RuleSet,
     rules: &'static [Rule],
     looked_at: BTreeMap<String, ResourceCount>,
@@ -91,7 +93,9 @@ impl<'a> CheckContext<'a> {
             view,
             indexes,
             previous,
-            arguments: parameters.of(check),
+            arguments: parameters.of(check.name, check.parameters),
+            grace: parameters.grace(),
+            rule_grace: GraceSettings::of(parameters),
             user_rules: parameters.rules().clone(),
             rules: check.rules,
             looked_at: BTreeMap::new(),
@@ -113,6 +117,10 @@ impl<'a> CheckContext<'a> {
     /// Returns the shared indexes. Reading them records no error.
     pub(crate) fn indexes(&self) -> Rc<ViewIndexes<'a>> {
         self.indexes.clone()
+    }
+
+    pub(crate) fn rule_grace(&self) -> GraceSettings {
+        self.rule_grace
     }
 
     pub(crate) fn user_rules(&self) -> RuleSet {
@@ -142,6 +150,11 @@ impl<'a> CheckContext<'a> {
 
     pub(crate) fn duration(&self, parameter: &Parameter) -> Duration {
         self.arguments.duration(parameter.name)
+    }
+
+    /// Returns whether an outage is reported, as a warning, before its grace period has ended.
+    pub(crate) fn warns_at_once(&self) -> bool {
+        self.grace != GracePeriods::Quiet
     }
 
     pub(crate) fn text(&self, parameter: &Parameter) -> String {

@@ -6,10 +6,10 @@ use object::{Key, ObjectExt, Quantity, Value};
 use report::{Code, Evidence, ObjectRef, Rule, count_of};
 use view::placement::{matches_node, requests};
 
-use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::parameters::Parameter;
 use crate::workload;
 
 pub(crate) const CHECK: Check = Check {

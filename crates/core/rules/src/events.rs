@@ -5,6 +5,7 @@ use report::{Evidence, ObjectRef};
 
 use crate::age::created_at;
 use crate::context::CheckContext;
+use crate::indexes::involved_object;
 
 /// Generic messages. Another Event of the same object has the cause.
 const GENERIC_MESSAGES: [&str; 6] = [
@@ -44,11 +45,6 @@ pub(crate) fn names_a_cause(text: &str) -> bool {
     !text.is_empty() && !GENERIC_MESSAGES.iter().any(|words| is_generic(words))
 }
 
-/// Returns the object reference of an Event.
-pub(crate) fn involved_object(event: &Value) -> &Value {
-    if event["regarding"].is_null() { &event["involvedObject"] } else { &event["regarding"] }
-}
-
 /// Returns the message of an Event of either API.
 pub(crate) fn message(event: &Value) -> &str {
     let text = if event["message"].str().is_empty() { &event["note"] } else { &event["message"] };
@@ -60,7 +56,8 @@ pub(crate) fn evidence(event: &Value) -> Evidence {
     Evidence::new(pointer, message(event)).on(ObjectRef::of(event))
 }
 
-fn happened(event: &Value) -> Option<Time> {
+/// Returns when an Event last occurred.
+pub(crate) fn happened(event: &Value) -> Option<Time> {
     let series = &event["series"]["lastObservedTime"];
     let times = [series, &event["lastTimestamp"], &event["deprecatedLastTimestamp"], &event["eventTime"]];
     times.into_iter().find_map(Value::as_time).or_else(|| created_at(event))

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use object::Value;
 use report::ObjectRef;
 
 /// A longer cause is shortened in the middle, which keeps the component and the root error.
@@ -52,6 +53,34 @@ pub(crate) fn agreeing<'w>(count: usize, one: &'w str, many: &'w str) -> &'w str
 pub(crate) fn quoted_names(noun: &str, names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("{name:?}")).collect();
     format!("{noun}{} {}", agreeing(names.len(), "", "s"), listed(&quoted))
+}
+
+/// Formats a map of labels as kubectl's `--selector` takes it: `app=cart,tier=web`.
+pub(crate) fn labels(labels: &Value) -> String {
+    let pairs: Vec<String> =
+        labels.entries().map(|(key, value)| format!("{}={}", key.as_str(), value.str())).collect();
+    pairs.join(",")
+}
+
+/// Formats one of the `matchExpressions` of a selector: `zone In (a, b)`.
+pub(crate) fn requirement(rule: &Value) -> String {
+    let values: Vec<&str> = rule["values"].items().iter().map(Value::str).collect();
+    let values = if values.is_empty() { String::new() } else { format!(" ({})", values.join(", ")) };
+
+    format!("{} {}{values}", rule["key"].str(), rule["operator"].str())
+}
+
+/// Formats a `metav1.LabelSelector`.
+pub(crate) fn label_selector(selector: &Value) -> String {
+    let exact = Some(labels(&selector["matchLabels"])).filter(|text| !text.is_empty());
+    let parts: Vec<String> =
+        exact.into_iter().chain(selector["matchExpressions"].items().iter().map(requirement)).collect();
+    parts.join(",")
+}
+
+/// Formats text that an application wrote. It is redacted first, because half a secret is not recognized.
+pub(crate) fn quote(text: &str) -> String {
+    cause(&redact::text(text))
 }
 
 /// Formats `a, b and c`. A long list is truncated.

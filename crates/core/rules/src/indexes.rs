@@ -8,9 +8,7 @@ use view::View;
 use view::placement::{Resources, requests};
 
 use crate::attempts::Successes;
-use crate::events;
-use crate::property::is_live;
-use crate::workload::{self, Template};
+use crate::workload::{self, Template, is_live};
 
 /// A kind, a namespace and a name, as a map key.
 type Named<'a> = (&'a str, &'a str, &'a str);
@@ -121,13 +119,18 @@ impl<'a> ViewIndexes<'a> {
             // If an Event exists in both APIs, the core one comes last and wins.
             let events = self.view.list("events.events.k8s.io").chain(self.view.list("events"));
             group(events.map(|event| {
-                let involved = events::involved_object(event);
+                let involved = involved_object(event);
                 ((involved["namespace"].str(), involved["kind"].str(), involved["name"].str()), event)
             }))
         };
         let name = (object.namespace(), object.kind(), object.name());
         self.events.get_or_init(all).get(&name).map_or(&[], Vec::as_slice)
     }
+}
+
+/// Returns the object reference of an Event.
+pub(crate) fn involved_object(event: &Value) -> &Value {
+    if event["regarding"].is_null() { &event["involvedObject"] } else { &event["regarding"] }
 }
 
 fn group<'a>(named: impl Iterator<Item = (Named<'a>, &'a Value)>) -> BTreeMap<Named<'a>, Vec<&'a Value>> {

@@ -32,6 +32,7 @@
 //! - A resource that could not be read is an error of the checks that need it, never a pass.
 //! - One root cause is one finding, however many pods show it. Its identity has no pod suffix, count or time.
 //! - Something that only looks wrong, such as the PVC of a workload scaled to zero, is a note with a reason.
+//! - A rule says what is wrong. Why, and what changed before, is added for all rules by `diagnosis`.
 //! - No rule scans all pods for each pod; shared indexes are in `ViewIndexes`.
 //! - In a run, a commit costs in proportion to what it touches. Codes of checks are instead evaluated every
 //!   ten virtual seconds.
@@ -45,21 +46,29 @@ pub mod baseline;
 mod capacity;
 mod check;
 mod condition;
+mod container;
 mod context;
 mod devices;
+mod diagnosis;
 pub mod equivalence;
 mod events;
 pub mod faultless;
 mod format;
+mod formula;
 mod gateways;
+mod glob;
 mod impact;
 mod indexes;
+mod later_runs;
+mod logs;
 pub mod manifests;
 mod nodes;
 mod operators;
 mod parameters;
+mod paused;
 mod pods;
 pub mod property;
+mod registry;
 mod routes;
 mod rule_file;
 mod services;
@@ -67,19 +76,24 @@ mod settings;
 mod upgrade;
 mod volumes;
 pub mod waivers;
+mod words;
 mod workload;
 mod workloads;
 
-pub use check::{ALL, Check, Layer, Stage, find, find_rule, run_all};
+pub use check::{Check, Layer, Stage};
+pub use diagnosis::{DIAGNOSIS_READS, suggest_logs};
+pub use logs::{logs_max, logs_to_read};
 pub use operators::{OPERATOR_FILES, not_checked, unfinished_state};
-pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
+pub use parameters::{Arguments, GracePeriods, Parameter, ParameterError, ParameterType, Parameters};
 pub use pods::config_maps_used_by_key;
+pub use registry::{ALL, find, find_rule, run_all};
 pub use report::Rule;
+pub use rule_file::upgrade_data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row};
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use services::dns::server::is_cluster_dns;
 pub use settings::may_be_edited;
 pub use upgrade::{
-    AfterTimeout, ClusterVersion, NodePlatforms, NodeUpgrade, Platform, Regression, Row, UnknownPlatform,
-    UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases, release_of,
+    ClusterVersion, NodePlatforms, UnknownPlatform, UpgradeData, cluster_version, guards_pods,
+    is_label_set_with_kubectl, needs_releases, release_of,
 };
 pub use workload::of_pod as workload_of;

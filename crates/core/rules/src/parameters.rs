@@ -1,7 +1,7 @@
 //! Parameters of rules, with a type, a default and bounds. Scenario files and `--param` set them.
 
-use crate::RuleSet;
-use crate::property::{Formula, FormulaError};
+use crate::formula::{Formula, FormulaError};
+use crate::rule_file::RuleSet;
 use object::{GoDuration, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -46,6 +46,12 @@ impl Parameter {
 
     pub(crate) const fn count(name: &'static str, default: &'static str, meaning: &'static str) -> Self {
         Self { name, of: ParameterType::Int { min: 0, max: i64::MAX }, default, meaning }
+    }
+
+    /// Returns whether it says how long a problem is tolerated, rather than how long it is remembered.
+    fn is_grace_period(&self) -> bool {
+        self.name.ends_with("grace")
+            || ["deletion-warn", "limit-warn", "terminating-warn"].contains(&self.name)
     }
 }
 
@@ -242,11 +248,24 @@ impl Arguments {
     }
 }
 
+/// What happens to a problem during its grace period.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum GracePeriods {
+    /// An outage is a warning, and other problems are not reported.
+    #[default]
+    WarnOfOutages,
+    /// Nothing is reported. This suits a caller that causes brief outages itself, and counts every finding.
+    Quiet,
+    /// There are no grace periods.
+    Off,
+}
+
 /// The parameters of all checks, and the user's rules. Unset parameters have their default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Parameters {
     arguments: BTreeMap<&'static str, Arguments>,
     rules: RuleSet,
+    grace: GracePeriods,
 }
 
 impl Parameters {
@@ -260,22 +279,42 @@ impl Parameters {
         &self.rules
     }
 
-    /// Sets a parameter from text, such as `pod-health.not-ready-grace` to `20m`.
-    pub fn set(&mut self, name: &str, value: &str) -> Result<(), ParameterError> {
-        let unknown = || ParameterError::NoCheck(name.to_owned());
-        let (check, parameter) = name.split_once('.').ok_or_else(unknown)?;
-        let check = crate::find(check).ok_or_else(unknown)?;
-        let arguments =
-            self.arguments.entry(check.name).or_insert_with(|| Arguments::defaults(check.parameters));
-        arguments.set(check.name, check.parameters, parameter, value, |of| of.parse(value))
+    #[must_use]
+    pub fn with_grace(self, grace: GracePeriods) -> Self {
+        Self { grace, ..self }
     }
 
-    pub(crate) fn of_one(check: &crate::Check, arguments: Arguments) -> Self {
-        Self { arguments: BTreeMap::from([(check.name, arguments)]), rules: RuleSet::default() }
+    pub fn grace(&self) -> GracePeriods {
+        self.grace
     }
 
-    pub(crate) fn of(&self, check: &crate::Check) -> Arguments {
-        self.arguments.get(check.name).cloned().unwrap_or_else(|| Arguments::defaults(check.parameters))
+    pub(crate) fn set_of(
+        &mut self,
+        check: &'static str,
+        declared: &[Parameter],
+        name: &str,
+        value: &str,
+    ) -> Result<(), ParameterError> {
+        let arguments = self.arguments.entry(check).or_insert_with(|| Arguments::defaults(declared));
+        arguments.set(check, declared, name, value, |of| of.parse(value))
+    }
+
+    /// Returns the parameters of a property, which any finding of its code violates.
+    pub(crate) fn of_property(check: &'static str, arguments: Arguments) -> Self {
+        Self { arguments: BTreeMap::from([(check, arguments)]), ..Self::default() }
+            .with_grace(GracePeriods::Quiet)
+    }
+
+    /// Returns the values of the parameters that a check declares.
+    pub(crate) fn of(&self, check: &str, declared: &[Parameter]) -> Arguments {
+        let mut arguments =
+            self.arguments.get(check).cloned().unwrap_or_else(|| Arguments::defaults(declared));
+
+        if self.grace == GracePeriods::Off {
+            let periods = declared.iter().filter(|parameter| parameter.is_grace_period());
+            arguments.0.extend(periods.map(|period| (period.name, Setting::Duration(Duration::ZERO))));
+        }
+        arguments
     }
 }
 
@@ -289,7 +328,7 @@ mod tests {
         parameters.set("pod-health.not-ready-grace", "1h30m").unwrap();
         parameters.set("volume-attachment.unused-fail", "14d").unwrap();
         parameters.set("pod-health.restarts-fail", "9").unwrap();
-        let pods = parameters.of(crate::find("pod-health").unwrap());
+        let pods = parameters.of("pod-health", &[]);
         assert_eq!((pods.duration("not-ready-grace").as_secs(), pods.int("restarts-fail")), (5400, 9));
         for (name, value) in [
             ("not-ready-grace", "1h"),
@@ -301,6 +340,6 @@ mod tests {
         ] {
             assert!(parameters.set(name, value).is_err(), "{name}={value}");
         }
-        assert_eq!(parameters.of(crate::find("pod-health").unwrap()), pods);
+        assert_eq!(parameters.of("pod-health", &[]), pods);
     }
 }

@@ -1,5 +1,8 @@
 //! Setting health: referenced objects exist, and manual edits are distinguished from applied configuration.
 
+mod finalizers;
+mod variables;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
@@ -8,6 +11,7 @@ use report::{Code, Evidence, Rule};
 use crate::check::{Check, Layer, Stage};
 use crate::context::{CheckContext, Lookup};
 use crate::format::listed;
+use crate::parameters::Parameter;
 use crate::workload::{self, Template, WITH_TEMPLATES, with_templates};
 
 pub(crate) const CHECK: Check = Check {
@@ -15,9 +19,9 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/configuration/configmap",
     layer: Layer::Dependencies,
     stages: &[Stage::Dependency],
-    description: "the objects that workloads and RoleBindings refer to exist, and ConfigMaps match their \
-        last applied configuration",
-    parameters: &[],
+    description: "the objects that workloads and RoleBindings refer to exist, ConfigMaps match their last \
+        applied configuration, and no finalizer holds an object",
+    parameters: &[DELETION_GRACE],
     reads: &with_templates![
         "configmaps",
         "secrets",
@@ -67,6 +71,11 @@ pub(crate) const CHECK: Check = Check {
             "no node has this label, so the selector matches no nodes",
             &["replace the deprecated label with its successor"],
         ),
+        Rule::new(Code::OBJECT_STUCK_DELETING).see("concepts/overview/working-with-objects/finalizers").matters(
+            "the object cannot be recreated, and its namespace cannot be deleted",
+            &["check that the controller that owns the finalizer is running and may update the object, and read \
+               its log"],
+        ),
         Rule::new(Code::PRIORITY_CLASS_MISSING)
             .see("concepts/scheduling-eviction/pod-priority-preemption")
             .matters(
@@ -96,9 +105,21 @@ pub(crate) const CHECK: Check = Check {
                 &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's \
                    spec.serviceName"],
             ),
+        Rule::new(Code::VARIABLE_DEFINED_TWICE)
+            .see("tasks/inject-data-application/define-environment-variable-container")
+            .matters(
+                "only the last value takes effect, and a later patch may remove both entries",
+                &["remove the entry of env that is not meant"],
+            ),
     ],
     evaluate,
 };
+
+const DELETION_GRACE: Parameter = Parameter::duration(
+    "deletion-grace",
+    "10m",
+    "how long a deleted built-in object may wait for its finalizers before it is reported",
+);
 
 const NEXT: &str = "running pods are not affected, but new or restarted pods will fail to start";
 const NO_NEW_PODS: &str = "the API server rejects new pods of this workload";
@@ -145,6 +166,10 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let count: usize = WITH_TEMPLATES.iter().map(|resource| context.subjects(resource).len()).sum();
     for template in context.indexes().all_templates() {
         references(context, &template);
+        variables::of_template(context, &template);
+    }
+    for pod in context.view().list("pods").filter(|pod| pod.controller_of().is_none()) {
+        variables::of_pod(context, pod);
     }
     for config in &configs {
         edited(context, config);
@@ -155,6 +180,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         role(context, binding);
     }
     labels(context);
+    finalizers::judge(context);
     if count + configs.len() + bindings.len() == 0 && !context.has_found() {
         context.skip_without("deployments.apps", "workloads");
     }

@@ -1,6 +1,7 @@
 //! Waivers: findings that a team has accepted, with a reason, an owner and an expiry date.
 
 use crate::format::{cause, listed};
+use crate::glob::matches;
 use document::{Document, DocumentError, Node};
 use object::{ObjectExt, Time};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome, Standing};
@@ -214,39 +215,5 @@ fn non_empty(field: &str, node: &Node<'_>) -> Result<String, DocumentError> {
         Err(node.error(format!("{field} must not be empty")))
     } else {
         Ok(text.to_owned())
-    }
-}
-
-/// Matches a pattern in which `*` stands for any text.
-pub(crate) fn matches(pattern: &str, text: &str) -> bool {
-    let Some((begin, rest)) = pattern.split_once('*') else { return pattern == text };
-    let Some(mut text) = text.strip_prefix(begin) else { return false };
-    let Some((middle, end)) = rest.rsplit_once('*') else { return text.ends_with(rest) };
-    for part in middle.split('*') {
-        let Some((_, after)) = text.split_once(part) else { return false };
-        text = after;
-    }
-    text.ends_with(end)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::matches;
-
-    #[test]
-    fn an_asterisk_matches_any_text() {
-        for (pattern, text, expected) in [
-            ("Pod shop/a", "Pod shop/a", true),
-            ("Pod shop/a", "Pod shop/ab", false),
-            ("* shop/*", "Deployment shop/cart", true),
-            ("* shop/*", "Deployment workshop/cart", false),
-            ("*", "", true),
-            ("a*b*c", "a-b-b-c", true),
-            ("a*b*c", "a-c-b", false),
-            ("*é", "café", true),
-            ("a**a", "a", false),
-        ] {
-            assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
-        }
     }
 }

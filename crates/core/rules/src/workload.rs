@@ -4,9 +4,6 @@ use object::{ObjectExt, Value};
 use report::ObjectRef;
 use view::View;
 
-use crate::age::created_at;
-use crate::context::CheckContext;
-
 /// Returns a pod's top-level owner, or the pod itself.
 ///
 /// The names of static and generated pods are returned without the part that changes when they are recreated.
@@ -38,6 +35,17 @@ pub fn of_pod(view: &View, pod: &Value) -> ObjectRef {
         }
         _ => named(owner.api_version, owner.kind, owner.name),
     }
+}
+
+/// Returns whether a pod is unfinished and, unless `count_deleting`, not being deleted.
+pub fn is_live(pod: &Value, count_deleting: bool) -> bool {
+    !pod.is_finished() && (count_deleting || !pod.is_deleting())
+}
+
+/// Returns the object of a built-in workload. Another API group may have a kind of the same name.
+pub(crate) fn get<'a>(view: &'a View, workload: &ObjectRef) -> Option<&'a Value> {
+    let found = view.get(resource_of(&workload.kind)?, &workload.namespace, &workload.name)?;
+    (found.api_version() == workload.api_version).then_some(found)
 }
 
 /// Returns the controller of a workload.
@@ -172,37 +180,4 @@ pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
         plural.strip_suffix('s').is_some_and(|singular| singular.eq_ignore_ascii_case(kind))
     };
     WITH_TEMPLATES.into_iter().find(is_match)
-}
-
-/// Describes the successful run that supersedes a failed Job.
-pub(crate) fn later_success(context: &CheckContext<'_>, job: &Value) -> Option<String> {
-    if let Some(later) = later_sibling(context, job) {
-        return Some(format!("the later Job {later} of its CronJob"));
-    }
-
-    let failed = job.condition("Failed")["lastTransitionTime"].as_time()?;
-    if let Some(owner) = job.controller_of().filter(|owner| owner.kind == "CronJob") {
-        // The successful Job may have been deleted already.
-        let status = &context.view().get("cronjobs.batch", job.namespace(), owner.name)?["status"];
-        let is_later = |field: &str| status[field].as_time() > Some(failed);
-        return (is_later("lastScheduleTime") && is_later("lastSuccessfulTime"))
-            .then(|| "a later run of its CronJob".to_owned());
-    }
-
-    let later = context.indexes().successes().after(job, failed)?;
-    Some(format!("the later attempt {}", later.name()))
-}
-
-/// Returns the name of a later, completed Job of the same CronJob.
-fn later_sibling<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
-    let cron_job = job.controller_of()?;
-    let since = created_at(job)?;
-    let is_later = |other: &&&Value| {
-        other.controller_of().is_some_and(|owner| owner.uid == cron_job.uid)
-            && created_at(other).is_some_and(|at| at > since)
-            && other.is_condition_true("Complete")
-    };
-    let indexes = context.indexes();
-    let jobs = indexes.controlled_by(job.namespace(), cron_job.kind, cron_job.name);
-    jobs.iter().find(is_later).map(|job| job.name())
 }

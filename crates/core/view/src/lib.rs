@@ -27,6 +27,8 @@ mod deprecated_api;
 mod dump_time;
 pub mod externally_managed;
 mod known_kind;
+pub mod logs;
+pub mod managers;
 pub mod placement;
 mod plurals;
 mod shift;

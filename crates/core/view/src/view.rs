@@ -3,6 +3,7 @@
 use crate::collect::{Problem, collect};
 use crate::deprecated_api::RequestedApi;
 use crate::known_kind::KnownKind;
+use crate::logs::Logs;
 use crate::plurals::Plurals;
 use crate::unread::Unread;
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value};
@@ -34,6 +35,7 @@ struct ViewMetadata {
     served_kinds: Vec<KnownKind>,
     converted: Vec<(Text, Value)>,
     requested_deprecated_apis: Option<Result<Vec<RequestedApi>, Text>>,
+    logs: Option<Arc<Logs>>,
 }
 
 static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
@@ -138,6 +140,17 @@ impl View {
             Some(requested) => requested.as_deref().map_err(|reason| &**reason),
             None => Err("the input does not have it"),
         }
+    }
+
+    #[must_use]
+    pub fn with_logs(mut self, logs: Arc<Logs>) -> Self {
+        Arc::make_mut(&mut self.about).logs = Some(logs);
+        self
+    }
+
+    /// Returns the logs of containers, or `None` if they were not requested.
+    pub fn logs(&self) -> Option<&Arc<Logs>> {
+        self.about.logs.as_ref()
     }
 
     /// Records the result of API discovery.

@@ -89,6 +89,21 @@ impl Client {
         }
     }
 
+    /// Reads the last lines of a container's log, or of that of its previous run, with timestamps.
+    pub async fn tail(
+        &self,
+        container: Container<'_>,
+        is_previous: bool,
+        lines: usize,
+        bytes_max: usize,
+    ) -> Result<String, RequestError> {
+        let options =
+            format!("previous={is_previous}&timestamps=true&tailLines={lines}&limitBytes={bytes_max}");
+
+        // A kubelet may send a little more than `limitBytes`.
+        self.get_text(&format!("{}&{options}", container.path("log")), 2 * bytes_max).await
+    }
+
     /// Follows a container's log with timestamps, from `since` (RFC 3339) unless that is empty. Returns `None` if the
     /// container has not started.
     pub async fn follow(

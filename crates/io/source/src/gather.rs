@@ -53,7 +53,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, mut objects, lists, mut problems, broken, export_periods, .. } = batch;
+    let Batch { files, mut objects, lists, mut problems, broken, export_periods, logs, .. } = batch;
 
     let manifests = manifests::among(&objects, &files, options.namespace);
     notes.extend(count_note(
@@ -119,6 +119,10 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
             notes.push(FULL_DUMP_NOTE.to_owned());
         }
         view = with_not_given(view, &given);
+    }
+
+    if let Some(logs) = logs.map(|logs| logs.of_pods(&view)) {
+        view = view.with_logs(logs.into());
     }
 
     let problems = sorted(problems);

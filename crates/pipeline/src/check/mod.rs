@@ -1,5 +1,6 @@
 //! The job of `check`: the health checks, and optionally the active checks.
 
+mod logs;
 mod only;
 
 use crate::config::Config;
@@ -25,6 +26,7 @@ pub struct CheckOptions {
     pub layer: Vec<Layer>,
     pub stage: Vec<Stage>,
     pub advice: bool,
+    pub logs: bool,
     /// Whether the checks are only listed, which includes those that must otherwise be named.
     pub list: bool,
     pub previous: Option<PathBuf>,
@@ -51,6 +53,7 @@ impl<'a> Checks<'a> {
         let is_due = |check: &Check| {
             options.list
                 || options.advice && check.is_advice()
+                || options.logs && check.reads_logs()
                 || validates_files && check.name == MANIFESTS.name
         };
         let selected = only::select(&options.only, &options.layer, rules, is_due)?;
@@ -78,6 +81,11 @@ impl<'a> Checks<'a> {
         }
 
         Ok(Self { options, built_in: selected.checks, user_rules, names })
+    }
+
+    /// `--only log-health` needs no `--logs`, and with `--layer compute` the logs still explain the findings of pods.
+    fn reads_logs(&self) -> bool {
+        self.options.logs || self.built_in.iter().any(|check| check.reads_logs())
     }
 
     /// Returns the resources that must be readable even with a small role, because the flags are about them.
@@ -151,6 +159,8 @@ impl Job for Checks<'_> {
                 .iter()
                 .any(|name| ["setting-health", Code::CONFIG_EDITED.as_str()].contains(name)),
             releases: self.names.iter().any(|name| rules::needs_releases(name)),
+            logs: self.reads_logs(),
+            diagnoses_pods: self.built_in.iter().any(|check| check.name == "pod-health"),
             copy: false,
             operators: self.built_in.iter().any(|check| check.name == "operator-health"),
             writes: if self.options.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() },
@@ -176,8 +186,14 @@ impl Job for Checks<'_> {
 
         let earlier = previous.as_ref().map(|loaded| &loaded.view);
         let parameters = &cluster.pipeline.config.parameters;
-        let results = cluster.views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
+        let views =
+            if self.reads_logs() { logs::views_with_logs(cluster, draft)? } else { cluster.views.to_vec() };
+        let results = views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
+
         let mut results = namespaces::merge(results, &cluster.loaded.view);
+        if !self.reads_logs() {
+            rules::suggest_logs(&mut results);
+        }
 
         if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
             match input::manifests(cluster.loaded) {
@@ -214,7 +230,10 @@ impl Job for Checks<'_> {
 fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -> Vec<&'a str> {
     let is_named = |name: &str| only.contains(&name);
     let is_whole = |check: &Check| {
-        options.only.is_empty() || check.is_advice() && options.advice || is_named(check.name)
+        options.only.is_empty()
+            || check.is_advice() && options.advice
+            || check.reads_logs() && options.logs
+            || is_named(check.name)
     };
     let is_due = |check: &Check, rule: &Rule| {
         options.stage.is_empty() || options.stage.iter().any(|stage| check.stages_of(rule).contains(stage))

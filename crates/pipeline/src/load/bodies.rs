@@ -72,8 +72,9 @@ fn add_names(
     match object.kind() {
         "Ingress" => named.extend(references(object)),
         "Pod" => {
-            // ConfigMaps are often large, and only a user's rule would quote a message about a healthy pod.
-            let has_problem = !needs.of_user_rules.is_empty()
+            // ConfigMaps are often large, and only a user's rule or a log would quote something about a healthy pod.
+            let has_problem = needs.logs
+                || !needs.of_user_rules.is_empty()
                 || !object.is_ready() && object.phase() != "Succeeded"
                 || has_termination_message(object);
             let by_key = rules::config_maps_used_by_key(object);

@@ -115,6 +115,7 @@ impl Pipeline {
             deprecated_apis: needs.releases,
             // A simulated copy has the keys of all Secrets and ConfigMaps.
             on_demand: (!needs.copy).then_some(on_demand),
+            logs: needs.logs,
             falls_back: true,
             ..source::Options::default()
         };
@@ -127,8 +128,10 @@ fn optional_reads(needs: &Needs) -> Vec<&'static str> {
     // Namespaces may have annotations that waive findings.
     let mut optional = vec!["namespaces"];
 
-    // Rule files can quote any message, so the values that it could repeat must be known.
-    if needs.operators || !needs.of_user_rules.is_empty() {
+    optional.extend(rules::DIAGNOSIS_READS.iter().filter(|_| needs.diagnoses_pods));
+
+    // Rule files can quote any message and a log can have anything, so the values that they could repeat must be known.
+    if needs.operators || needs.logs || !needs.of_user_rules.is_empty() {
         optional.push("configmaps");
         optional.extend(needs.secrets.then_some("secrets"));
     }

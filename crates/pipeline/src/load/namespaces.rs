@@ -97,6 +97,7 @@ fn view_like<'a>(
         .with_served_kinds(model.known_kinds().collect())
         .with_source(model.source());
     let view = model.kubernetes_version().into_iter().fold(view, View::with_kubernetes_version);
+    let view = model.logs().into_iter().cloned().fold(view, View::with_logs);
     unread.into_iter().cloned().fold(view, View::with_unread)
 }
 

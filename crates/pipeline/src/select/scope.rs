@@ -166,7 +166,7 @@ impl<'a> Scope<'a> {
             0 => format!("pod {namespace}/{name} is not Ready but has"),
             others => format!("pod {namespace}/{name} and {others} more are not Ready but have"),
         };
-        Some(format!("{pods} no finding; recent problems have a grace period, and -v shows the details"))
+        Some(format!("{pods} no finding; recent problems have a grace period, which --no-grace turns off"))
     }
 
     fn kept_identities(&self, chapter: &Chapter) -> BTreeSet<String> {

@@ -3,13 +3,14 @@
 use object::{ObjectExt, Value};
 use report::Finding;
 use view::View;
+use view::managers::creator;
 
 use crate::compare::{OBJECT_NEW, RIGHTS_WIDENED, finding};
-use crate::managers::creator;
+use crate::machines::is_provisioned;
 use crate::rbac;
 
 /// Resources whose objects appear and disappear without any user's change.
-const TRANSIENT: [&str; 16] = [
+const TRANSIENT: [&str; 14] = [
     "certificatesigningrequests.certificates.k8s.io",
     "componentstatuses",
     "controllerrevisions.apps",
@@ -21,9 +22,7 @@ const TRANSIENT: [&str; 16] = [
     "events.events.k8s.io",
     "ipaddresses.networking.k8s.io",
     "leases.coordination.k8s.io",
-    "nodes",
     "nodes.metrics.k8s.io",
-    "persistentvolumes",
     "pods.metrics.k8s.io",
     "volumeattachments.storage.k8s.io",
 ];
@@ -39,7 +38,10 @@ pub(crate) fn is_declarable(resource: &str, object: &Value) -> bool {
             object["type"].str(),
             "bootstrap.kubernetes.io/token" | "helm.sh/release.v1" | "kubernetes.io/service-account-token"
         );
-    !TRANSIENT.contains(&resource) && !is_of_namespace && !is_token && object.owners().next().is_none()
+    // Karpenter makes its NodeClaims the owners of Nodes.
+    let is_owned = object.owners().next().is_some() && resource != "nodes";
+
+    !TRANSIENT.contains(&resource) && !is_of_namespace && !is_token && !is_owned
 }
 
 /// Returns a finding for each new object. Resources and namespaces that the earlier view lacks are ignored.
@@ -48,7 +50,7 @@ pub fn added_since(earlier: &View, running: &View) -> Vec<Finding> {
     for (resource, object) in running.snapshot().iter() {
         let is_new = earlier.get(resource, object.namespace(), object.name()).is_none()
             && earlier.readable_in(resource, object.namespace()).is_ok();
-        if !is_new || !is_declarable(&resource.to_string(), object) {
+        if !is_new || !is_declarable(&resource.to_string(), object) || is_provisioned(object) {
             continue;
         }
         let by = creator(object).map_or(String::new(), |by| format!(" (created by {by})"));

@@ -9,7 +9,7 @@ use view::View;
 use crate::declared::{desired_state, in_namespace};
 use crate::fields::{Difference, differences};
 use crate::normalizer::{NormalizeError, Normalizer, ResourceInfo, resource_of};
-use crate::{Declaration, policies, rbac};
+use crate::{Declaration, machines, policies, rbac};
 
 // The rules, most severe first. docs/guides/drift.md describes them.
 pub(crate) const RIGHTS_WIDENED: Rule = Rule::new(Code::RIGHTS_WIDENED).matters(
@@ -68,6 +68,7 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
         let resource = kind.resource.group_resource();
         let Some(found) = running.get(&resource, object.namespace(), object.name()) else {
             match running.readable_in(&resource, object.namespace()) {
+                Ok(()) if declaration.is_snapshot && machines::may_be_gone(running, object) => {}
                 Ok(()) => findings.extend(gone(declaration, object)),
                 Err(unread) => {
                     let reason = format!("{resource} could not be read: {}", unread.reason);

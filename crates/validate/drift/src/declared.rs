@@ -8,7 +8,7 @@ use view::View;
 use crate::added::is_declarable;
 use crate::normalizer::{ResourceInfo, resource_of};
 
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The desired state of one object.
 #[derive(Clone, Debug)]

@@ -5,10 +5,11 @@ use object::diff::{Change, Step, changes};
 use object::{ObjectExt, Value};
 use report::Evidence;
 use view::View;
+use view::managers::{FieldManager, last_manager};
 
 use crate::Declaration;
 use crate::declared::desired_state;
-use crate::managers::{FieldManager, last_manager};
+use crate::{admission, machines};
 
 /// One field that differs from its declaration.
 #[derive(Clone, Debug)]
@@ -93,15 +94,30 @@ pub(crate) fn differences(
     running: &Value,
     view: &View,
 ) -> Vec<Difference> {
-    let runs = desired_state(running);
+    let runs = comparable(running, declaration.is_snapshot);
     let knows_writers = !running["metadata"]["managedFields"].is_empty();
     let compare = |expected: &Value, is_drift: &dyn Fn(&Change<'_>, Option<FieldManager<'_>>) -> bool| {
-        let expected = desired_state(expected);
+        let expected = comparable(expected, declaration.is_snapshot);
         let mut found = Vec::new();
-        for change in changes(&expected, &runs).into_iter().flat_map(split_added_map) {
-            let by = change.new.and_then(|_| last_manager(running, &change.path));
-            if !is_controller_managed(view, running, &change) && is_drift(&change, by) {
-                found.push(Difference::of(&change, [&expected, &runs], by));
+        for whole in changes(&expected, &runs) {
+            let is_item = matches!(whole.path.last(), Some(Step::Item { .. }));
+            let is_admitted = |change: &Change<'_>| {
+                !declaration.is_snapshot
+                    && admission::has_added(running, change, last_manager(running, &change.path))
+            };
+            if is_item && is_admitted(&whole) {
+                continue;
+            }
+
+            // The managers of these fields do not tell who changed them.
+            let is_certain = declaration.is_snapshot
+                && (machines::is_taint(running, &whole) || repeats_a_name(&runs, &whole));
+            for change in split_added_map(whole) {
+                let by = change.new.and_then(|_| last_manager(running, &change.path));
+                let is_ignored = is_controller_managed(view, running, &change) || is_admitted(&change);
+                if is_certain || !is_ignored && is_drift(&change, by) {
+                    found.push(Difference::of(&change, [&expected, &runs], by));
+                }
             }
         }
         found
@@ -123,6 +139,36 @@ pub(crate) fn differences(
         !is_declared(change) && !is_tracking(change) && by.map_or(is_replicas(change), |by| by.is_user())
     });
     declared.into_iter().chain(added).collect()
+}
+
+/// Returns the part of an object that is compared. Of a Secret that is only the keys, even for a public certificate.
+fn comparable(object: &Value, is_snapshot: bool) -> Value {
+    let mut state = desired_state(object);
+
+    if is_snapshot {
+        machines::remove_state(&mut state);
+    }
+    if object.kind() == "Secret" && object.api_version() == "v1" {
+        for field in ["data", "stringData"] {
+            let keys: Value =
+                object[field].entries().map(|(key, _)| (key.clone(), Value::from(redact::MASK))).collect();
+            state.set_or_omit(&[field], keys);
+        }
+    }
+    state
+}
+
+/// Returns whether an added item has the name of another, as a second environment variable does. No manager can own it.
+fn repeats_a_name(object: &Value, change: &Change<'_>) -> bool {
+    let [list @ .., Step::Item { known_by: Some(("name", name)), .. }] = &change.path[..] else {
+        return false;
+    };
+
+    let list = list.iter().fold(object, |value, step| match *step {
+        Step::Field(field) => &value[field],
+        Step::Item { at, .. } => &value[at],
+    });
+    list.items().iter().filter(|item| item["name"] == **name).count() > 1
 }
 
 /// Splits an added map into one change per field, because each may have a different manager.

@@ -27,10 +27,11 @@
 //! - This crate does no I/O, and does not know where objects come from.
 
 mod added;
+mod admission;
 mod compare;
 mod declared;
 mod fields;
-mod managers;
+mod machines;
 mod normalizer;
 mod policies;
 mod rbac;
@@ -40,3 +41,4 @@ pub use compare::compare;
 pub use declared::{
     Declaration, declared_by_snapshot, declared_in_cluster, dry_run_requests, record_dry_runs,
 };
+pub use machines::replaced_since;

@@ -160,6 +160,9 @@ impl CaseResult<'_> {
             if let Some(basis) = finding.basis {
                 let _ = writeln!(body, "    basis: {}", basis.words());
             }
+            for observation in &finding.diagnosis {
+                let _ = writeln!(body, "    {observation}");
+            }
             for consequence in &finding.consequences {
                 let _ = writeln!(body, "    impact: {consequence}");
             }

@@ -76,6 +76,7 @@ fn table(text: &mut String, outline: &Outline<'_>, entries: &[&Ranked<'_>]) {
         let object = plain(&format!("{}{chapter}", finding.shown_object()));
         let mut lines = vec![finding.title.clone()];
         lines.extend(finding.basis.map(|basis| format!("Basis: {}", basis.words())));
+        lines.extend(finding.diagnosis.iter().map(ToString::to_string));
         lines.extend(finding.consequences.first().map(|consequence| format!("Impact: {consequence}")));
         lines.extend(cause_text(entry).map(|cause| format!("Caused by {cause}")));
         let standing = finding.standing.as_str();

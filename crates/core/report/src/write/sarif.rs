@@ -101,6 +101,7 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
     let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
     let mut lines = vec![format!("{}{chapter}: {}", finding.shown_object(), finding.title)];
     lines.extend(finding.basis.map(|basis| format!("basis: {}", basis.words())));
+    lines.extend(finding.diagnosis.iter().map(ToString::to_string));
     lines.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
     lines.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
     lines.extend(finding.remedy.iter().map(|step| format!("help: {step}")));

@@ -6,6 +6,7 @@ use report::{Code, Evidence, Outcome};
 use super::{DELETION_FAIL, DELETION_WARN};
 use crate::condition;
 use crate::context::CheckContext;
+use crate::nodes::LEASE_LAG_MAX;
 
 /// The leader election Leases of the control plane.
 const LEADERS: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
@@ -74,13 +75,20 @@ fn leader(context: &mut CheckContext<'_>, lease: &Value) {
     // A dump has no time of its own, so compare with the newest Lease.
     let last = context.view().list("leases.coordination.k8s.io").filter_map(renewed).max();
     let (Some(renewed), Some(last)) = (renewed(lease), last) else { return };
-    if renewed + context.duration(&DELETION_WARN) > last {
+
+    let lag = last.since(renewed);
+    let is_recent = lag < context.duration(&DELETION_WARN);
+    if lag < LEASE_LAG_MAX || is_recent && !context.warns_at_once() {
         return;
     }
+
     let title =
         format!("{} last renewed its leader election Lease {}", lease.name(), context.since(renewed).ago());
-    let finding = context
+    let mut finding = context
         .finding(Code::CONTROLLER_SILENT, lease, title)
         .evidence(Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}")));
+    if is_recent {
+        finding.outcome = Outcome::Warn;
+    }
     context.report(finding);
 }

@@ -7,9 +7,9 @@ mod leftovers;
 mod webhooks;
 use view::Unread;
 
-use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
+use crate::parameters::Parameter;
 use report::Code;
 use report::Rule;
 
@@ -115,7 +115,8 @@ const GRACE: Parameter = Parameter::duration(
 const DELETION_WARN: Parameter = Parameter::duration(
     "deletion-warn",
     "10m",
-    "how long a namespace may be Terminating, a CSR Pending or a leader Lease stale before it is reported",
+    "how long a namespace may be Terminating or a CSR Pending before it is reported, and how long a stale \
+     leader Lease is only a warning",
 );
 const DELETION_FAIL: Parameter = Parameter::duration(
     "deletion-fail",

@@ -9,6 +9,7 @@ use std::time::Duration;
 use object::{ObjectExt, Value};
 use report::{Code, Finding, Outcome};
 use view::View;
+use view::placement::{matches_node, tolerated};
 
 use super::{pods_of, since};
 use crate::events;
@@ -34,7 +35,9 @@ pub(super) fn link<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mut
 
     let links = [
         network_plugins(view, indexes, &all),
+        broken_nodes(view, &all),
         no_ready_node(view, indexes, &all),
+        control_plane(&all),
         same_images(view, &all),
         simultaneous_restarts(&all),
     ];
@@ -93,6 +96,76 @@ fn may_wait_for_network(indexes: &ViewIndexes<'_>, pod: &Value) -> bool {
 
     !pod["spec"]["hostNetwork"].bool()
         && (reasons.is_empty() || reasons.iter().any(|reason| NO_NETWORK.contains(reason)))
+}
+
+/// Links to a broken node the problems of its pods, and the pods that are confined to broken nodes.
+fn broken_nodes(view: &View, findings: &[&Finding]) -> Vec<Link> {
+    let broken = with_code(findings, Code::NODE_NOT_READY).chain(with_code(findings, Code::NODE_SILENT));
+    let broken: BTreeMap<&str, usize> =
+        broken.map(|(at, finding)| (finding.object.name.as_str(), at)).collect();
+    if broken.is_empty() {
+        return Vec::new();
+    }
+
+    let cause_of = |pod: &Value| {
+        let causes: Option<Vec<usize>> = match pod.node_name() {
+            "" => view
+                .list("nodes")
+                .filter(|node| is_meant_for(pod, node))
+                .map(|node| broken.get(node.name()).copied())
+                .collect(),
+            node => broken.get(node).map(|cause| vec![*cause]),
+        };
+        causes?.into_iter().min()
+    };
+
+    let is_symptom = |finding: &Finding| {
+        // A crash or a missing image is the pod's own problem, wherever it runs.
+        let codes = [
+            Code::POD_NODE_LOST,
+            Code::POD_NOT_READY,
+            Code::POD_STUCK_CREATING,
+            Code::POD_TERMINATING_STUCK,
+            Code::POD_UNSCHEDULABLE,
+        ];
+        codes.iter().any(|code| finding.code == *code)
+    };
+
+    let mut links = Vec::new();
+    for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| is_symptom(finding)) {
+        let causes: Option<Vec<usize>> = pods_of(view, finding).map(cause_of).collect();
+        links.extend(causes.into_iter().flatten().min().map(|cause| (at, cause)));
+    }
+    links
+}
+
+/// Returns whether a pod may run on a node, apart from the taints that Kubernetes derives from the node's state.
+fn is_meant_for(pod: &Value, node: &Value) -> bool {
+    let allows = |taint: &Value| {
+        taint["key"].str().starts_with("node.kubernetes.io/")
+            || taint["effect"] == "PreferNoSchedule"
+            || tolerated(&pod["spec"]["tolerations"], taint)
+    };
+    matches_node(pod, node) && node["spec"]["taints"].items().iter().all(allows)
+}
+
+/// Links the work that a stopped scheduler or controller manager leaves undone.
+fn control_plane(findings: &[&Finding]) -> Vec<Link> {
+    let mut links = Vec::new();
+
+    for (cause, finding) in with_code(findings, Code::CONTROLLER_SILENT) {
+        let symptoms: &[Code] = match finding.object.name.as_str() {
+            "kube-scheduler" => &[Code::POD_NOT_SCHEDULED],
+            _ => &[
+                Code::SERVICE_ENDPOINT_GONE,
+                Code::SERVICE_ENDPOINTS_STALE,
+                Code::SERVICE_NO_ENDPOINTS,
+                Code::WORKLOAD_MISCOUNTED,
+            ],
+        };
+        links.extend(symptoms.iter().flat_map(|code| with_code(findings, *code)).map(|(at, _)| (at, cause)));
+    }
+    links
 }
 
 /// Links unschedulable pods to a broken node, if the cluster has no other nodes.

@@ -1,6 +1,6 @@
 //! What a finding with each code does to the cluster.
 
-use report::{Code, Impact, Outcome};
+use report::{Code, Finding, Impact, Outcome};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Effect {
@@ -15,6 +15,19 @@ pub(super) enum Effect {
 pub(super) fn of(code: Code, outcome: Outcome) -> Effect {
     match of_failure(code) {
         effect if outcome == Outcome::Fail => effect,
+        // These are warnings only because they are recent.
+        effect
+            if [Code::CONTROLLER_SILENT, Code::SERVICE_NO_ENDPOINTS, Code::SERVICE_UNAVAILABLE]
+                .contains(&code) =>
+        {
+            effect
+        }
+        // These are warnings only because they are not certain.
+        _ if [Code::POD_LOGS_ERRORS, Code::SERVICE_PORT_UNDECLARED, Code::SERVICE_SELECTS_TOO_MUCH]
+            .contains(&code) =>
+        {
+            Effect::Fixed(Impact::Degraded)
+        }
         Effect::StopsPods(_) => Effect::StopsPods(Impact::AtRisk),
         Effect::Fixed(_) => Effect::Fixed(Impact::AtRisk),
     }
@@ -52,6 +65,7 @@ fn of_failure(code: Code) -> Effect {
         | C::SERVICE_NO_ADDRESS
         | C::SERVICE_NO_ENDPOINTS
         | C::SERVICE_PORT_UNSERVED
+        | C::SERVICE_UNAVAILABLE
         | C::WEBHOOK_DOWN => Effect::Fixed(Impact::Outage),
 
         C::DATABASE_NOT_READY | C::DEFINITION_REFUSED | C::INFERENCE_NOT_READY => {
@@ -70,9 +84,11 @@ fn of_failure(code: Code) -> Effect {
         | C::JOB_HELD_BY_SIDECAR
         | C::OPERATOR_DEGRADED
         | C::POD_FAILED
+        | C::POD_IP_DUPLICATE
         | C::POD_JOB_FAILED
         | C::POD_TERMINATING_STUCK
         | C::RELEASE_NOT_READY
+        | C::SERVICE_ENDPOINT_GONE
         | C::SERVICE_ENDPOINTS_STALE => Effect::Fixed(Impact::Degraded),
 
         C::DEVICES_SCATTERED
@@ -124,4 +140,9 @@ fn of_failure(code: Code) -> Effect {
 
         _ => Effect::Fixed(Impact::AtRisk),
     }
+}
+
+/// Returns whether a finding can keep pods from being created or from becoming Ready.
+pub(crate) fn stops_pods(finding: &Finding) -> bool {
+    Code::parse(&finding.code).is_some_and(|code| matches!(of_failure(code), Effect::StopsPods(_)))
 }

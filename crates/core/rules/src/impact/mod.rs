@@ -10,13 +10,14 @@ mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{Time, Value};
-use report::{CheckResult, Code, Finding, Impact, ObjectRef};
+use object::{ObjectExt, Time, Value};
+use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 use view::View;
 
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
 use effect::Effect;
+pub(crate) use effect::stops_pods;
 use topology::{Readiness, ServiceName, Topology};
 
 /// A finding lists at most this many consequences and counts the rest.
@@ -28,12 +29,14 @@ const NEEDS_ENDPOINTS: [Code; 4] =
 
 /// Sets the impact, the consequences and the cause of every finding.
 pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mut [CheckResult]) {
+    drop_explained_outages(results);
+
     let topology = Topology::of(view, indexes);
     let mut findings: Vec<&mut Finding> =
         results.iter_mut().flat_map(|result| &mut result.findings).collect();
     // Nodes come first, so that a broken node is the cause of an outage rather than one of its pods.
     findings.sort_by_key(|finding| finding.object.kind != "Node");
-    let mut service_causes: BTreeMap<ServiceName<'a>, String> = BTreeMap::new();
+    let mut service_causes: BTreeMap<ServiceName<'a>, (String, Outcome)> = BTreeMap::new();
     for finding in &mut findings {
         let effect = Code::parse(&finding.code).map(|code| effect::of(code, finding.outcome));
         let floor = match effect.unwrap_or(Effect::Fixed(Impact::AtRisk)) {
@@ -52,15 +55,29 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         let impacts = damages.iter().map(|damage| damage.impact).chain([floor]);
         finding.impact = impacts.min();
         for service in damages.iter().flat_map(|damage| &damage.services) {
-            service_causes.entry(*service).or_insert_with(|| finding.identity.clone());
+            service_causes.entry(*service).or_insert_with(|| (finding.identity.clone(), finding.outcome));
         }
         finding.consequences = shortened(damages.into_iter().flat_map(|damage| damage.sentences).collect());
     }
 
+    for finding in findings.iter_mut().filter(|finding| finding.code == Code::SERVICE_UNAVAILABLE) {
+        let Some(service) = view.get("services", &finding.object.namespace, &finding.object.name) else {
+            continue;
+        };
+        let own = (finding.identity.clone(), finding.outcome);
+        let (cause, outcome) = service_causes.entry((service.namespace(), service.name())).or_insert(own);
+
+        if *cause != finding.identity && *outcome >= finding.outcome {
+            finding.caused_by = Some(cause.clone());
+        }
+    }
+
     for finding in &mut findings {
         if NEEDS_ENDPOINTS.iter().any(|code| finding.code == *code) {
-            let cause =
-                topology.backend_of(finding).and_then(|service| service_causes.get(&service)).cloned();
+            let cause = topology
+                .backend_of(finding)
+                .and_then(|service| service_causes.get(&service))
+                .map(|(cause, _)| cause.clone());
             if cause.is_some() && finding.code == Code::ROUTE_NO_ENDPOINTS {
                 // The route is down even while a grace period keeps the finding a warning.
                 finding.impact = Some(Impact::Outage);
@@ -73,13 +90,39 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
     causes::link(view, indexes, &mut findings);
 }
 
+/// Replaces the finding of a Service with a note if other failures cover its pods. Their consequences name the Service.
+fn drop_explained_outages(results: &mut [CheckResult]) {
+    let findings = || results.iter().flat_map(|result| &result.findings);
+    if !findings().any(|finding| finding.code == Code::SERVICE_UNAVAILABLE) {
+        return;
+    }
+
+    let failures = findings().filter(|finding| finding.outcome == Outcome::Fail && stops_pods(finding));
+    let named = failures.flat_map(|finding| finding.affected.iter().chain([&finding.object]));
+    let explained: BTreeSet<ObjectRef> = named.cloned().collect();
+
+    for result in results {
+        let is_explained = |finding: &mut Finding| {
+            finding.code == Code::SERVICE_UNAVAILABLE
+                && finding.affected.iter().all(|object| explained.contains(object))
+        };
+        let dropped: Vec<Finding> = result.findings.extract_if(.., is_explained).collect();
+
+        for Finding { object, title, .. } in dropped {
+            let text = format!("{object} {title} (another check reports the cause)");
+            result.notes.push(Note::about([object], text));
+            result.judge();
+        }
+    }
+}
+
 /// Returns the pods that a finding names. The pod that is its object may come twice.
-fn pods_of<'a>(view: &'a View, finding: &Finding) -> impl Iterator<Item = &'a Value> {
+pub(crate) fn pods_of<'a>(view: &'a View, finding: &Finding) -> impl Iterator<Item = &'a Value> {
     let pods = finding.affected.iter().chain([&finding.object]).filter(|named| named.kind == "Pod");
     pods.filter_map(|pod| view.get("pods", &pod.namespace, &pod.name))
 }
 
-fn since(finding: &Finding) -> Option<Time> {
+pub(crate) fn since(finding: &Finding) -> Option<Time> {
     Time::parse(finding.since.as_deref()?).ok()
 }
 

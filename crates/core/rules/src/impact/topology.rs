@@ -8,8 +8,8 @@ use report::{Finding, ObjectRef};
 use view::View;
 
 use crate::indexes::ViewIndexes;
-use crate::property::is_live;
 use crate::workload;
+use crate::workload::is_live;
 
 /// The namespace and name of a Service.
 pub(super) type ServiceName<'a> = (&'a str, &'a str);

@@ -4,14 +4,16 @@ mod conditions;
 mod deletion;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Rule, count_of};
+use report::{Code, Evidence, ObjectRef, Outcome, Rule, count_of};
 
 use crate::check::{Check, Layer, Stage};
+use crate::condition;
 use crate::context::CheckContext;
 use crate::format::listed;
-use crate::{Parameter, condition};
+use crate::parameters::Parameter;
 
 pub(crate) const CHECK: Check = Check {
     name: "node-health",
@@ -154,8 +156,8 @@ pub(crate) const CHECK: Check = Check {
 const READY_GRACE: Parameter = Parameter::duration(
     "ready-grace",
     "5m",
-    "how long a node may be NotReady, uninitialized or have a problem condition before it \
-     is reported",
+    "how long a NotReady node is only a warning, and how long a node may be uninitialized or have a \
+     problem condition before it is reported",
 );
 const SILENT_GRACE: Parameter = Parameter::duration(
     "silent-grace",
@@ -176,6 +178,8 @@ const DELETION_GRACE: Parameter = Parameter::duration(
 );
 
 const LEASES: &str = "leases.coordination.k8s.io";
+/// Healthy components renew their Leases at different moments, but at least every 10 seconds.
+pub(crate) const LEASE_LAG_MAX: Duration = Duration::from_mins(1);
 /// How many minor versions a kubelet may be behind its API server (kubernetes.io, Version Skew Policy).
 pub(crate) const BEHIND_MAX: u64 = 3;
 
@@ -316,7 +320,12 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Optio
     if ready["status"] == "True" {
         return lease(context, node, newest_renewal);
     }
-    if lasted.is_within(context.duration(grace)) {
+
+    // A node is expected to be NotReady while it joins or is removed.
+    let grace = context.duration(grace);
+    let is_recent = lasted.is_within(grace);
+    let is_expected = context.age(node).is_within(grace) || deletion::of(node).is_some();
+    if is_recent && (is_expected || !context.warns_at_once()) {
         return context.note_on(
             node,
             format!(
@@ -333,9 +342,13 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Optio
     };
     let detail = condition::message(ready);
     let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
-    let finding = context
+
+    let mut finding = context
         .finding(code, node, format!("{what} {}{detail}", lasted.lasted()))
         .evidence(condition::evidence(node, "Ready", "status", "True"));
+    if is_recent {
+        finding.outcome = Outcome::Warn;
+    }
     context.report(finding);
 }
 
@@ -353,7 +366,7 @@ fn renewed(lease: &Value) -> Option<Time> {
 fn lease(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Option<Time>) {
     let Some(lease) = context.view().get(LEASES, "kube-node-lease", node.name()) else { return };
     let (Some(renewed), Some(last)) = (renewed(lease), newest_renewal) else { return };
-    if renewed + context.duration(&SILENT_GRACE) > last {
+    if renewed + context.duration(&SILENT_GRACE).max(LEASE_LAG_MAX) > last {
         return;
     }
     let title = format!(

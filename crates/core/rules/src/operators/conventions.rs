@@ -8,11 +8,12 @@ use view::View;
 
 use super::reconciled::{Progress, Reconciliation, is_untouched};
 use super::status::{self, Problem, Reading};
-use super::words::ends_with;
-use super::{DELETION_GRACE, GRACE, is_paused, runs, state_of, states};
+use super::{DELETION_GRACE, runs, state_of, states};
 use crate::context::CheckContext;
 use crate::format::{agreeing, quoted_names, span};
+use crate::paused::is_paused;
 use crate::rule_file::States;
+use crate::words::ends_with;
 
 /// The last words of kinds whose status is data about other objects.
 const REPORTS: &[&str] = &["event", "log", "report", "result", "review"];
@@ -48,13 +49,14 @@ pub(super) fn check(
     plan.method =
         plan.method.filter(|method| matches!(method, Method::States(_)) || !ends_with(kind, REPORTS));
 
-    let grace = context.duration(&GRACE);
+    let settings = context.rule_grace();
+    let grace = settings.default;
     let reconciliation = match plan.method {
         Some(Method::States(states)) => {
             // A whole API group also has kinds that never get a status.
             let is_named = states.kinds.iter().any(|name| name.kind == kind && name.group == *resource.group);
             let has_status = is_named && states.names().any(|name| states.is_complete(name));
-            Reconciliation::new(view, resource, states.grace.unwrap_or(grace), has_status)
+            Reconciliation::new(view, resource, settings.or_default(states.grace), has_status)
         }
         _ => Reconciliation::new(view, resource, grace, false),
     };
@@ -88,7 +90,7 @@ pub(super) fn check(
         let is_exempt = plan.applied.is_some_and(|applied| !applied.contains(&name));
         let is_judged_by_rules = plan.applied.is_some() && !is_untouched(object);
         let reading = match plan.method {
-            Some(Method::States(states)) if !is_exempt => states::read(view, object, states, grace),
+            Some(Method::States(states)) if !is_exempt => states::read(view, object, states, settings),
             Some(Method::Conventions) => {
                 let reading = status::read(view, object, grace);
                 Reading { is_understood: reading.is_understood || is_judged_by_rules, ..reading }
@@ -193,7 +195,7 @@ fn stuck_deletion(context: &CheckContext<'_>, object: &Value) -> Option<Finding>
         age.ago(),
         quoted_names("finalizer", &finalizers)
     );
-    if let Some(problem) = status::read(context.view(), object, context.duration(&GRACE)).problem {
+    if let Some(problem) = status::read(context.view(), object, context.rule_grace().default).problem {
         title = format!("{title}; {}", problem.title);
     }
     let evidence = Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none");

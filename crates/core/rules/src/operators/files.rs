@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use crate::RuleSet;
+use crate::rule_file::{Owners, RuleSet};
 
 macro_rules! files {
     ($($name:literal),* $(,)?) => {
@@ -49,7 +49,8 @@ pub(crate) static RULES: LazyLock<RuleSet> = LazyLock::new(|| {
     for (name, text) in OPERATOR_FILES {
         let rules = text.split_once("\ntests:").map_or(*text, |(rules, _)| rules);
         all.extend(
-            RuleSet::parse(name, rules).unwrap_or_else(|error| panic!("a built-in rule is invalid: {error}")),
+            RuleSet::parse_for(name, rules, Owners::only(&super::CHECK))
+                .unwrap_or_else(|error| panic!("a built-in rule is invalid: {error}")),
         );
     }
     all

@@ -6,18 +6,15 @@
 
 mod conventions;
 mod files;
-mod paused;
 mod reconciled;
 mod runs;
 mod states;
 mod status;
 mod unchecked;
-mod words;
 mod writers;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use object::{GroupResource, ObjectExt};
 use report::{Code, Finding, ObjectRef, Rule};
@@ -27,12 +24,12 @@ use view::{Unread, View};
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::kubectl;
-use crate::rule_file::{Gap, RuleResult};
-use crate::{Parameter, Parameters, RuleSet, devices, gateways};
+use crate::parameters::Parameter;
+use crate::rule_file::{DEFAULT_GRACE, Gap, RuleResult, RuleSet};
+use crate::{devices, gateways};
 use conventions::{Method, Plan};
 pub use files::OPERATOR_FILES;
 pub(crate) use files::RULES;
-pub(crate) use paused::is_paused;
 pub(crate) use status::state_of;
 pub use status::unfinished_state;
 pub use unchecked::not_checked;
@@ -43,7 +40,7 @@ pub(crate) const CHECK: Check = Check {
     layer: Layer::Dependencies,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
     description: "operators report that their custom resources are healthy",
-    parameters: &[GRACE, DELETION_GRACE],
+    parameters: &[DEFAULT_GRACE, DELETION_GRACE],
     reads: READS,
     explains: &[],
     // The rule files say why each finding matters and how to fix it.
@@ -102,12 +99,6 @@ pub(crate) const CHECK: Check = Check {
     evaluate,
 };
 
-const GRACE: Parameter = Parameter::duration(
-    "grace",
-    "10m",
-    "how long a custom resource may have a failing condition before it is reported",
-);
-
 const DELETION_GRACE: Parameter = Parameter::duration(
     "deletion-grace",
     "1h",
@@ -150,13 +141,8 @@ const READS: &[&str] = &[
     "secrets",
 ];
 
-/// Returns the grace period of the rules that have `grace: default`.
-pub(crate) fn grace(parameters: &Parameters) -> Duration {
-    parameters.of(&CHECK).duration(GRACE.name)
-}
-
 /// Returns whether an API group is not one of Kubernetes's own.
-fn is_custom(group: &str) -> bool {
+pub(crate) fn is_custom(group: &str) -> bool {
     static BUILT_IN: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
         Schema::for_version(KubernetesVersion::LATEST)
             .resources()
@@ -217,7 +203,7 @@ fn apply_rules<'a>(context: &mut CheckContext<'a>) -> RuleResult<'a> {
     let indexes = context.indexes();
     let mut result = RuleResult::default();
     for rule in RULES.rules() {
-        rule.evaluate(view, &indexes, context.duration(&GRACE), &mut result);
+        rule.evaluate(view, &indexes, context.rule_grace(), &mut result);
     }
     for gap in &result.gaps {
         // Custom resources and Secrets that could not be read are already reported.

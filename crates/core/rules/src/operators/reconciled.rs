@@ -7,10 +7,11 @@ use object::{GroupResource, ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef};
 use view::View;
 
-use super::{is_paused, runs, state_of, writers};
+use super::{runs, state_of, writers};
 use crate::age::{Age, created_at};
 use crate::context::CheckContext;
 use crate::format::kubectl;
+use crate::paused::is_paused;
 
 const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 

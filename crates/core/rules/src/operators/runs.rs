@@ -9,8 +9,8 @@ use object::{GroupResource, ObjectExt, Time, Value};
 use view::View;
 
 use super::status::Problem;
-use super::words::{ends_with, has_word, is_in, words};
 use crate::age::created_at;
+use crate::words::{ends_with, has_word, is_in, words};
 
 /// How long a failed run is reported.
 pub(super) const WINDOW: Duration = Duration::from_hours(24);

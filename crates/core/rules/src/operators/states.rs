@@ -3,8 +3,6 @@
 //! The conventions read every part of the status that the file does not list, so that a file cannot hide a problem by
 //! leaving it out.
 
-use std::time::Duration;
-
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 use view::View;
@@ -14,7 +12,7 @@ use super::{runs, writers};
 use crate::age::{Age, created_at};
 use crate::condition;
 use crate::format::cause;
-use crate::rule_file::{Meaning, States, state_text};
+use crate::rule_file::{GraceSettings, Meaning, States, state_text};
 
 /// The current value of a field or condition that a rule file lists.
 struct State<'a> {
@@ -26,7 +24,8 @@ struct State<'a> {
     meaning: Option<Meaning>,
 }
 
-pub(super) fn read(view: &View, object: &Value, states: &States, grace: Duration) -> Reading {
+pub(super) fn read(view: &View, object: &Value, states: &States, settings: GraceSettings) -> Reading {
+    let grace = settings.default;
     let current: Vec<State<'_>> = states.names().filter_map(|name| State::of(object, states, name)).collect();
     let with = |meaning| current.iter().filter(move |state| state.meaning == meaning);
     let understood = |problem| Reading { is_understood: true, problem };
@@ -47,7 +46,7 @@ pub(super) fn read(view: &View, object: &Value, states: &States, grace: Duration
 
         // An old object may have entered the state a second ago, so an unknown duration is not a finding.
         let Some(since) = changed.or_else(|| start_of_change(object)) else { return Reading::default() };
-        let is_stuck = !Age::of(view, Some(since)).is_within(states.grace.unwrap_or(grace));
+        let is_stuck = !Age::of(view, Some(since)).is_within(settings.or_default(states.grace));
         return understood(is_stuck.then(|| state.problem(view, "still ")));
     }
 

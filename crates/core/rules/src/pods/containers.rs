@@ -3,12 +3,11 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::container::{
-    Container, ContainerRef, ContainerRole, containers, exit_status, unready, unready_since,
-};
+use super::container::{ContainerRef, unready};
 use super::restarts;
 use super::symptom::Symptom;
 use super::{CREATING_GRACE, NOT_READY_GRACE, START_GRACE, WAITING_GRACE, condition_evidence, is_of_job};
+use crate::container::{Container, ContainerRole, containers, exit_status, unready_since};
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::{cause, quoted_names};

@@ -7,10 +7,12 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Note, ObjectRef, Outcome, count_of};
 
 use super::symptom::Symptom;
-use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
+use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence};
 use crate::age::created_at;
+use crate::container;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{cause, kubectl};
+use crate::later_runs::later_success;
 use crate::workload::{self, DesiredState};
 
 /// Controllers that replace a pod that failed.
@@ -137,7 +139,7 @@ fn of_job<'a>(
         context.note_on(job, format!("Job {namespace}/{name} has {count}, but {state}"));
         return Vec::new();
     }
-    if let Some(later) = workload::later_success(context, job) {
+    if let Some(later) = later_success(context, job) {
         context.note_on(job, format!("Job {namespace}/{name} has {count}, but {later} succeeded"));
         return Vec::new();
     }

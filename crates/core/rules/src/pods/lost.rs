@@ -4,7 +4,8 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
-use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, container};
+use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence};
+use crate::container;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
 use crate::nodes::is_unreachable;

@@ -3,6 +3,7 @@
 //! The check reads conditions and container states, never kubectl's status column. It tries causes in this
 //! order, and reports the first: node, deletion, failure, a Job's sidecars, references, scheduling, containers.
 
+mod addresses;
 mod container;
 mod containers;
 mod failed;
@@ -16,6 +17,7 @@ mod sidecars;
 mod symptom;
 
 pub use references::config_maps_used_by_key;
+pub(crate) use references::required_objects;
 
 use std::cell::OnceCell;
 
@@ -26,7 +28,8 @@ use crate::check::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;
 use crate::context::CheckContext;
 use crate::format::kubectl;
-use crate::{Parameter, workload};
+use crate::parameters::Parameter;
+use crate::workload;
 use symptom::Symptom;
 
 pub(crate) const CHECK: Check = Check {
@@ -65,8 +68,6 @@ pub(crate) const CHECK: Check = Check {
     explains: &[
         Code::CONFIG_MAP_MISSING,
         Code::JOB_FAILED,
-        Code::NODE_NOT_READY,
-        Code::NODE_SILENT,
         Code::PULL_SECRET_MISSING,
         Code::SECRET_MISSING,
         Code::WORKLOAD_MISCOUNTED,
@@ -76,16 +77,25 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::JOB_HELD_BY_SIDECAR).see("concepts/workloads/pods/sidecar-containers"),
         Rule::new(Code::POD_CONFIG_MISSING).see("tasks/configure-pod-container/configure-pod-configmap"),
-        Rule::new(Code::POD_CRASH_LOOP).see("concepts/workloads/pods/pod-lifecycle"),
+        Rule::new(Code::POD_CRASH_LOOP).see("concepts/workloads/pods/pod-lifecycle").explains(QUOTES_LOG),
         Rule::new(Code::POD_FAILED).see("tasks/debug/debug-application/determine-reason-pod-failure"),
         Rule::new(Code::POD_FAILS_REPEATEDLY)
             .see("tasks/debug/debug-application/determine-reason-pod-failure"),
         Rule::new(Code::POD_IMAGE_PULL).see("concepts/containers/images"),
-        Rule::new(Code::POD_INIT_STUCK).see("tasks/debug/debug-application/debug-init-containers"),
+        Rule::new(Code::POD_INIT_STUCK)
+            .see("tasks/debug/debug-application/debug-init-containers")
+            .explains(QUOTES_LOG),
+        Rule::new(Code::POD_IP_DUPLICATE).see("concepts/cluster-administration/networking").matters(
+            "traffic for one pod reaches the other, or is dropped",
+            &[
+                "compare spec.podCIDR of the pods' nodes, and read the log of the CNI plugin",
+                "kubectl -n {namespace} delete pod {name}",
+            ],
+        ),
         Rule::new(Code::POD_JOB_FAILED).see("concepts/workloads/controllers/job"),
         Rule::new(Code::POD_NODE_GONE).see("concepts/architecture/nodes"),
         Rule::new(Code::POD_NODE_LOST).see("concepts/architecture/nodes"),
-        Rule::new(Code::POD_NOT_READY).see("concepts/workloads/pods/probes"),
+        Rule::new(Code::POD_NOT_READY).see("concepts/workloads/pods/probes").explains(QUOTES_LOG),
         Rule::new(Code::POD_NOT_SCHEDULED).see("concepts/scheduling-eviction/kube-scheduler"),
         Rule::new(Code::POD_OOM_KILLED).see("concepts/configuration/manage-resources-containers"),
         Rule::new(Code::POD_READINESS_GATE).see("concepts/workloads/pods/pod-lifecycle"),
@@ -99,6 +109,9 @@ pub(crate) const CHECK: Check = Check {
     ],
     evaluate,
 };
+
+/// The diagnosis of such a finding has the errors of the log.
+const QUOTES_LOG: &[Code] = &[Code::POD_LOGS_ERRORS];
 
 const NOT_READY_GRACE: Parameter = Parameter::duration(
     "not-ready-grace",
@@ -197,6 +210,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
     for finding in symptom::group(symptoms) {
         context.report(finding);
     }
+
+    addresses::judge(context, &pods);
 }
 
 fn judge<'a>(

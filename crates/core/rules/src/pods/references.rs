@@ -1,11 +1,13 @@
 //! The ConfigMaps and Secrets that a pod needs in order to start.
 
+use std::collections::BTreeSet;
+
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::START_GRACE;
-use super::container;
 use super::symptom::Symptom;
+use crate::container;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{kubectl, quoted_names};
 
@@ -63,6 +65,11 @@ pub fn config_maps_used_by_key(pod: &Value) -> Vec<&str> {
     let by_key =
         references(pod).into_iter().filter(|reference| !reference.is_secret && !reference.keys.is_empty());
     by_key.map(|reference| reference.name).collect()
+}
+
+/// Returns the resource and the name of each ConfigMap and Secret that a pod needs.
+pub(crate) fn required_objects(pod: &Value) -> BTreeSet<(&'static str, &str)> {
+    references(pod).iter().map(|reference| (reference.resource(), reference.name)).collect()
 }
 
 fn absent_keys<'k>(object: &Value, keys: &[&'k str]) -> Vec<&'k str> {

@@ -8,14 +8,13 @@ use std::time::Duration;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome, count_of};
 
-use super::container::{
-    Container, ContainerRef, ContainerRole, containers, exit_status, unready, unready_since,
-};
+use super::container::{ContainerRef, unready};
 use super::probes;
 use super::symptom::Symptom;
 use super::{
     OOM_FAIL, OOM_WINDOW, RESTARTS_FAIL, RESTARTS_WARN, RESTARTS_WINDOW, START_GRACE, WAITING_GRACE,
 };
+use crate::container::{Container, ContainerRole, containers, exit_status, unready_since};
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::{cause, span};
@@ -42,7 +41,8 @@ struct RestartHistory<'a> {
 impl<'a> RestartHistory<'a> {
     fn of(context: &CheckContext<'_>, pod: &Value, container: &Container<'a>) -> Option<Self> {
         let (end, pointer) = container.last_end()?;
-        let started = end["startedAt"].as_time();
+        // containerd reports 1970 for a container that could not be started.
+        let started = end["startedAt"].as_time().filter(|started| *started > Time::UNIX_EPOCH);
         let finished = end["finishedAt"].as_time();
         let window = context.duration(&RESTARTS_WINDOW);
         let total = container.restarts();

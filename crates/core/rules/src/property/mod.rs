@@ -30,7 +30,6 @@
 //! assert_eq!(verdicts[0].outcome, Outcome::Violated);
 //! ```
 
-mod formula;
 mod kind;
 mod library;
 mod monitor;
@@ -42,13 +41,13 @@ mod rules;
 mod subject;
 mod verdict;
 
-pub use formula::{Formula, FormulaError};
+pub use crate::formula::{Formula, FormulaError};
+pub use crate::workload::is_live;
 pub use kind::{Kind, KindName, UnknownKind};
 pub use library::{Definition, LIBRARY, Property, PropertyError, definition};
 pub use monitor::{Commit, Monitor};
 pub(crate) use once::judge_all;
 pub use once::{Evaluation, EvaluationError, judge_once};
-pub use pods::is_live;
 pub use rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Fact, Judge, Judgement};
 pub use subject::Subject;
 pub use verdict::{Outcome, Verdict, Violation};

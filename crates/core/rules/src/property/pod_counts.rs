@@ -1,8 +1,8 @@
 //! Incremental counts of pods by controller.
 
-use crate::property::pods::is_live;
 use crate::property::rule::{AffectedSubjects, Change};
 use crate::property::subject::{Subject, controller_reference};
+use crate::workload::is_live;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 

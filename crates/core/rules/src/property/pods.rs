@@ -2,11 +2,6 @@
 
 use object::{ObjectExt, Text, Value};
 
-/// Returns whether a pod is unfinished and, unless `count_deleting`, not being deleted.
-pub fn is_live(pod: &Value, count_deleting: bool) -> bool {
-    !is_terminal(pod) && (count_deleting || !pod.is_deleting())
-}
-
 pub(crate) fn is_terminal(pod: &Value) -> bool {
     pod.is_finished()
 }

@@ -27,7 +27,7 @@ pub(crate) enum EndpointState {
 }
 
 /// Returns the EndpointSlices of a Service.
-fn slices<'v>(view: &'v View, service: &'v Value) -> Vec<&'v Value> {
+pub(crate) fn slices<'v>(view: &'v View, service: &'v Value) -> Vec<&'v Value> {
     let mut slices: Vec<&Value> =
         view.with_label("endpointslices.discovery.k8s.io", SERVICE_NAME, service.name()).collect();
     slices.retain(|slice| slice.namespace() == service.namespace());
@@ -119,6 +119,7 @@ fn of_endpoints(endpoints: &Value, port: &str) -> EndpointState {
     count.conclude(changed(endpoints))
 }
 
-fn changed(object: &Value) -> Option<Time> {
+/// Returns the time of the last change to a pod or Service that an EndpointSlice or Endpoints reflects.
+pub(crate) fn changed(object: &Value) -> Option<Time> {
     object["metadata"]["annotations"][CHANGED].as_time()
 }

@@ -17,11 +17,11 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
-use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::gateways::GATEWAYS;
+use crate::parameters::Parameter;
 use crate::workload::with_templates;
 
 pub(crate) const CHECK: Check = Check {

@@ -8,8 +8,8 @@ use store::IndexBy;
 use view::{Unread, View};
 
 use super::KindName;
-use crate::events;
-use crate::indexes::ViewIndexes;
+
+use crate::indexes::{ViewIndexes, involved_object};
 
 /// The kinds through which `owners()` and `owned()` follow owner references.
 pub(super) const WORKLOADS: [&str; 6] =
@@ -154,8 +154,7 @@ impl<'a, 'i> Cluster<'a, 'i> {
         self.require_complete(self.related(EVENT), object.namespace());
         let named = self.indexes.events_naming(object);
         self.cost.update(|cost| cost + named.len() as u64);
-        let is_about =
-            |event: &&Value| is_same_uid(events::involved_object(event)["uid"].str(), object.uid());
+        let is_about = |event: &&Value| is_same_uid(involved_object(event)["uid"].str(), object.uid());
         named.iter().copied().filter(is_about).collect()
     }
 

@@ -8,14 +8,15 @@ use object::{GroupResource, ObjectExt, Value};
 use report::{Finding, ObjectRef, Outcome, count_of};
 use view::{Unread, View};
 
+use super::GraceSettings;
 use super::cluster::{Cluster, Gap};
 use super::expression::{Expression, Template};
 use super::functions::{Evaluator, namespace_of, time_of, wrong_type};
 use super::{FileRule, Grace};
 use crate::age::{Age, created_at};
 use crate::format::{cause, listed, span};
+use crate::glob::matches;
 use crate::indexes::ViewIndexes;
-use crate::waivers::matches;
 
 /// The cost limit of a rule over all objects is this, plus [`OBJECT_COST_MAX`] for each object. It stops a rule that
 /// compares every object with every other one. Each expression is also limited to [`cel::COST_MAX`].
@@ -58,7 +59,7 @@ impl FileRule {
         &'a self,
         view: &'a View,
         indexes: &ViewIndexes<'a>,
-        default_grace: Duration,
+        grace: GraceSettings,
         result: &mut RuleResult<'a>,
     ) {
         let resources: BTreeSet<GroupResource> =
@@ -76,7 +77,7 @@ impl FileRule {
             let mut applied = Vec::new();
             for object in view.list(&resource).filter(|object| self.selects(object)) {
                 let evaluator = Evaluator::new(&cluster, object, &self.variables);
-                let judgement = self.judge(&evaluator, view, object, default_grace);
+                let judgement = self.judge(&evaluator, view, object, grace);
                 let gaps = cluster.take_gaps();
                 if !matches!(judgement, Ok(Judgement::Exempt)) {
                     applied.push((object.namespace(), object.name()));
@@ -186,7 +187,7 @@ impl FileRule {
         evaluator: &Evaluator<'a, '_>,
         view: &View,
         object: &Value,
-        default_grace: Duration,
+        grace: GraceSettings,
     ) -> Result<Judgement, Failure> {
         let holds = |field, expression: &'a Expression| {
             let value = evaluator.evaluate(expression);
@@ -209,8 +210,8 @@ impl FileRule {
 
         let grace = match self.grace {
             Grace::None => Duration::ZERO,
-            Grace::Default => default_grace,
-            Grace::Fixed(grace) => grace,
+            Grace::Default => grace.default,
+            Grace::Fixed(fixed) => grace.or_default(Some(fixed)),
         };
         let since = match &self.since {
             Some(since) => evaluator.evaluate(since).and_then(|since| time_of(&since)),

@@ -10,7 +10,7 @@ use view::{View, newest_time};
 use super::parse::line_of;
 use super::{FileRule, RuleFile, RuleResult, RuleSet};
 use crate::indexes::ViewIndexes;
-use crate::{Parameters, operators};
+use crate::parameters::Parameters;
 
 /// By default, a test runs this long after the newest timestamp of its objects, so that short grace periods are over.
 const DEFAULT_DELAY: Duration = Duration::from_hours(24);
@@ -125,7 +125,7 @@ fn evaluate<'a>(rules: &'a [FileRule], view: &'a View) -> RuleResult<'a> {
     let indexes = ViewIndexes::of(view);
     let mut result = RuleResult::default();
     for rule in rules {
-        rule.evaluate(view, &indexes, operators::grace(&Parameters::default()), &mut result);
+        rule.evaluate(view, &indexes, super::GraceSettings::of(&Parameters::default()), &mut result);
     }
     result
 }

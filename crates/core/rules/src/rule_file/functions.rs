@@ -15,7 +15,7 @@ use super::expression::{BUILT_IN_VARIABLES, Expression};
 use super::path;
 use crate::age::Age;
 use crate::format::cause;
-use crate::operators::is_paused;
+use crate::paused::is_paused;
 
 const CONDITION_TEXTS: [&str; 5] = ["type", "status", "reason", "message", "lastTransitionTime"];
 const IS_OUTDATED: &str = "isOutdated";

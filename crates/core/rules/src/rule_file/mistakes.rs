@@ -58,7 +58,7 @@ impl FileRule {
 
         if view.namespace().is_none() && view.readable("namespaces").is_ok() && view.count("namespaces") > 0 {
             let exists = |pattern: &str| {
-                view.list("namespaces").any(|namespace| crate::waivers::matches(pattern, namespace.name()))
+                view.list("namespaces").any(|namespace| crate::glob::matches(pattern, namespace.name()))
             };
             let unknown = self.namespaces.iter().filter(|pattern| !exists(pattern));
             mistakes.doubts.extend(unknown.map(|pattern| format!("no namespace matches {pattern:?}")));

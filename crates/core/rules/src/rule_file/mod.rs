@@ -11,11 +11,13 @@ mod expression;
 mod field_check;
 mod field_uses;
 mod functions;
+mod grace;
 mod kind;
 mod mistakes;
 mod parse;
 mod path;
 mod states;
+pub(crate) mod upgrade_data;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -27,9 +29,9 @@ use object::Selector;
 use report::{CheckResult, GapKind, Impact, NotGiven, Outcome, ResourceCount};
 use view::View;
 
+use crate::check::{Check, Layer, Stage};
 use crate::indexes::ViewIndexes;
-use crate::upgrade::DataFile;
-use crate::{Layer, Parameters, Stage, operators};
+use crate::parameters::Parameters;
 pub(crate) use cluster::Gap;
 pub(crate) use evaluate::RuleResult;
 use examples::Example;
@@ -37,8 +39,10 @@ pub use examples::TestResult;
 use expression::{Expression, Template};
 pub use field_check::FieldError;
 use field_uses::FieldUse;
+pub(crate) use grace::{DEFAULT_GRACE, GraceSettings};
 pub use kind::KindName;
 pub(crate) use states::{Meaning, States, state_text};
+use upgrade_data::DataFile;
 
 /// The name that selects all rules of the user, as in `--only user-rules`.
 pub const USER_RULES: &str = "user-rules";
@@ -132,15 +136,23 @@ impl FileRule {
     }
 }
 
-impl RuleSet {
-    /// Parses a rule file and compiles its expressions. `name` is used in errors.
-    pub fn parse(name: &str, text: &str) -> Result<Self, DocumentError> {
-        Ok(Self { files: vec![Arc::new(parse::file(name, text)?)] })
-    }
+/// The checks whose codes the documents of a file may use.
+#[derive(Clone, Copy)]
+pub(crate) struct Owners {
+    pub(crate) of_rules: &'static Check,
+    pub(crate) of_upgrade_data: &'static Check,
+}
 
-    /// Returns the built-in rules for operators.
-    pub fn operators() -> &'static Self {
-        &operators::RULES
+impl Owners {
+    /// For the built-in files of one check.
+    pub(crate) fn only(check: &'static Check) -> Self {
+        Self { of_rules: check, of_upgrade_data: check }
+    }
+}
+
+impl RuleSet {
+    pub(crate) fn parse_for(name: &str, text: &str, owners: Owners) -> Result<Self, DocumentError> {
+        Ok(Self { files: vec![Arc::new(parse::file(name, text, owners)?)] })
     }
 
     /// Adds the files of another set. A file whose text is already in this set is not added again.
@@ -208,7 +220,7 @@ impl RuleSet {
 
     /// Runs the rules with one code. The name of the result is the code.
     pub fn run(&self, code: &str, view: &View, parameters: &Parameters) -> CheckResult {
-        self.check(code, view, &ViewIndexes::of(view), operators::grace(parameters))
+        self.check(code, view, &ViewIndexes::of(view), GraceSettings::of(parameters))
     }
 
     /// Runs the codes that `wanted` selects; see [`run_all`](crate::run_all).
@@ -224,7 +236,7 @@ impl RuleSet {
             wanted.is_empty() || wanted.iter().any(|name| [*code, layer, USER_RULES].contains(name))
         };
         let codes = self.codes().into_iter().filter(is_wanted);
-        codes.map(|code| self.check(code, view, indexes, operators::grace(parameters))).collect()
+        codes.map(|code| self.check(code, view, indexes, GraceSettings::of(parameters))).collect()
     }
 
     fn check<'a>(
@@ -232,7 +244,7 @@ impl RuleSet {
         code: &str,
         view: &'a View,
         indexes: &ViewIndexes<'a>,
-        default_grace: Duration,
+        grace: GraceSettings,
     ) -> CheckResult {
         let Some(first) = self.rule(code) else {
             let error = format!("no rule has the code {code}");
@@ -248,7 +260,7 @@ impl RuleSet {
             }
 
             let before = (result.judged, result.errors.len());
-            rule.evaluate(view, indexes, default_grace, &mut result);
+            rule.evaluate(view, indexes, grace, &mut result);
 
             let mut reasons = mistakes.doubts;
             if before == (result.judged, result.errors.len()) {

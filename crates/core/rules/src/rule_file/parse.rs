@@ -4,11 +4,13 @@ use document::{Document, DocumentError, Fields, Node, Read};
 use object::Selector;
 use report::{Code, Impact, Outcome};
 
+use super::Owners;
 use super::examples::Example;
 use super::expression::Compiler;
+use super::upgrade_data::DataFile;
 use super::{FileRule, Grace, KindName, RuleFile, States};
-use crate::upgrade::{self, DataFile};
-use crate::{Check, Layer, operators, parameters};
+use crate::check::{Check, Layer};
+use crate::parameters;
 
 const UPGRADE_DATA: &str = "UpgradeData";
 const RULES_MAX: usize = 1_000;
@@ -16,7 +18,7 @@ const RULES_MAX: usize = 1_000;
 const VARIABLES_MAX: usize = 16;
 const CODE_LENGTHS: std::ops::RangeInclusive<usize> = 3..=64;
 
-pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
+pub(super) fn file(name: &str, text: &str, owners: Owners) -> Read<RuleFile> {
     let mut file = RuleFile {
         name: name.to_owned(),
         text: text.to_owned(),
@@ -36,7 +38,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         let mut fields = document.root(&value).fields()?;
         if value["kind"] == UPGRADE_DATA {
             fields.header(UPGRADE_DATA)?;
-            file.upgrade_data.read(&mut fields, |node| rule(node, text, "", &upgrade::CHECK))?;
+            file.upgrade_data.read(&mut fields, |node| rule(node, text, "", owners.of_upgrade_data))?;
             fields.finish()?;
             has_upgrade_data = true;
             continue;
@@ -54,7 +56,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             return Err(excess.error(format!("a file can have at most {RULES_MAX} rules")));
         }
         for node in &rules {
-            file.rules.push(rule(node, text, &documentation, &operators::CHECK)?);
+            file.rules.push(rule(node, text, &documentation, owners.of_rules)?);
         }
         for node in &states {
             file.states.push(States::read(node)?);

@@ -7,8 +7,8 @@ use object::Value;
 
 use super::KindName;
 use super::parse::{kinds, one_or_more};
+use crate::glob::matches;
 use crate::parameters;
-use crate::waivers::matches;
 
 const MEANINGS: [(&str, Meaning); 3] =
     [("healthy", Meaning::Healthy), ("transient", Meaning::Transient), ("leftToRules", Meaning::LeftToRules)];

@@ -1,16 +1,21 @@
-//! Service health: every Service selects pods, the cluster DNS has pods, and no network policy blocks DNS.
+//! Service health: every Service has working endpoints, the cluster DNS has pods, and no network policy blocks DNS.
 
 pub(crate) mod dns;
+mod outage;
+mod ports;
+mod stale;
 
-use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, Note, ObjectRef, Rule, count_of};
+use std::time::Duration;
 
-use crate::Parameter;
+use object::{ObjectExt, Selector, Time, Value};
+use report::{Code, Evidence, Note, ObjectRef, Outcome, Rule, count_of};
+
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::{cause, listed};
-use crate::property::is_live;
+use crate::format::cause;
+use crate::parameters::Parameter;
 use crate::routes::endpoints::{self, EndpointState};
+use crate::workload::is_live;
 use crate::workload::{DesiredState, WITH_TEMPLATES, with_templates};
 use crate::{condition, events};
 
@@ -19,7 +24,7 @@ pub(crate) const CHECK: Check = Check {
     source: "tasks/debug/debug-application/debug-service",
     layer: Layer::Networking,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every Service has endpoints, the cluster DNS has pods, and no network policy blocks DNS",
+    description: "every Service has ready endpoints, the cluster DNS has pods, and no network policy blocks DNS",
     parameters: &[GRACE, ADDRESS_GRACE],
     reads: &with_templates![
         "services",
@@ -71,6 +76,10 @@ pub(crate) const CHECK: Check = Check {
                  an etcd restore",
             ],
         ),
+        Rule::new(Code::SERVICE_ENDPOINT_GONE).see("concepts/services-networking/endpoint-slices").matters(
+            "some connections to this Service time out, or reach another pod that now has the address",
+            &["kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}"],
+        ),
         Rule::new(Code::SERVICE_NO_ADDRESS).see("concepts/services-networking/service").matters(
             "clients outside the cluster cannot reach the Service through a load balancer",
             &[
@@ -83,6 +92,10 @@ pub(crate) const CHECK: Check = Check {
             "connections to this Service are refused",
             &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
         ),
+        Rule::new(Code::SERVICE_PORT_UNDECLARED).matters(
+            "if the container does not listen on the targetPort, connections are refused although its pod is Ready",
+            &["correct the Service's targetPort, or declare the port in the container if it does listen there"],
+        ),
         Rule::new(Code::SERVICE_PORT_UNSERVED).matters(
             "connections to this port of the Service are refused",
             &["make the Service's targetPort match the name of a container port in its pods"],
@@ -94,6 +107,18 @@ pub(crate) const CHECK: Check = Check {
                 "correct spec.selector, or delete the Service if it is no longer needed",
             ],
         ),
+        Rule::new(Code::SERVICE_SELECTS_TOO_MUCH).matters(
+            "a share of the connections goes to pods that refuse them or give wrong responses",
+            &[
+                "kubectl -n {namespace} get pods --show-labels",
+                "add a label that only the right pods have to spec.selector",
+            ],
+        ),
+        Rule::new(Code::SERVICE_UNAVAILABLE).matters(
+            "connections to this Service are refused",
+            &["kubectl -n {namespace} describe service {name}"],
+        )
+        .explains(&[Code::POD_LOGS_ERRORS]),
     ],
     evaluate,
 };
@@ -101,13 +126,17 @@ pub(crate) const CHECK: Check = Check {
 const GRACE: Parameter = Parameter::duration(
     "grace",
     "5m",
-    "how old a Service, NetworkPolicy or Ready pod must be before it is checked",
+    "how long a Service without ready endpoints is only a warning, and how old a Service, NetworkPolicy or \
+     Ready pod must be before it is checked",
 );
 const ADDRESS_GRACE: Parameter = Parameter::duration(
     "address-grace",
     "10m",
     "how long a LoadBalancer Service may wait for an external IP",
 );
+
+/// A working EndpointSlice controller has published a Ready pod after this time.
+const PROPAGATION: Duration = Duration::from_secs(30);
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let services = context.subjects("services");
@@ -161,10 +190,22 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     if context.age(service).is_within(context.duration(&GRACE)) || dns::judge_service(context, service) {
         return;
     }
-    left_out(context, service);
+
+    let selector = Selector::from_map(&service["spec"]["selector"]);
+    let mut pods = context.indexes().pods(service.namespace(), &selector);
+    pods.retain(|pod| is_live(pod, true));
+
+    stale::judge(context, service, &pods);
+    ports::judge(context, service, &pods);
+
     for port in service["spec"]["ports"].items() {
         match endpoints::behind(context, service, port["name"].str()) {
-            Some(EndpointState::Nothing { .. }) => return without_endpoints(context, service),
+            Some(EndpointState::Nothing { changed }) => {
+                return without_endpoints(context, service, &pods, changed);
+            }
+            Some(EndpointState::NotServing(_)) if !pods.iter().any(|pod| pod.is_ready()) => {
+                return outage::judge_pods(context, service, &pods);
+            }
             Some(EndpointState::OtherPortsOnly) => {
                 let target = object::json::to_string(&port["targetPort"]);
                 let number = port["port"].int();
@@ -181,59 +222,31 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     }
 }
 
-/// Reports pods that are missing from the endpoints. If there are no endpoints at all, that is reported
-/// instead.
-fn left_out(context: &mut CheckContext<'_>, service: &Value) {
-    let endpoints = endpoints::pods_of(context.view(), service);
-    if endpoints.is_empty() {
-        return;
+fn without_endpoints(
+    context: &mut CheckContext<'_>,
+    service: &Value,
+    pods: &[&Value],
+    changed: Option<Time>,
+) {
+    let ready: Vec<&Value> =
+        pods.iter().copied().filter(|pod| pod.is_ready() && !pod.is_deleting()).collect();
+    if !ready.is_empty() {
+        return unpublished(context, service, &ready);
     }
-    let selector = Selector::from_map(&service["spec"]["selector"]);
-    let mut missing = context.indexes().pods(service.namespace(), &selector);
-    let grace = context.duration(&GRACE);
-    missing.retain(|pod| {
-        is_live(pod, true)
-            && pod.is_ready()
-            && !context.since(condition::since(pod, "Ready")).is_within(grace)
-            && !endpoints.contains(pod.name())
-    });
-    if missing.is_empty() {
-        return;
-    }
-    let title = format!("the EndpointSlices are missing {}", count_of(missing.len() as u64, "ready pod"));
-    let known: Vec<&str> = endpoints.into_iter().collect();
-    let finding = context
-        .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
-        .affecting(missing.into_iter().map(ObjectRef::of))
-        .evidence(Evidence::new("endpoints", listed(&known)));
-    context.report(finding);
-}
-
-fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
-    let namespace = service.namespace();
-    let selector = Selector::from_map(&service["spec"]["selector"]);
-    let mut pods = context.indexes().pods(namespace, &selector);
-    pods.retain(|pod| is_live(pod, true));
-    let is_serving = |pod: &&&Value| pod.is_ready() && !pod.is_deleting();
-    let ready = pods.iter().filter(is_serving).count() as u64;
-    let selected = object::json::to_string(&service["spec"]["selector"]);
-    if ready > 0 {
-        let title = format!("has no endpoints, although it selects {}", count_of(ready, "ready pod"));
-        let evidence = Evidence::new("/spec/selector", selected);
-        return context
-            .report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
-    }
-    let name = service.full_name();
     if !pods.is_empty() {
-        return context.note_on(
-            service,
-            format!(
-                "Service {name} has no ready endpoints: {} not Ready",
-                count_of(pods.len() as u64, "pod")
-            ),
-        );
+        return outage::judge_pods(context, service, pods);
     }
-    if let Some(template) = context.indexes().templates(namespace, &selector).first() {
+
+    let namespace = service.namespace();
+    let name = service.full_name();
+    let selector = Selector::from_map(&service["spec"]["selector"]);
+    let selected = object::json::to_string(&service["spec"]["selector"]);
+    let templates = context.indexes().templates(namespace, &selector);
+    if templates.iter().any(|template| outage::judge_workload(context, service, template, changed)) {
+        return;
+    }
+
+    if let Some(template) = templates.first() {
         let wants = if template.wants == DesiredState::Pods { "has no pods" } else { template.wants.words() };
         return context.note(Note::about(
             [service, template.workload].map(ObjectRef::of),
@@ -249,6 +262,24 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     let finding = context
         .finding(Code::SERVICE_SELECTS_NOTHING, service, "spec.selector matches no pods or workloads")
         .evidence(Evidence::new("/spec/selector", selected).expected("matching pods"));
+    context.report(finding);
+}
+
+/// Reports a Service without endpoints whose pods are Ready.
+fn unpublished(context: &mut CheckContext<'_>, service: &Value, ready: &[&Value]) {
+    let lasted = context.since(ready.iter().map(|pod| condition::since(pod, "Ready")).min().flatten());
+    let is_recent = lasted.is_within(context.duration(&GRACE));
+    if is_recent && (lasted.is_within(PROPAGATION) || !context.warns_at_once()) {
+        return;
+    }
+
+    let title =
+        format!("has no endpoints, although it selects {}", count_of(ready.len() as u64, "ready pod"));
+    let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]));
+    let mut finding = context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence);
+    if is_recent {
+        finding.outcome = Outcome::Warn;
+    }
     context.report(finding);
 }
 

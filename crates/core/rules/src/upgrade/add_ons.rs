@@ -6,10 +6,11 @@ use object::{ObjectExt, Value};
 use report::{Code, ObjectRef};
 
 use super::Upgrade;
-use super::data::{AddOn, Row, UpgradeData};
-use super::version_range::Version;
+use super::data::UpgradeData;
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::rule_file::upgrade_data::version_range::Version;
+use crate::rule_file::upgrade_data::{AddOn, Row};
 use crate::workload::{DesiredState, Template, templates};
 
 /// Whether a version of an add-on supports the target.

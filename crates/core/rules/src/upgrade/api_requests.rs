@@ -5,8 +5,8 @@ use schema::{Schema, api_version};
 use view::RequestedApi;
 
 use super::Upgrade;
-use super::version_range::Version;
 use crate::context::CheckContext;
+use crate::rule_file::upgrade_data::version_range::Version;
 
 const METRIC: &str = "apiserver_requested_deprecated_apis";
 

@@ -1,18 +1,19 @@
 //! Applies the rules, removed flags and regressions of the [data](super::data) that an upgrade reaches.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, count_of};
 use view::View;
 
 use super::Upgrade;
-use super::data::{Change, Row, UpgradeData};
+use super::data::UpgradeData;
 use super::platforms::NodePlatforms;
-use super::version_range::{Version, VersionRange};
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::rule_file::GraceSettings;
+use crate::rule_file::upgrade_data::version_range::{Version, VersionRange};
+use crate::rule_file::upgrade_data::{Change, Row};
 use crate::rule_file::{Gap, RuleResult};
 use crate::workload;
 
@@ -41,7 +42,7 @@ pub(super) fn apply_rules(
             continue;
         }
         let mut result = RuleResult::default();
-        rule.evaluate(view, &indexes, Duration::ZERO, &mut result);
+        rule.evaluate(view, &indexes, GraceSettings::default(), &mut result);
         result.errors.drain(..).for_each(|error| context.error(error));
         for gap in &result.gaps {
             if let Gap::Failed(unread) = gap {

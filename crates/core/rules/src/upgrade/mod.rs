@@ -14,10 +14,8 @@ mod objects;
 mod platforms;
 mod removed;
 mod replacement;
-mod version_range;
 
-pub(crate) use data::DataFile;
-pub use data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row, UpgradeData};
+pub use data::UpgradeData;
 pub use objects::guards_pods;
 pub use platforms::{NodePlatforms, UnknownPlatform};
 pub use replacement::is_label_set_with_kubectl;

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Value};
 use view::View;
 
-use super::data::{NodeUpgrade, Platform, Row, UpgradeData};
+use super::data::UpgradeData;
 use super::{CHECK, PLATFORM};
 use crate::Parameters;
+use crate::rule_file::upgrade_data::{NodeUpgrade, Platform, Row};
 
 /// The parameter `upgrade-readiness.platform` names no platform.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -23,7 +24,11 @@ pub struct NodePlatforms<'a> {
 impl<'a> NodePlatforms<'a> {
     /// Detects the platforms from the labels of the nodes, unless the parameter `upgrade-readiness.platform` names one.
     pub fn of_cluster(view: &'a View, parameters: &'a Parameters) -> Result<Self, UnknownPlatform> {
-        Self::new(view, UpgradeData::of(parameters.rules()), &parameters.of(&CHECK).text(PLATFORM.name))
+        Self::new(
+            view,
+            UpgradeData::of(parameters.rules()),
+            &parameters.of(CHECK.name, CHECK.parameters).text(PLATFORM.name),
+        )
     }
 
     pub(super) fn new(view: &'a View, data: UpgradeData<'a>, chosen: &str) -> Result<Self, UnknownPlatform> {

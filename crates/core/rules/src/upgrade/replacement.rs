@@ -6,11 +6,11 @@ use object::{ObjectExt, Value};
 use report::{Code, ObjectRef, Outcome};
 use view::View;
 
-use super::data::NodeUpgrade;
 use super::is_static;
 use super::platforms::NodePlatforms;
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::rule_file::upgrade_data::NodeUpgrade;
 use crate::workload::{self, DesiredState, Template, templates};
 
 const HOSTNAME: &str = "kubernetes.io/hostname";

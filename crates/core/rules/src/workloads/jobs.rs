@@ -10,6 +10,7 @@ use super::FAILED_WINDOW;
 use crate::age::created_at;
 use crate::context::CheckContext;
 use crate::format::span;
+use crate::later_runs::later_success;
 use crate::{condition, workload};
 
 /// The tolerated delay of a CronJob's start.
@@ -48,7 +49,7 @@ fn export_duration(view: &View) -> Duration {
 }
 
 fn failed(context: &mut CheckContext<'_>, job: &Value) {
-    if let Some(later) = workload::later_success(context, job) {
+    if let Some(later) = later_success(context, job) {
         return context.note_on(job, format!("Job {} failed, but {later} succeeded", job.full_name()));
     }
     let failed = job.condition("Failed");

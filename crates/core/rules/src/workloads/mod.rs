@@ -10,9 +10,9 @@ mod probes;
 pub(crate) mod rejected;
 mod rollout;
 
-use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
+use crate::parameters::Parameter;
 use crate::workload::with_templates;
 use report::Code;
 use report::Rule;

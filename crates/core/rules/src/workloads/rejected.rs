@@ -58,7 +58,7 @@ pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> 
             continue;
         }
 
-        let involved = events::involved_object(event);
+        let involved = crate::indexes::involved_object(event);
         let kind = involved["kind"].str();
         let namespace = event.namespace();
         let name = involved["name"].str();

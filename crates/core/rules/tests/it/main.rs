@@ -3,12 +3,17 @@
 mod causes;
 mod codes;
 mod common;
+mod diagnosis;
 mod false_alarms;
 mod fixtures;
 mod harbor;
+mod logs;
 mod node;
 mod objects;
 mod operators;
+mod outages;
 mod properties;
 mod rule_files;
 mod rule_mistakes;
+mod shop;
+mod traffic;

@@ -149,7 +149,15 @@ impl Lister<'_> {
 /// Removes the metadata that repeats the rest of each object, and returns the remaining size in bytes of JSON.
 fn trim(objects: &mut [Value]) -> usize {
     let trim = |object: &mut Value| {
-        object.remove(&["metadata", "managedFields"]);
+        // Who wrote the spec and the status, and when, shows whether an operator keeps up.
+        let outline = |entry: &Value| {
+            let fields: Value =
+                entry["fieldsV1"].entries().map(|(field, _)| (field.clone(), Value::map())).collect();
+            entry.clone().with(&["fieldsV1"], fields)
+        };
+        let managers: Value = object["metadata"]["managedFields"].items().iter().map(outline).collect();
+
+        object.set_or_omit(&["metadata", "managedFields"], managers);
         object.remove(&["metadata", "annotations", LAST_APPLIED]);
         json::to_vec(object).len()
     };

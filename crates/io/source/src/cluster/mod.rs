@@ -11,6 +11,7 @@ mod custom;
 mod deprecated_apis;
 mod discovery;
 mod list;
+mod logs;
 mod permissions;
 mod selection;
 mod watch_list;
@@ -18,6 +19,7 @@ mod watch_list;
 pub use custom::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX};
 pub use discovery::is_custom_group;
 pub use list::{OBJECTS_MAX, PAGE_OBJECTS};
+pub use logs::read_logs;
 pub use selection::{BUILT_IN, CUSTOM, has_credentials, is_named, is_read_as_custom};
 
 use crate::gather::kinds::built_in;

@@ -10,8 +10,8 @@ pub const BUILT_IN: &str = "*";
 /// The entry of [`Options::resources`] that selects the custom resources that may have a status to check.
 ///
 /// They are read within [`CUSTOM_KIND_BYTES_MAX`](crate::CUSTOM_KIND_BYTES_MAX) and
-/// [`CUSTOM_BYTES_MAX`](crate::CUSTOM_BYTES_MAX), without `managedFields` and kubectl's last applied configuration. A
-/// resource that cannot be read completely has no objects in the view.
+/// [`CUSTOM_BYTES_MAX`](crate::CUSTOM_BYTES_MAX), without the details of `managedFields` and kubectl's last applied
+/// configuration. A resource that cannot be read completely has no objects in the view.
 pub const CUSTOM: &str = "*.*";
 
 /// Why [`CUSTOM`] does not select a resource.

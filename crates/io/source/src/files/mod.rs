@@ -5,6 +5,7 @@ mod archive;
 mod foreign_formats;
 mod json;
 mod large;
+mod logs;
 mod names;
 mod reader;
 mod split;
@@ -16,6 +17,7 @@ mod yaml;
 
 use crate::gather::{gather, objects};
 use crate::{Loaded, Objects, Options, Origin, Progress, SourceError};
+pub(crate) use logs::DumpLogs;
 use names::names;
 use reader::{read_all, read_one};
 use std::io::Read;
@@ -54,7 +56,7 @@ pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceErr
 /// If a path does not exist, no path contains anything, or a limit is exceeded. Problems with part of the
 /// input are in [`Loaded::problems`].
 pub fn read_paths(paths: &[PathBuf], options: &Options<'_>) -> Result<Loaded, SourceError> {
-    let batch = read_all(paths, options.progress)?;
+    let batch = read_all(paths, options.progress, options.logs)?;
     let origin = Origin::Manifests { path: names(paths), files: batch.files() };
     gather(batch, origin, options)
 }
@@ -62,12 +64,12 @@ pub fn read_paths(paths: &[PathBuf], options: &Options<'_>) -> Result<Loaded, So
 /// Reads the same input as [`read_paths`], but returns the objects themselves: in order, unmodified, with
 /// Secret values, and each with its location.
 pub fn read_objects(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Result<Objects, SourceError> {
-    Ok(objects(read_all(paths, progress)?))
+    Ok(objects(read_all(paths, progress, false)?))
 }
 
 /// Reads a stream of JSON or YAML documents.
 pub fn read_stream(stream: impl Read, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    let batch = read_one(stream)?;
+    let batch = read_one(stream, options.logs)?;
     let origin = Origin::Manifests { path: STREAM.to_owned(), files: batch.files() };
     gather(batch, origin, options)
 }

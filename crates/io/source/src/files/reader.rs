@@ -1,6 +1,7 @@
 //! Reads paths and streams into a [`Batch`]: opens archives, splits texts, and reports files without objects.
 
 use super::archive::{self, ExpansionCounter, FileFormat};
+use super::logs::{self, DumpLogs};
 use super::names::{InputName, display_name, listed, names};
 use super::text;
 use super::unrendered::Unrendered;
@@ -15,9 +16,15 @@ use object::Value;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-pub(super) fn read_all(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Result<Batch, SourceError> {
+pub(super) fn read_all(
+    paths: &[PathBuf],
+    progress: ProgressCallback<'_>,
+    with_logs: bool,
+) -> Result<Batch, SourceError> {
     let paths: Vec<PathBuf> = paths.iter().flat_map(|path| listed(path)).collect();
     let mut reader = FileReader { progress, ..FileReader::default() };
+    reader.batch.logs = with_logs.then(DumpLogs::default);
+
     for path in &paths {
         let before = reader.batch.mark();
         reader.path(path)?;
@@ -31,8 +38,10 @@ pub(super) fn read_all(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Res
     reader.finish(&paths)
 }
 
-pub(super) fn read_one(stream: impl Read) -> Result<Batch, SourceError> {
+pub(super) fn read_one(stream: impl Read, with_logs: bool) -> Result<Batch, SourceError> {
     let mut reader = FileReader::default();
+    reader.batch.logs = with_logs.then(DumpLogs::default);
+
     reader.stream(stream)?;
     reader.finish(&[STDIN.into()])
 }
@@ -149,6 +158,17 @@ impl FileReader<'_> {
             return Ok(());
         }
 
+        if named.is_discovered && self.batch.logs.is_some() {
+            if let Some((logs, name)) = self.batch.logs.as_mut().zip(logs::name_of(&named.name)) {
+                return logs.read(name, &mut whole).or_else(|error| self.failed(named, error));
+            }
+            if head.starts_with(split::LOG_BEGINS.as_bytes()) {
+                let (bytes, error) = self.bytes(&mut whole);
+                self.batch.logs.iter_mut().for_each(|logs| logs.scan(&String::from_utf8_lossy(&bytes)));
+                return error.map_or(Ok(()), |error| self.failed(named, error));
+            }
+        }
+
         if named.is_discovered && !named.is_manifest(&head) {
             self.batch.skipped += 1;
             return Ok(());
@@ -250,6 +270,8 @@ impl FileReader<'_> {
     /// Parses the objects in a text.
     fn text(&mut self, named: &InputName, bytes: Vec<u8>) {
         let DecodedText { text, damaged_line } = text::decode(bytes);
+        self.batch.logs.iter_mut().for_each(|logs| logs.scan(&text));
+
         let problems = self.batch.problems.len();
         self.documents(named, &text, damaged_line);
         self.unrendered.see(&named.name, &text);

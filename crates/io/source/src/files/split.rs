@@ -9,8 +9,8 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 /// What `kubectl cluster-info dump` writes around the log of a container (`pkg/cmd/clusterinfo/clusterinfo_dump.go`).
-const LOG_BEGINS: &str = "==== START logs for container ";
-const LOG_ENDS: &str = "==== END logs for container ";
+pub(super) const LOG_BEGINS: &str = "==== START logs for container ";
+pub(super) const LOG_ENDS: &str = "==== END logs for container ";
 
 /// How many characters of a kubectl message are quoted.
 const QUOTED_CHARACTERS_MAX: usize = 200;

@@ -4,6 +4,7 @@ use super::discovery::is_discovery;
 use super::notes::{Note, Notes};
 use super::{ExportPeriod, is_stored, kindless, named};
 use crate::error::skipped_note;
+use crate::files::DumpLogs;
 use crate::{LoadProblem, Record};
 use object::{ObjectExt, Value};
 use std::collections::BTreeSet;
@@ -31,6 +32,8 @@ pub(crate) struct Batch {
     pub export_periods: Vec<ExportPeriod>,
     /// The metadata of cluster copies, each with the name of its archive.
     pub records: Vec<(String, Record)>,
+    /// The logs of containers, if they were requested.
+    pub logs: Option<DumpLogs>,
 }
 
 #[derive(Clone, Debug)]

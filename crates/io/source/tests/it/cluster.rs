@@ -256,7 +256,7 @@ fn page_of(request: &HttpRequest, total: usize) -> HttpReply {
     let to = total.min(from + request.parameter("limit").unwrap().parse::<usize>().unwrap());
     let item = |at: usize| {
         value!({"metadata": {
-            "namespace": "x", "name": format!("item-{at}"), "managedFields": [{"manager": "kubectl"}],
+            "namespace": "x", "name": format!("item-{at}"), "managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:size": {}}}}],
             "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "{}", "team": "a"},
         }})
     };
@@ -281,7 +281,8 @@ fn all_custom_objects_are_read_and_only_those_of_named_kinds_keep_all_metadata()
     {
         let metadata = &loaded.view.get(resource, "x", "item-1").unwrap()["metadata"];
         assert!(loaded.view.readable(resource).is_ok());
-        assert_eq!(metadata["managedFields"].is_null(), !is_whole, "{resource}");
+        assert_eq!(metadata["managedFields"][0]["manager"], "kubectl", "{resource}");
+        assert_eq!(metadata["managedFields"][0]["fieldsV1"]["f:spec"].is_empty(), !is_whole, "{resource}");
         assert_eq!(metadata["annotations"].entries().count(), 1 + usize::from(is_whole), "{resource}");
     }
 }

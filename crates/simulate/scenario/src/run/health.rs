@@ -225,6 +225,8 @@ impl Health {
                 (&*about.kind, &*about.namespace, &*about.name)
                     == (object.kind(), object.namespace(), object.name())
                     && it.code != Code::CUSTOM_RESOURCES_NOT_CHECKED.as_str()
+                    // Without a grace period, this is any object that the controller is about to reconcile.
+                    && it.code != Code::CUSTOM_RESOURCE_NOT_RECONCILED.as_str()
             });
             let reason = finding.map(|it| it.title.clone()).or_else(|| rules::unfinished_state(object))?;
             Some(advice::of_resource(&self.scenario, &self.state, object, &reason, (since, now)))

@@ -128,7 +128,9 @@ pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<Ini
 
 /// Returns the findings of all built-in checks. [`RuleComparison`] evaluates the user's rules.
 pub fn findings(view: &View, parameters: &Parameters) -> Vec<Finding> {
-    let results = rules::run_all(view, None, &parameters.clone().with_rules(RuleSet::default()), &[]);
+    let parameters = parameters.clone().with_rules(RuleSet::default()).with_grace(rules::GracePeriods::Quiet);
+
+    let results = rules::run_all(view, None, &parameters, &[]);
     results.into_iter().flat_map(|result| result.findings).collect()
 }
 

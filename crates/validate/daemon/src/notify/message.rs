@@ -11,6 +11,8 @@ pub(super) const ENTRIES_MAX: usize = 100;
 /// The limit on findings in the text.
 const LISTED_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 300;
+/// How many lines of a diagnosis a chat message has.
+const DIAGNOSIS_LINES_MAX: usize = 3;
 /// Slack allows 4,000 characters per message: <https://docs.slack.dev/apis/web-api/rate-limits>.
 const TEXT_CHARS_MAX: usize = 4_000;
 
@@ -37,13 +39,19 @@ pub(super) struct Entry {
     title: String,
     remedy: String,
     identity: String,
+    diagnosis: Vec<String>,
     consequences: String,
     alert: Alert,
 }
 
 impl Entry {
-    pub(super) fn of_row(change: &'static str, alert: Alert, row: FindingRow) -> Self {
+    /// `report` is that of the run, which has the diagnosis unless the finding is resolved.
+    pub(super) fn of_row(change: &'static str, alert: Alert, row: FindingRow, report: &Report) -> Self {
+        let mut findings = report.chapters.iter().flat_map(report::Chapter::unranked_findings);
+        let current = findings.find(|finding| finding.identity == row.identity);
+
         Self {
+            diagnosis: current.map(|finding| diagnosis(finding, false)).unwrap_or_default(),
             change,
             alert,
             label: row.label().to_owned(),
@@ -64,8 +72,11 @@ impl Entry {
         let change = change.map(|(_, word)| format!("[{word}] ")).unwrap_or_default();
         let Self { label, title, code, .. } = self;
         let finding = line(&format!("{change}{} {label}: {title}", self.severity.to_uppercase()));
-        let consequence = self.consequences.lines().next().map(|text| format!("    {}", line(text)));
-        [format!("{finding} ({})", line(code))].into_iter().chain(consequence).collect()
+
+        let details = self.diagnosis.iter().map(String::as_str).take(DIAGNOSIS_LINES_MAX);
+        let details =
+            details.chain(self.consequences.lines().next()).map(|text| format!("    {}", line(text)));
+        [format!("{finding} ({})", line(code))].into_iter().chain(details).collect()
     }
 
     fn json(&self) -> Value {
@@ -74,10 +85,18 @@ impl Entry {
             "change": self.change, "check": self.check.as_str(), "code": self.code.as_str(),
             "severity": self.severity.as_str(), "subject": self.subject.as_str(), "title": self.title.as_str(),
             "remedy": list(&self.remedy), "identity": self.identity.as_str(), "consequences": list(&self.consequences),
+            "diagnosis": self.diagnosis.iter().map(|text| Value::from(text.as_str())).collect::<Value>(),
             "alert": self.alert.id.as_str(), "status": if self.alert.is_firing { "firing" } else { "resolved" },
             "summary": self.lines(false).swap_remove(0),
         })
     }
+}
+
+/// Returns the lines of a finding's diagnosis. What an application wrote leaves the cluster only `with_logs`.
+fn diagnosis(finding: &report::Finding, with_logs: bool) -> Vec<String> {
+    let shown =
+        finding.diagnosis.iter().filter(|observation| with_logs || !observation.kind.is_from_application());
+    shown.map(ToString::to_string).collect()
 }
 
 /// A notification about one report.
@@ -107,7 +126,7 @@ fn escaped(text: &str) -> String {
 
 impl<'a> Message<'a> {
     /// Describes a command that has no history, so every finding that counts is new.
-    pub(super) fn of_report(report: &'a Report, time: Time) -> Self {
+    pub(super) fn of_report(report: &'a Report, time: Time, with_logs: bool) -> Self {
         let checks = history::checks_of(report);
         let mut findings = history::ranked(report, &checks);
         findings.retain(|(_, finding)| finding.counts());
@@ -123,6 +142,7 @@ impl<'a> Message<'a> {
             title: finding.title.clone(),
             remedy: finding.remedy.join("\n"),
             identity: finding.identity.clone(),
+            diagnosis: diagnosis(finding, with_logs),
             consequences: finding.consequences.join("\n"),
         });
         Self {
@@ -208,7 +228,7 @@ mod tests {
 
     #[test]
     fn the_text_has_the_result_and_each_findings_first_consequence() {
-        let text = Message::of_report(&report(1, "<!channel> & co"), Time::UNIX_EPOCH).for_slack();
+        let text = Message::of_report(&report(1, "<!channel> & co"), Time::UNIX_EPOCH, false).for_slack();
         assert_eq!(
             text["text"].str(),
             "1 failure\nseaworthy check on prod\nFAIL Pod shop/cart-000: &lt;!channel&gt; &amp; co (POD_CRASH_LOOP)\n    &lt;!channel&gt; &amp; co"
@@ -220,7 +240,7 @@ mod tests {
         let mut draft = report(1, "crashes").into_draft();
         draft.chapters[0].cluster = Some("staging".to_owned());
         draft.chapters[0].errors.push("connection refused".to_owned());
-        let message = Message::of_report(&draft.conclude(), Time::UNIX_EPOCH).for_slack();
+        let message = Message::of_report(&draft.conclude(), Time::UNIX_EPOCH, false).for_slack();
         let last = "\nERROR seaworthy check: cluster staging: connection refused (COULD_NOT_LOOK)";
         assert!(message["text"].str().ends_with(last), "{message}");
     }
@@ -228,7 +248,7 @@ mod tests {
     #[test]
     fn the_escaped_text_fits_slacks_limit_and_counts_what_it_omits() {
         let report = report(120, &"&".repeat(1_000));
-        let message = Message::of_report(&report, Time::UNIX_EPOCH);
+        let message = Message::of_report(&report, Time::UNIX_EPOCH, false);
         let slack = message.for_slack();
         let webhook = message.for_webhook();
         assert!(slack["text"].str().chars().count() <= TEXT_CHARS_MAX);

@@ -76,7 +76,7 @@ impl Engine {
         for (change, alert) in routed.into_iter().take(ENTRIES_MAX) {
             let row =
                 self.store.rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[&change.id])?.pop();
-            entries.extend(row.map(|row| Entry::of_row(change.what, alert, row)));
+            entries.extend(row.map(|row| Entry::of_row(change.what, alert, row, report)));
         }
         let site = &self.config.url;
         let body = receiver.body(&Message {

@@ -178,9 +178,9 @@ impl Receiver {
     }
 
     /// Sends the result of a single command, and retries after a transient error.
-    pub async fn send_report(&self, report: &Report) -> Result<(), DeliveryError> {
+    pub async fn send_report(&self, report: &Report, with_logs: bool) -> Result<(), DeliveryError> {
         let client = Client::default();
-        let body = self.body(&Message::of_report(report, host::clock::now()));
+        let body = self.body(&Message::of_report(report, host::clock::now(), with_logs));
         let mut attempt = 1;
         loop {
             match DeliveryError::check(Reply::receive(&client, self.request(body.clone())).await) {

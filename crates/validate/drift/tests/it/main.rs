@@ -296,3 +296,93 @@ fn an_object_that_cannot_be_looked_up_never_passes() {
     );
     assert_eq!(result.findings, Vec::new());
 }
+
+/// Compares two views as `drift --since` does.
+fn since(before: &str, after: &str) -> String {
+    let [before, after] = [before, after].map(view);
+    summarize(&compare(&declared_by_snapshot(&before), &after).with_findings(added_since(&before, &after)))
+}
+
+#[test]
+fn a_taint_is_drift_unless_kubernetes_derives_it_from_the_state_of_the_node() {
+    let node = |name: &str, taints: &str| {
+        let manager = "{manager: kube-controller-manager, fieldsV1: {'f:spec': {'f:taints': {}}}}";
+        format!(
+            "{{apiVersion: v1, kind: Node, metadata: {{name: {name}, uid: u, managedFields: [{manager}]}}, spec: {{taints: [{taints}]}}}}"
+        )
+    };
+
+    assert!(since(&node("a", ""), &node("a", "{key: drydock, effect: NoSchedule}")).contains("drydock"));
+    assert_eq!(
+        since(&node("a", ""), &node("a", "{key: node.kubernetes.io/unreachable, effect: NoExecute}")),
+        ""
+    );
+    assert_eq!(since(&node("a", ""), &node("b", "")), "");
+}
+
+#[test]
+fn a_volume_is_compared_but_may_come_and_go_with_its_claim() {
+    let volume = |name: &str, policy: &str| {
+        let metadata =
+            format!("{{name: {name}, uid: u, annotations: {{pv.kubernetes.io/provisioned-by: csi}}}}");
+        let spec =
+            format!("{{persistentVolumeReclaimPolicy: {policy}, claimRef: {{namespace: shop, name: data}}}}");
+        format!("{{apiVersion: v1, kind: PersistentVolume, metadata: {metadata}, spec: {spec}}}\n---\n")
+    };
+    let claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: shop, uid: c}, spec: {volumeName: a}}";
+
+    assert!(since(&volume("a", "Retain"), &volume("a", "Delete")).contains("persistentVolumeReclaimPolicy"));
+    assert!(since(&(volume("a", "Retain") + claim), claim).starts_with("OBJECT_GONE PersistentVolume a"));
+    assert_eq!(since(&volume("a", "Retain"), &volume("b", "Retain")), "");
+}
+
+#[test]
+fn tolerations_that_admission_appends_are_no_drift() {
+    let pod = |metadata: &str, added: &str| {
+        let spec = format!(
+            "containers: [{{name: a, image: a}}], tolerations: [{{key: gpu, operator: Exists}}, {added}]"
+        );
+        format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{name: a, namespace: shop, {metadata}}}, spec: {{{spec}}}}}"
+        )
+    };
+    let manager = |name: &str, hour: u8| {
+        format!(
+            "{{manager: {name}, time: '2026-02-01T{hour}:00:00Z', fieldsV1: {{'f:spec': {{'f:tolerations': {{}}}}}}}}"
+        )
+    };
+    let drift = |managers: &str, added: &str| {
+        let declared = Declaration::new(yaml::parse_all(&pod("", "")).unwrap().remove(0), "a file");
+        summarize(&compare(&[declared], &view(&pod(&format!("managedFields: [{managers}]"), added))))
+    };
+
+    let created = manager("kubectl-create", 10);
+    let patched = format!("{created}, {}", manager("kubectl-patch", 11));
+    let default =
+        "{key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 300}";
+
+    assert_eq!(drift(&created, "{key: spot, operator: Exists}"), "");
+    assert_eq!(drift(&patched, default), "");
+    assert!(drift(&patched, "{key: spot, operator: Exists}").contains("spot"));
+}
+
+#[test]
+fn a_second_variable_of_the_same_name_is_drift() {
+    let with_env = |env: &str| stored(3, &format!(", env: [{{name: HOST, value: db}}, {env}]"), "{}");
+
+    assert!(since(&with_env(""), &with_env("{name: HOST, value: localhost}")).contains("localhost"));
+}
+
+#[test]
+fn no_data_of_a_secret_is_compared_or_shown() {
+    let secret = |data: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Secret, metadata: {{name: tls, namespace: shop, uid: u}}, data: {{{data}}}}}"
+        )
+    };
+
+    assert_eq!(since(&secret("tls.crt: T0xE"), &secret("tls.crt: TkVX")), "");
+
+    let added = since(&secret(""), &secret("tls.crt: TkVX"));
+    assert!(added.contains("tls.crt") && !added.contains("TkVX"), "{added}");
+}

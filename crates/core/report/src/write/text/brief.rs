@@ -110,6 +110,9 @@ impl Page {
             ],
         );
         self.clipped("   ", PLAIN, &finding.title, lines_max);
+        if let Some(observation) = finding.diagnosis.first() {
+            self.clipped(&format!("   {}: ", observation.kind.as_str()), PLAIN, &observation.text, lines_max);
+        }
         if let Some(consequence) = finding.consequences.first() {
             // The end of the sentence says what is down, so it gets more room than the title.
             self.clipped("   impact: ", PLAIN, consequence, lines_max.max(2));

@@ -147,12 +147,24 @@ impl Page {
             let line = format!("--> {}", self.paint(DIM, &location.to_string()));
             self.line(&format!("{}{line}", if columns(&line) + 4 > self.width() { "" } else { "    " }));
         }
+
+        // Findings of one code that are grouped have much the same diagnosis.
+        let is_repeat = entry.is_symptom && entry.cause.is_some_and(|(cause, _)| cause.code == finding.code);
+        for observation in finding.diagnosis.iter().filter(|_| verbose || !is_repeat) {
+            self.wrapped(&format!("    {}: ", observation.kind.as_str()), PLAIN, &observation.text);
+        }
         for consequence in shortened(&finding.consequences, verbose) {
             self.wrapped("    impact: ", PLAIN, &consequence);
         }
         if let Some(cause) = cause_text(entry) {
             self.wrapped("    caused by: ", PLAIN, &cause);
         }
+
+        // The remedy of a symptom is that of its cause, which the report has just shown.
+        if entry.is_symptom && !verbose {
+            return;
+        }
+
         let affected = affected(finding);
         if !affected.is_empty() {
             self.wrapped("    affects: ", DIM, &shortened(affected, verbose).join(", "));

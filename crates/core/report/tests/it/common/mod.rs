@@ -51,6 +51,7 @@ pub fn whole() -> Report {
     crashing.stages = vec!["provisioning".to_owned()];
     crashing.impact = Some(Impact::Outage);
     crashing.basis = Some(report::Basis::Simulated);
+    crashing.diagnosis = vec![report::Observation::new(report::ObservationKind::Log, "panic: no index")];
     crashing.consequences =
         vec!["Deployment shop/search has no ready pods, so shop.example.com/search is down".to_owned()];
     crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });

@@ -7,7 +7,7 @@ use super::{Path, Problem, READINESS, Reader, changed, message_in, truth, truth_
 use crate::age::{Age, created_at};
 use crate::condition;
 use crate::format::cause;
-use crate::operators::words::{
+use crate::words::{
     CHANGING, FINISHED, STOPPED, Tone, WORKING, condition_tone, ends_with, has_word, is_about_whole, is_in,
     tone, words,
 };

@@ -8,12 +8,13 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 use view::View;
 
-use super::words::{
-    CHANGING, FINISHED, STOPPED, Tone, WORKING, ends_with, has_word, is_about_whole, is_in, tone, words,
-};
-use super::{is_paused, runs};
+use super::runs;
 use crate::age::{Age, created_at};
 use crate::format::cause;
+use crate::paused::is_paused;
+use crate::words::{
+    CHANGING, FINISHED, STOPPED, Tone, WORKING, ends_with, has_word, is_about_whole, is_in, tone, words,
+};
 pub(super) use conditions::is_outdated;
 
 /// Conditions that say whether the whole object works.

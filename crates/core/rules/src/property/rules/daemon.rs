@@ -2,11 +2,12 @@
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
-use crate::property::pods::{is_live, target_node};
+use crate::property::pods::target_node;
 use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
 };
 use crate::property::subject::Subject;
+use crate::workload::is_live;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -30,7 +30,7 @@ impl CheckFinding {
         Self {
             check,
             code: rule.code,
-            parameters: Parameters::of_one(check, arguments.clone()),
+            parameters: Parameters::of_property(check.name, arguments.clone()),
             scope: Scope::new(arguments),
             every: arguments.duration("every"),
             next: Duration::ZERO,

@@ -1,8 +1,8 @@
 //! A scenario's own CEL requirement on the objects of a kind.
 
 use super::Scope;
+use crate::formula::Formula;
 use crate::parameters::Arguments;
-use crate::property::formula::Formula;
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{GroupResource, ObjectExt, Text, Value};

@@ -2,9 +2,9 @@
 
 use super::counted;
 use crate::parameters::Arguments;
-use crate::property::pods::is_live;
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
+use crate::workload::is_live;
 use object::{ObjectExt, Value};
 
 pub(crate) struct PodCount {

@@ -15,8 +15,8 @@ pub(super) use policies::judge as judge_policies;
 
 use crate::context::CheckContext;
 use crate::format::kubectl;
-use crate::property::is_live;
 use crate::routes::endpoints;
+use crate::workload::is_live;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 /// Checks a Service of the cluster DNS that has no pods. Returns whether this says all about the Service.

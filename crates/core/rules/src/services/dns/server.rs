@@ -7,7 +7,7 @@ use view::View;
 
 use super::labels::Endpoint;
 use crate::context::CheckContext;
-use crate::property::is_live;
+use crate::workload::is_live;
 
 pub(super) const PORT: i64 = 53;
 
@@ -32,7 +32,7 @@ pub(super) fn is_dns_service(service: &Value) -> bool {
     SERVICES.contains(&(service.namespace(), service.name()))
 }
 
-pub(super) fn services(view: &View) -> impl Iterator<Item = &Value> {
+pub(crate) fn services(view: &View) -> impl Iterator<Item = &Value> {
     SERVICES.iter().filter_map(|(namespace, name)| view.get("services", namespace, name))
 }
 

@@ -135,7 +135,7 @@ const CONNECTIVES: &[&str] =
     &["and", "before", "but", "cannot", "for", "never", "no", "not", "to", "until", "waiting"];
 
 /// States of an object that works.
-pub(super) const WORKING: &[&str] = &[
+pub(crate) const WORKING: &[&str] = &[
     "accepted",
     "active",
     "applied",
@@ -169,11 +169,11 @@ pub(super) const WORKING: &[&str] = &[
 ];
 
 /// States of a run that has ended well.
-pub(super) const FINISHED: &[&str] =
+pub(crate) const FINISHED: &[&str] =
     &["complete", "completed", "done", "finished", "passed", "succeeded", "success", "successful"];
 
 /// States and reasons of an object that is being changed.
-pub(super) const CHANGING: &[&str] = &[
+pub(crate) const CHANGING: &[&str] = &[
     "creating",
     "deploying",
     "initializing",
@@ -193,7 +193,7 @@ pub(super) const CHANGING: &[&str] = &[
 ];
 
 /// States and reasons of an object that was stopped on purpose.
-pub(super) const STOPPED: &[&str] = &[
+pub(crate) const STOPPED: &[&str] = &[
     "canceled",
     "cancelled",
     "disabled",
@@ -209,14 +209,14 @@ pub(super) const STOPPED: &[&str] = &[
 
 /// How bad a text sounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Tone {
+pub(crate) enum Tone {
     Neutral,
     Doubtful,
     Failed,
 }
 
 /// Splits `CamelCase`, `snake_case` and sentences into words. `TLSError` is `TLS` and `Error`.
-pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = text;
     std::iter::from_fn(move || {
         rest = rest.trim_start_matches(|c: char| !c.is_ascii_alphabetic());
@@ -234,22 +234,22 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns whether a word is in a table, in any case.
-pub(super) fn is_in(word: &str, table: &[&str]) -> bool {
+pub(crate) fn is_in(word: &str, table: &[&str]) -> bool {
     table.iter().any(|known| known.eq_ignore_ascii_case(word))
 }
 
-pub(super) fn has_word(text: &str, table: &[&str]) -> bool {
+pub(crate) fn has_word(text: &str, table: &[&str]) -> bool {
     words(text).any(|word| is_in(word, table))
 }
 
 /// Returns whether the last word of a text is in a table and is not negated: `Paused`, but not `NotPaused`.
-pub(super) fn ends_with(text: &str, table: &[&str]) -> bool {
+pub(crate) fn ends_with(text: &str, table: &[&str]) -> bool {
     words(text).last().is_some_and(|word| is_in(word, table)) && !has_word(text, &["no", "not"])
 }
 
 /// Returns whether a name is about a whole object: `Ready` or, for a `RedisCluster`, `ClusterReady`, but not
 /// `BackupReady`.
-pub(super) fn is_about_whole(name: &str, heads: &[&str], kind: &str) -> bool {
+pub(crate) fn is_about_whole(name: &str, heads: &[&str], kind: &str) -> bool {
     let is_subject = |word| is_in(word, &["current", "overall"]) || has_word(kind, &[word]);
     let mut rest = words(name).skip_while(|word| !is_in(word, heads) && is_subject(word));
 
@@ -257,7 +257,7 @@ pub(super) fn is_about_whole(name: &str, heads: &[&str], kind: &str) -> bool {
 }
 
 /// Returns how bad it is if a condition of this type is True. `ErrorPagesReady` is good, but `FailedReady` is not.
-pub(super) fn condition_tone(name: &str) -> Tone {
+pub(crate) fn condition_tone(name: &str) -> Tone {
     let has_good_head = words(name)
         .zip(words(name).skip(1))
         .last()
@@ -266,7 +266,7 @@ pub(super) fn condition_tone(name: &str) -> Tone {
     if has_good_head && !has_word(name, CONNECTIVES) { Tone::Neutral } else { tone(name) }
 }
 
-pub(super) fn tone(text: &str) -> Tone {
+pub(crate) fn tone(text: &str) -> Tone {
     if let Some((_, tone)) = WHOLE_VALUES.iter().find(|(values, _)| is_in(text, values)) {
         return *tone;
     }

@@ -1,17 +1,18 @@
 //! Finds the manager of a field in `metadata.managedFields`.
 
 use object::diff::Step;
-use object::{ObjectExt, Value, json};
+use object::{ObjectExt, Time, Value, json};
 use schema::{Field, Form, KubernetesVersion, ListType, Schema, TypeRef, split_api_version};
 use std::fmt;
 
 /// One entry of `managedFields`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct FieldManager<'a> {
+pub struct FieldManager<'a> {
     manager: &'a str,
     time: &'a str,
     /// Whether its operation is `Apply`.
     applies: bool,
+    fields: &'a Value,
 }
 
 /// Name prefixes of the tools that users and pipelines use. For undeclared fields, all other managers count
@@ -56,15 +57,34 @@ const KUBERNETES_COMPONENTS: [&str; 8] = [
 impl<'a> FieldManager<'a> {
     fn of(entry: &'a Value) -> Self {
         let applies = entry["operation"] == "Apply";
-        Self { manager: entry["manager"].str(), time: entry["time"].str(), applies }
+        Self {
+            manager: entry["manager"].str(),
+            time: entry["time"].str(),
+            applies,
+            fields: &entry["fieldsV1"],
+        }
     }
 
     /// Returns whether the manager is a user, a pipeline, or any client that uses server-side apply.
-    pub(crate) fn is_user(&self) -> bool {
+    pub fn is_user(&self) -> bool {
         self.applies || self.manager == "oc" || USER_TOOLS.iter().any(|name| self.manager.starts_with(name))
     }
 
-    pub(crate) fn is_kubernetes(&self) -> bool {
+    pub fn name(&self) -> &'a str {
+        self.manager
+    }
+
+    /// Returns its `fieldsV1`.
+    pub fn fields(&self) -> &'a Value {
+        self.fields
+    }
+
+    /// Returns when the manager last changed any of its fields.
+    pub fn time(&self) -> Option<Time> {
+        Time::parse(self.time).ok()
+    }
+
+    pub fn is_kubernetes(&self) -> bool {
         KUBERNETES_COMPONENTS.contains(&self.manager)
     }
 }
@@ -76,17 +96,19 @@ impl fmt::Display for FieldManager<'_> {
     }
 }
 
-/// Returns the earliest manager of an object.
-pub(crate) fn creator(object: &Value) -> Option<FieldManager<'_>> {
+/// Returns the managers that have written the object itself, rather than a subresource such as its status.
+pub fn writers(object: &Value) -> impl Iterator<Item = FieldManager<'_>> {
     let entries = object["metadata"]["managedFields"].items().iter();
-    entries
-        .filter(|entry| entry["subresource"].is_null())
-        .min_by_key(|entry| entry["time"].str())
-        .map(FieldManager::of)
+    entries.filter(|entry| entry["subresource"].is_null()).map(FieldManager::of)
+}
+
+/// Returns the earliest manager of an object.
+pub fn creator(object: &Value) -> Option<FieldManager<'_>> {
+    writers(object).min_by_key(|writer| writer.time)
 }
 
 /// Returns the latest manager of a field.
-pub(crate) fn last_manager<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<FieldManager<'a>> {
+pub fn last_manager<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<FieldManager<'a>> {
     let (group, version) = split_api_version(object.api_version());
     let ty = Schema::for_version(KubernetesVersion::LATEST).type_for_kind(group, version, object.kind());
     let entries = object["metadata"]["managedFields"].items().iter();

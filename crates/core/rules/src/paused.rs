@@ -2,7 +2,7 @@
 
 use object::{ObjectExt, Value};
 
-use super::words::{STOPPED, Tone, ends_with, has_word, is_about_whole, is_in, tone, words};
+use crate::words::{STOPPED, Tone, ends_with, has_word, is_about_whole, is_in, tone, words};
 
 /// Fields of the spec that stop an object, with the value that does so.
 const SWITCHES: &[(&[&str], bool)] = &[

@@ -6,10 +6,10 @@ use document::{Node, Read};
 
 /// A major and a minor version, and optionally a patch version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Version(Vec<u32>);
+pub(crate) struct Version(Vec<u32>);
 
 impl Version {
-    pub(super) fn of_kubernetes(minor: u32) -> Self {
+    pub(crate) fn of_kubernetes(minor: u32) -> Self {
         Self(vec![1, minor])
     }
 
@@ -19,22 +19,22 @@ impl Version {
     }
 
     /// Finds the version in a tag such as `v1.30.6-eksbuild.3` or `stable-2.14.10`.
-    pub(super) fn find(tag: &str) -> Option<Self> {
+    pub(crate) fn find(tag: &str) -> Option<Self> {
         let numbers = tag.split(|c: char| !c.is_ascii_digit() && c != '.');
         numbers.map(|part| part.trim_matches('.')).find_map(Self::parse)
     }
 
     /// Returns the minor version, if this can be a version of Kubernetes.
-    pub(super) fn kubernetes_minor(&self) -> Option<u32> {
+    pub(crate) fn kubernetes_minor(&self) -> Option<u32> {
         (self.0[0] == 1).then_some(self.0[1])
     }
 
-    pub(super) fn has_patch(&self) -> bool {
+    pub(crate) fn has_patch(&self) -> bool {
         self.0.len() > 2
     }
 
     /// Compares only the numbers that both versions have.
-    pub(super) fn is_after(&self, other: &Self) -> bool {
+    pub(crate) fn is_after(&self, other: &Self) -> bool {
         let shared = self.0.len().min(other.0.len());
         self.0[..shared] > other.0[..shared]
     }
@@ -48,18 +48,18 @@ impl fmt::Display for Version {
 
 /// An inclusive range: `1.33`, `1.33-1.35`, `1.33-` or `-1.35`. The default contains every version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct VersionRange {
-    pub(super) first: Option<Version>,
-    pub(super) last: Option<Version>,
+pub(crate) struct VersionRange {
+    pub(crate) first: Option<Version>,
+    pub(crate) last: Option<Version>,
 }
 
 impl VersionRange {
-    pub(super) fn read(node: &Node<'_>) -> Read<Self> {
+    pub(crate) fn read(node: &Node<'_>) -> Read<Self> {
         Self::parse(node.value.str(), node)
     }
 
     /// Parses a range. An error points to `node`.
-    pub(super) fn parse(text: &str, node: &Node<'_>) -> Read<Self> {
+    pub(crate) fn parse(text: &str, node: &Node<'_>) -> Read<Self> {
         let (first, last) = text.split_once('-').unwrap_or((text, text));
         let end = |text: &str| if text.is_empty() { Some(None) } else { Version::parse(text).map(Some) };
         match (end(first), end(last)) {
@@ -72,7 +72,7 @@ impl VersionRange {
         }
     }
 
-    pub(super) fn contains(&self, version: &Version) -> bool {
+    pub(crate) fn contains(&self, version: &Version) -> bool {
         !self.first.as_ref().is_some_and(|first| first.is_after(version))
             && !self.last.as_ref().is_some_and(|last| version.is_after(last))
     }

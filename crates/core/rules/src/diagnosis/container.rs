@@ -1,0 +1,118 @@
+//! What a container itself says: its termination message and its log.
+
+use object::Value;
+use report::{CheckResult, Code, Finding, ObservationKind};
+use view::logs::LogName;
+
+use super::{Diagnoser, Patient, advise, observe};
+use crate::container::Container;
+use crate::format::{listed, quote};
+use crate::logs::{failed_run, lines};
+
+/// The reasons of containerd and of Docker for a process that never ran, and so has no log.
+const NEVER_RAN: [&str; 2] = ["StartError", "ContainerCannotRun"];
+/// What a kubelet sends, with status 200, once the runtime has removed a container.
+const LOG_IS_GONE: &str = "unable to retrieve container logs";
+
+pub(super) fn explain(
+    diagnoser: &Diagnoser<'_, '_>,
+    finding: &mut Finding,
+    Patient { pod, container }: Patient<'_>,
+) {
+    let Some(container) = container.filter(|_| finding.code != Code::POD_LOGS_ERRORS) else { return };
+
+    probe_port(finding, pod, &container);
+
+    if diagnoser.may_quote {
+        termination_message(diagnoser, finding, &container);
+        log(diagnoser, finding, pod, &container);
+    }
+}
+
+/// Explains a failing probe whose port the container does not declare.
+fn probe_port(finding: &mut Finding, pod: &Value, container: &Container<'_>) {
+    let ports = pod["spec"]["containers"].items().iter().flat_map(|container| container["ports"].items());
+    let declared: Vec<String> = ports.map(|port| port["containerPort"].to_string()).collect();
+    let failing =
+        [("Startup", "startupProbe"), ("Readiness", "readinessProbe"), ("Liveness", "livenessProbe")];
+
+    for (_, probe) in
+        failing.iter().filter(|(name, _)| finding.title.contains(&format!("{name} probe failed")))
+    {
+        let port = ["httpGet", "tcpSocket", "grpc"]
+            .iter()
+            .find_map(|kind| container.spec[*probe][*kind]["port"].as_i64());
+        let Some(port) = port.filter(|port| !declared.is_empty() && !declared.contains(&port.to_string()))
+        else {
+            continue;
+        };
+
+        if finding.title.contains("refused") {
+            let text =
+                format!("the {probe} uses port {port}, but the pod declares only port {}", listed(&declared));
+            return observe(finding, ObservationKind::Cause, text);
+        }
+    }
+}
+
+fn termination_message(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, container: &Container<'_>) {
+    let Some((end, _)) = container.last_end() else { return };
+
+    // With `terminationMessagePolicy: FallbackToLogsOnError`, the message is the end of the log.
+    let message = redact::text(end["message"].str());
+    let quoted = lines::decisive(&lines::parse(&message, diagnoser.view.now()));
+    for line in quoted.into_iter().map(quote) {
+        if !finding.title.contains(&line) {
+            observe(finding, ObservationKind::Message, line);
+        }
+    }
+
+    if NEVER_RAN.contains(&end["reason"].str()) {
+        finding.remedy.retain(|step| !reads_log(step));
+        let name = container.name;
+        advise(
+            finding,
+            format!("correct the command, image or mounts of container {name:?}; its process never started"),
+        );
+    }
+}
+
+fn log(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &Value, container: &Container<'_>) {
+    let Some(logs) = diagnoser.view.logs() else { return };
+
+    // A container that runs but does not become ready is explained by its current log, whatever it did before. Some dumps
+    // have only one log for each container, which is that of the last run while the container waits for its restart.
+    let is_about_current_run =
+        [Code::POD_NOT_READY, Code::POD_INIT_STUCK].iter().any(|code| finding.code == *code);
+    let failed = failed_run(pod, container).filter(|_| !is_about_current_run);
+    let current =
+        (failed.is_none() || !container.is_ready()).then(|| LogName::of(pod, container.name, false));
+
+    let is_usable = |log: &&String| !log.trim().is_empty() && !log.starts_with(LOG_IS_GONE);
+    let found =
+        failed.iter().chain(&current).find_map(|name| logs.get(name)?.as_ref().ok().filter(is_usable));
+
+    // A secret may span lines, as a private key does.
+    let Some(log) = found.map(|log| redact::text(log)) else { return };
+    for line in lines::decisive(&lines::parse(&log, diagnoser.view.now())).into_iter().map(quote) {
+        if finding.diagnosis.iter().all(|known| known.text != line) {
+            observe(finding, ObservationKind::Log, line);
+        }
+    }
+}
+
+fn reads_log(step: &str) -> bool {
+    step.starts_with("kubectl -n ") && step.split(' ').nth(3) == Some("logs")
+}
+
+/// Suggests `--logs` in each finding whose remedy is to read the log of its pod.
+pub fn suggest_logs(results: &mut [CheckResult]) {
+    for finding in results.iter_mut().flat_map(|result| &mut result.findings) {
+        let is_about_pod = finding.object.kind == "Pod" || finding.code == Code::SERVICE_UNAVAILABLE;
+        let position = finding.remedy.iter().position(|step| reads_log(step)).filter(|_| is_about_pod);
+
+        if let Some(at) = position {
+            finding.remedy.insert(at + 1, "or add --logs, which quotes the decisive lines".to_owned());
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! What the last rollout changed.
+
+use std::time::Duration;
+
+use object::diff::{Change, Step};
+use object::{ObjectExt, Time, Value};
+use report::{Finding, ObjectRef, ObservationKind};
+use view::managers::{last_manager, writers};
+
+use super::differences::{self, Shown, has_field};
+use super::revisions::{self, Revision};
+use super::{Diagnoser, Onset, SKEW, observe};
+use crate::age::{Age, created_at};
+use crate::format::kubectl;
+use crate::impact::pods_of;
+
+/// A revision that was replaced sooner may have been broken as well.
+const PROVEN_AFTER: Duration = Duration::from_mins(15);
+
+/// Fields of a template that tell its revisions apart, but do not affect its pods.
+const BOOKKEEPING: [&str; 3] =
+    ["pod-template-hash", "creationTimestamp", "kubectl.kubernetes.io/restartedAt"];
+
+pub(super) fn explain(
+    diagnoser: &Diagnoser<'_, '_>,
+    finding: &mut Finding,
+    pod: Option<&Value>,
+    onset: Option<Onset>,
+) {
+    let view = diagnoser.view;
+    let Some(workload) = diagnoser.workload(finding, pod) else { return };
+    let all = revisions::of(view, workload);
+    let [newest, older @ ..] = &all[..] else { return };
+
+    let is_affected = |revision: &Revision<'_>| pods_of(view, finding).any(|pod| revision.has(pod));
+    let failing: Vec<i64> =
+        older.iter().filter(|revision| is_affected(revision)).map(|revision| revision.number).collect();
+    if pod.is_some_and(|pod| !newest.has(pod)) && !is_affected(newest) {
+        return;
+    }
+
+    let Some(time) = start(diagnoser, workload, newest) else { return };
+    let has_ready_pods =
+        |revision: &Revision<'_>| pods(diagnoser, workload, revision).any(ObjectExt::is_ready);
+    let still_running = older.iter().find(|revision| has_ready_pods(revision));
+
+    // Without a pod, the problem is that the revision has none, and its start is unknown.
+    let onset = onset.or_else(|| pod.is_none().then(|| Onset { earliest: view.now(), latest: view.now() }));
+    let is_unfinished = still_running.is_some() && !has_ready_pods(newest);
+    if !is_unfinished && !onset.is_some_and(|onset| onset.follows(time)) {
+        return;
+    }
+
+    let Some(working) = still_running.or_else(|| last_proven(&all)) else { return };
+    let mut changes = differences::between(working.template, newest.template);
+    changes.retain(|change| !BOOKKEEPING.iter().any(|field| has_field(change, field)));
+
+    let by = author(workload, &changes, time).map(|name| format!(", by {name}")).unwrap_or_default();
+    let named = ObjectRef::of(workload);
+    let is_own =
+        finding.owner.as_ref().unwrap_or(&finding.object) == &named || finding.affected.contains(&named);
+    let of = if is_own { String::new() } else { format!(" of {named}") };
+    let rollout = format!("revision {}{of} ({}{by})", newest.number, Age::of(view, Some(time)).ago());
+    if changes.is_empty() {
+        let text = format!("{rollout} preceded the problem, but only restarted the pods");
+        return observe(finding, ObservationKind::Change, text);
+    }
+
+    let describe = |change: &Change<'_>| match Shown::of(change, working.template, newest.template) {
+        Shown { field, old: Some(old), new: Some(new) } if old == new => format!("changes {field}"),
+        Shown { field, old: Some(old), new: Some(new) } => format!("changes {field} from {old} to {new}"),
+        Shown { field, old: Some(old), .. } => format!("removes {field} ({old})"),
+        Shown { field, new, .. } => format!("adds {field} ({})", new.unwrap_or_default()),
+    };
+    let summary = differences::summary(&changes, describe);
+    if failing.contains(&working.number) {
+        let text =
+            format!("{rollout} has the same problem as revision {}, although it {summary}", working.number);
+        return observe(finding, ObservationKind::Change, text);
+    }
+
+    let state = if still_running.is_some() { ", which still has ready pods" } else { "" };
+    let text = format!(
+        "{rollout} preceded the problem. Compared with revision {}{state}, it {summary}",
+        working.number
+    );
+    observe(finding, ObservationKind::Change, text);
+
+    if still_running.is_none() && !has_ready_pods(newest) {
+        strategy(finding, workload);
+    }
+
+    let undo = kubectl(&format!("rollout undo --to-revision={}", working.number), &named);
+    finding.remedy.retain(|step| !step.contains("rollout undo") && !step.ends_with("roll back:"));
+    finding.remedy.extend(["if the rollout is the cause, roll it back:".to_owned(), undo]);
+}
+
+/// Says why a failed rolling update has left no working pods.
+fn strategy(finding: &mut Finding, workload: &Value) {
+    let spec = &workload["spec"];
+    let unavailable = &spec["strategy"]["rollingUpdate"]["maxUnavailable"];
+
+    if *unavailable == "100%" || unavailable.as_i64() >= Some(spec["replicas"].as_i64().unwrap_or(1)) {
+        let text = format!(
+            "with maxUnavailable {unavailable}, the rollout removed all old pods before a new one was Ready"
+        );
+        observe(finding, ObservationKind::Change, text);
+    }
+}
+
+fn pods<'a: 'r, 'r>(
+    diagnoser: &'r Diagnoser<'a, '_>,
+    workload: &'r Value,
+    revision: &'r Revision<'_>,
+) -> impl Iterator<Item = &'r Value> {
+    let controller = if workload.kind() == "Deployment" { revision.object } else { workload };
+    let controlled =
+        diagnoser.indexes.controlled_by(controller.namespace(), controller.kind(), controller.name());
+
+    controlled.iter().copied().filter(|pod| !pod.is_deleting() && revision.has(pod))
+}
+
+/// Returns when the rollout of a revision began. A rollback uses an old revision again, whose pods are then its only date.
+fn start(diagnoser: &Diagnoser<'_, '_>, workload: &Value, revision: &Revision<'_>) -> Option<Time> {
+    let all = revisions::of(diagnoser.view, workload);
+    let is_reused = all.iter().any(|other| other.created() > revision.created());
+
+    if is_reused {
+        pods(diagnoser, workload, revision).filter_map(created_at).min()
+    } else {
+        revision.created()
+    }
+}
+
+/// Returns the newest revision but the first that lasted for a while, or else the second.
+fn last_proven<'r, 'a>(all: &'r [Revision<'a>]) -> Option<&'r Revision<'a>> {
+    let lasted = |pair: &&[Revision<'a>]| {
+        let times = pair[0].created().zip(pair[1].created());
+        times.is_none_or(|(replaced, created)| replaced < created || replaced.since(created) >= PROVEN_AFTER)
+    };
+
+    all.windows(2).find(lasted).map(|pair| &pair[1]).or(all.get(1))
+}
+
+/// Returns the field manager that made the changes. Nobody manages a removed field, so the time may have to tell.
+fn author<'a>(workload: &'a Value, changes: &[Change<'_>], time: Time) -> Option<&'a str> {
+    let owner_of = |change: &Change<'_>| {
+        let path = [&[Step::Field("spec"), Step::Field("template")], &change.path[..]].concat();
+        change.new.and_then(|_| last_manager(workload, &path))
+    };
+    let wrote_then = writers(workload).filter(|writer| {
+        !writer.is_kubernetes()
+            && writer.time().is_some_and(|wrote| wrote.since(time).max(time.since(wrote)) <= SKEW)
+    });
+
+    changes.iter().find_map(owner_of).or(wrote_then.last()).map(|manager| manager.name())
+}

@@ -1,0 +1,288 @@
+//! The rows of an `UpgradeData` document. `docs/reference/upgrade-data.md` describes the format.
+
+mod names;
+pub(crate) mod version_range;
+
+use std::time::Duration;
+
+use document::{Fields, Node, Read};
+use object::{ObjectExt, Time, Value};
+use report::Evidence;
+
+use super::FileRule;
+use version_range::VersionRange;
+
+/// The rows of one file.
+#[derive(Default)]
+pub(crate) struct DataFile {
+    pub(crate) platforms: Vec<Row<Platform>>,
+    pub(crate) add_ons: Vec<Row<AddOn>>,
+    pub(crate) removed_flags: Vec<Row<RemovedFlags>>,
+    pub(crate) regressions: Vec<Row<Regression>>,
+    pub(crate) changes: Vec<Row<Change>>,
+}
+
+/// A fact with its source.
+#[derive(Debug)]
+pub struct Row<T> {
+    pub name: String,
+    pub source: String,
+    /// The date of the source as it was read, such as `2026-08-21`.
+    pub checked: String,
+    pub facts: T,
+}
+
+/// What an upgrade does to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeUpgrade {
+    InPlace,
+    /// The node keeps its name and loses its disk.
+    Reimaged,
+    Replaced,
+    /// Each pod has its own node, which an upgrade leaves alone.
+    PerPod,
+}
+
+/// What a platform does when a drain times out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AfterTimeout {
+    Fail,
+    Force,
+    /// The platform has no timeout.
+    Wait,
+}
+
+#[derive(Debug)]
+pub struct Platform {
+    pub title: String,
+    /// `KEY` or `KEY=VALUE`. Empty for a platform that no label identifies.
+    node_label: String,
+    pub nodes: NodeUpgrade,
+    /// Whether the platform adds a node before it drains one.
+    pub surge: bool,
+    /// The percentage of the nodes that is upgraded at a time by default. 0 means one node.
+    percent_at_once: usize,
+    /// The shortest and the longest time from the end of a drain until the node or its replacement is Ready.
+    pub node_time: (Duration, Duration),
+    pub control_plane_time: (Duration, Duration),
+    pub drain_timeout: Option<Duration>,
+    pub after_timeout: AfterTimeout,
+    /// Whether users can restore etcd from a snapshot.
+    pub restores_etcd: bool,
+    /// Whether the control plane can return to the previous minor version.
+    pub rolls_back_control_plane: bool,
+    /// Which rollback the platform offers. May be empty.
+    pub rollback: String,
+}
+
+pub(crate) struct AddOn {
+    pub(crate) images: Vec<String>,
+    pub(crate) charts: Vec<String>,
+    /// Whether its charts have the same version number as the add-on.
+    pub(crate) has_chart_version: bool,
+    /// Whether the ranges are what the project tests, and not what it supports.
+    pub(crate) is_tested: bool,
+    /// Its versions, ascending, each with its Kubernetes versions.
+    pub(crate) versions: Vec<(VersionRange, VersionRange)>,
+    /// For an add-on that has the version numbers of Kubernetes.
+    pub(crate) minors_behind_max: Option<usize>,
+}
+
+pub(crate) struct RemovedFlags {
+    pub(crate) component: String,
+    pub(crate) kubernetes: VersionRange,
+    /// `--flag`, or `--flag=VALUE` for one item of a list.
+    pub(crate) flags: Vec<String>,
+}
+
+#[derive(Debug)]
+pub struct Regression {
+    pub(crate) versions: VersionRange,
+    pub fixed_in: String,
+    pub effect: String,
+    /// The resource whose objects it affects. Empty if it can affect any cluster.
+    pub(crate) resource: String,
+    /// The feature gate that simulates the regression when it is off. May be empty.
+    pub lacks_feature_gate: String,
+    pub repeats_on_rollback: bool,
+}
+
+/// A requirement on objects that applies to some upgrades.
+pub(crate) struct Change {
+    /// The rule applies if the upgrade reaches one of these versions.
+    pub(crate) kubernetes: VersionRange,
+    /// Empty for all platforms.
+    pub(crate) platforms: Vec<String>,
+    pub(crate) rule: FileRule,
+}
+
+impl<T> Row<T> {
+    pub(crate) fn evidence(&self) -> Evidence {
+        Evidence::new("source", format!("{} (checked {})", self.source, self.checked))
+    }
+}
+
+impl Platform {
+    /// Returns how many of a cluster's nodes are upgraded at a time by default.
+    pub fn nodes_at_once(&self, nodes: usize) -> usize {
+        (nodes * self.percent_at_once).div_ceil(100).max(1)
+    }
+
+    /// Returns the name of a node's pool. It is empty if the node lacks the platform's label.
+    pub fn pool_of<'n>(&self, node: &'n Value) -> &'n str {
+        node.label(&self.node_label).unwrap_or_default()
+    }
+
+    pub(crate) fn has_node(&self, node: &Value) -> bool {
+        match self.node_label.split_once('=') {
+            Some((key, value)) => node.label(key) == Some(value),
+            None => node.label(&self.node_label).is_some(),
+        }
+    }
+}
+
+impl DataFile {
+    /// Adds the rows of one document. `rule` reads a rule.
+    pub(crate) fn read(
+        &mut self,
+        fields: &mut Fields<'_>,
+        rule: impl Fn(&Node<'_>) -> Read<FileRule>,
+    ) -> Read<()> {
+        self.platforms.extend(rows(fields, "platforms", platform)?);
+        self.add_ons.extend(rows(fields, "addOns", add_on)?);
+        self.regressions.extend(rows(fields, "regressions", regression)?);
+        self.removed_flags.extend(rows(fields, "removedFlags", |fields| {
+            Ok(RemovedFlags {
+                component: names::component(&fields.require("component")?)?,
+                kubernetes: VersionRange::read(&fields.require("kubernetes")?)?,
+                flags: flags(&fields.require("flags")?)?,
+            })
+        })?);
+        self.changes.extend(rows(fields, "changes", |fields| {
+            Ok(Change {
+                kubernetes: fields.or("kubernetes", VersionRange::default(), VersionRange::read)?,
+                platforms: fields.or("platforms", Vec::new(), texts)?,
+                rule: rule(&fields.require("rule")?)?,
+            })
+        })?);
+        Ok(())
+    }
+}
+
+fn rows<T>(
+    fields: &mut Fields<'_>,
+    list: &'static str,
+    facts: impl Fn(&mut Fields<'_>) -> Read<T>,
+) -> Read<Vec<Row<T>>> {
+    let row = |node: &Node<'_>| {
+        let mut fields = node.fields()?;
+        let day = fields.require("checked")?;
+        let checked = day.text()?.to_owned();
+        if Time::parse(&format!("{checked}T00:00:00Z")).is_err() {
+            return Err(day.error("checked must be a date such as 2026-12-26"));
+        }
+        let name = text(&mut fields, "name")?;
+        let source = text(&mut fields, "source")?;
+        let facts = facts(&mut fields)?;
+        fields.finish()?;
+        Ok(Row { name, source, checked, facts })
+    };
+    fields.or(list, Vec::new(), Node::items)?.iter().map(row).collect()
+}
+
+fn text(fields: &mut Fields<'_>, name: &'static str) -> Read<String> {
+    Ok(fields.require(name)?.text()?.to_owned())
+}
+
+fn texts(node: &Node<'_>) -> Read<Vec<String>> {
+    list(node, |item| item.text().map(str::to_owned))
+}
+
+fn list(node: &Node<'_>, item: fn(&Node<'_>) -> Read<String>) -> Read<Vec<String>> {
+    node.items()?.iter().map(item).collect()
+}
+
+fn flags(node: &Node<'_>) -> Read<Vec<String>> {
+    let flags = list(node, names::flag)?;
+    if flags.is_empty() { Err(node.error("this list must not be empty")) } else { Ok(flags) }
+}
+
+/// Parses `[SHORTEST, LONGEST]`.
+fn duration_range(node: &Node<'_>) -> Read<(Duration, Duration)> {
+    match node.items()?.iter().map(Node::duration).collect::<Read<Vec<Duration>>>()?[..] {
+        [shortest, longest] if shortest <= longest && longest <= Duration::from_hours(24) => {
+            Ok((shortest, longest))
+        }
+        _ => Err(node.error("expected the shortest and the longest duration, at most 24h, such as [1m, 5m]")),
+    }
+}
+
+fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
+    const NODE_TIME: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(3));
+    const CONTROL_PLANE_TIME: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
+    Ok(Platform {
+        title: text(fields, "title")?,
+        node_label: fields.or("nodeLabel", String::new(), names::node_label)?,
+        nodes: fields.require("nodes")?.word(&[
+            ("inPlace", NodeUpgrade::InPlace),
+            ("reimaged", NodeUpgrade::Reimaged),
+            ("replaced", NodeUpgrade::Replaced),
+            ("perPod", NodeUpgrade::PerPod),
+        ])?,
+        surge: fields.or("surge", false, Node::bool)?,
+        percent_at_once: fields.or("percentAtOnce", 0, |node| node.count(100))?,
+        node_time: fields.or("nodeTime", NODE_TIME, duration_range)?,
+        control_plane_time: fields.or("controlPlaneTime", CONTROL_PLANE_TIME, duration_range)?,
+        rolls_back_control_plane: fields.or("rollsBackControlPlane", true, Node::bool)?,
+        drain_timeout: fields.maybe("drainTimeout", |node| {
+            let allowed = Duration::from_secs(1)..=Duration::from_hours(24);
+            let timeout = Some(node.duration()?).filter(|timeout| allowed.contains(timeout));
+            timeout.ok_or_else(|| node.error("the duration must be between 1s and 24h"))
+        })?,
+        after_timeout: fields.require("afterTimeout")?.word(&[
+            ("fail", AfterTimeout::Fail),
+            ("force", AfterTimeout::Force),
+            ("wait", AfterTimeout::Wait),
+        ])?,
+        restores_etcd: fields.or("restoresEtcd", false, Node::bool)?,
+        rollback: fields.text("rollback")?,
+    })
+}
+
+fn add_on(fields: &mut Fields<'_>) -> Read<AddOn> {
+    let mut versions = Vec::new();
+    for (own, kubernetes) in fields.or("versions", Vec::new(), Node::entries)? {
+        versions.push((VersionRange::parse(own, &kubernetes)?, VersionRange::read(&kubernetes)?));
+    }
+    versions.sort();
+    let minors_behind_max = fields.maybe("minorsBehindMax", |node| node.count(100))?;
+    if versions.is_empty() == minors_behind_max.is_none() {
+        return Err(fields.node().error("an add-on needs either `versions` or `minorsBehindMax`"));
+    }
+
+    let images = list(&fields.require("images")?, names::image)?;
+    let charts = fields.or("charts", Vec::new(), |node| list(node, names::chart))?;
+    if images.is_empty() && charts.is_empty() {
+        return Err(fields.node().error("an add-on needs an entry in `images` or `charts`"));
+    }
+
+    Ok(AddOn {
+        images,
+        charts,
+        has_chart_version: fields.or("hasChartVersion", false, Node::bool)?,
+        is_tested: fields.or("tested", false, Node::bool)?,
+        versions,
+        minors_behind_max,
+    })
+}
+
+fn regression(fields: &mut Fields<'_>) -> Read<Regression> {
+    Ok(Regression {
+        versions: VersionRange::read(&fields.require("versions")?)?,
+        fixed_in: text(fields, "fixedIn")?,
+        effect: text(fields, "effect")?,
+        resource: fields.or("resource", String::new(), names::resource)?,
+        lacks_feature_gate: fields.text("lacksFeatureGate")?,
+        repeats_on_rollback: fields.or("repeatsOnRollback", false, Node::bool)?,
+    })
+}

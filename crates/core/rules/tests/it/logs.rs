@@ -1,0 +1,113 @@
+//! What logs add to findings.
+
+use std::fmt::Write;
+use std::ops::Range;
+
+use crate::objects::with;
+use crate::shop::{Shop, owner, ready_pod};
+
+const REFUSED: &str = "dial tcp 10.96.0.7:80: connect: connection refused";
+
+/// Returns a line every ten seconds in some minutes after 11:00, with the kubelet's timestamps.
+fn repeated(line: &str, minutes: Range<u32>) -> String {
+    let mut log = String::new();
+    for second in (minutes.start * 60..minutes.end * 60).step_by(10) {
+        writeln!(log, "2026-03-02T11:{:02}:{:02}Z {line}", second / 60, second % 60).unwrap();
+    }
+    log
+}
+
+/// Adds a Ready client that keeps logging a line.
+fn with_client(shop: Shop, line: &str, changes: &[(&str, &str)]) -> Shop {
+    let own = [("metadata.labels", "{}"), ("metadata.ownerReferences", &*owner("StatefulSet", "client"))];
+    let client = with(&with(&ready_pod("client-0", "10.8.0.3"), &own), changes);
+
+    shop.and(client).log("client-0", false, &repeated(line, 57..60))
+}
+
+#[test]
+fn a_crash_quotes_the_log_of_its_last_run() {
+    let log = "starting\nFATAL cannot log in to postgres://app:hunter2@db\n";
+
+    Shop::new()
+        .crashing("@11:00", "exitCode: 1")
+        .log("web-1-a", true, log)
+        .says("log: FATAL cannot log in to postgres://app:*****@db");
+}
+
+#[test]
+fn only_errors_that_go_on_are_reported() {
+    let logging = |log: &str| Shop::new().log("web-1-a", false, log);
+    let full = "write /data/wal: no space left on device";
+
+    let sustained = logging(&repeated(full, 57..60));
+    assert_eq!(sustained.codes(), ["warn POD_LOGS_ERRORS"]);
+    assert!(!sustained.findings()[0].title.contains("/data"), "a title reaches notifications");
+
+    logging("2026-03-02T11:55:00Z java.lang.OutOfMemoryError: Java heap space")
+        .says("has logged out-of-memory errors");
+
+    logging("2026-02-27T10:00:00Z java.lang.OutOfMemoryError: Java heap space").is_quiet();
+    logging(&repeated(full, 50..55)).is_quiet();
+    logging(&repeated(full, 59..60)).is_quiet();
+    logging(&repeated("GET /health 200", 50..60)).is_quiet();
+}
+
+#[test]
+fn a_log_without_times_must_end_in_errors() {
+    let errors = format!("{REFUSED}\n").repeat(12);
+
+    Shop::new().log("web-1-a", false, &errors).says("at the end of its log");
+    Shop::new().log("web-1-a", false, &format!("{errors}{}", "ok\n".repeat(4))).is_quiet();
+}
+
+#[test]
+fn a_refused_connection_points_at_its_service() {
+    let crashed = with_client(Shop::new().crashing("@11:00", "exitCode: 1"), REFUSED, &[]);
+    assert_eq!(crashed.codes(), ["fail POD_CRASH_LOOP", "<warn POD_LOGS_ERRORS"]);
+
+    let idle = Shop::new().without("Pod").endpoints(&[]).set("Deployment", &[("spec.replicas", "0")]);
+    with_client(idle, REFUSED, &[]).says("Deployment shop/web is scaled to zero");
+
+    with_client(Shop::new(), "connect to web:8082: connection refused", &[])
+        .says("Service shop/web has no port 8082, only 80");
+    with_client(Shop::new(), REFUSED, &[]).omits("cause:").says("kube-proxy");
+}
+
+#[test]
+fn failed_lookups_are_a_symptom_of_the_cluster_dns_or_of_the_pod() {
+    let lookup = "lookup web.shop.svc.cluster.local: no such host";
+    with_client(Shop::new(), lookup, &[("spec.dnsPolicy", "Default")]).says("does not use the cluster DNS");
+    with_client(Shop::new().without("Service"), lookup, &[]).says("Service shop/web does not exist");
+
+    let dns = "{name: kube-dns, namespace: kube-system}";
+    let service = crate::objects::object(
+        "v1",
+        "Service",
+        "kube-dns",
+        &[("metadata", dns), ("spec.selector", "{k8s-app: kube-dns}")],
+    );
+    assert_eq!(
+        with_client(Shop::new().and(service), lookup, &[]).codes(),
+        ["fail CLUSTER_DNS_UNAVAILABLE", "<warn POD_LOGS_ERRORS"]
+    );
+}
+
+#[test]
+fn errors_without_an_address_get_what_the_servers_of_the_namespace_show() {
+    let server =
+        Shop::new().log("web-1-a", false, "2026-03-02T11:59:00Z FATAL:  role \"shop\" does not exist");
+    with_client(server, "password authentication failed", &[])
+        .says("log: in Deployment shop/web: FATAL: role \"shop\"");
+
+    let rolled_out = |time: &str| {
+        let revision = ("metadata.annotations", "{deployment.kubernetes.io/revision: '2'}");
+        let shop = Shop::new()
+            .set("Pod", &[("metadata.creationTimestamp", time)])
+            .set("ReplicaSet", &[("metadata.creationTimestamp", time), revision])
+            .and(crate::shop::replica_set("web-0", 1, "@01:00", "{name: app, image: 'web:1'}"));
+        with_client(shop, "request timed out", &[])
+    };
+    rolled_out("@11:56").says("change: revision 2 of Deployment shop/web");
+    rolled_out("@11:30").omits("change:");
+}

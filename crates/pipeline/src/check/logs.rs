@@ -1,0 +1,45 @@
+//! `--logs`: adds the logs of the selected pods to a view.
+
+use crate::failure::Failure;
+use crate::stages::Cluster;
+use kubeclient::{Client, OpenError};
+use report::{Draft, Gap, GapKind, plural};
+use std::sync::Arc;
+use view::View;
+
+/// Returns the views of a cluster with logs, and records the logs that they lack.
+pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Result<Vec<View>, Failure> {
+    let all = &cluster.loaded.view;
+    let mut wanted = rules::logs_to_read(all, |pod| cluster.scope.has_object(pod));
+
+    let logs = if let Some(access) = cluster.input.live() {
+        let limit = rules::logs_max(&cluster.pipeline.config.parameters);
+        if wanted.len() > limit {
+            let subject = plural(wanted.split_off(limit).len(), "container log");
+            draft.gaps.push(Gap::new(
+                GapKind::Excluded,
+                subject,
+                format!("log-health.containers is {limit}"),
+            ));
+        }
+
+        let read = cluster.frontend.block_on(async {
+            let client = Client::open(&access).await?;
+            Ok::<_, OpenError>(source::read_logs(&client, &wanted).await)
+        });
+        Arc::new(read.map_err(|error| Failure::unchecked(format!("cannot read the logs: {error}")))?)
+    } else {
+        let logs = all.logs().cloned().unwrap_or_default();
+        let missing = wanted.iter().filter(|name| !name.is_previous && !logs.contains_key(name)).count();
+        if missing > 0 {
+            draft.gaps.push(Gap::new(
+                GapKind::NotInInput,
+                plural(missing, "container log"),
+                "the dump lacks them",
+            ));
+        }
+        logs
+    };
+
+    Ok(cluster.views.iter().map(|view| view.clone().with_logs(logs.clone())).collect())
+}
