@@ -7,7 +7,7 @@ use host::clock;
 use kubeclient::{Client, MERGE_PATCH, RequestError, escape, path_of, wait};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use ring::rand::{SecureRandom, SystemRandom};
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
@@ -46,10 +46,16 @@ pub(crate) struct TestResources<'a> {
     run_id: String,
     pub namespace: String,
     created: Cell<usize>,
+    /// The nodes, as they were when the run began.
+    nodes: OnceCell<Vec<Value>>,
 }
 
 fn path((group, version, resource): Resource, namespace: &str, name: Option<&str>) -> String {
     path_of(&GroupVersionResource::new(group, version, resource), namespace, name)
+}
+
+fn repelling_taints(node: &Value) -> impl Iterator<Item = &Value> {
+    node["spec"]["taints"].items().iter().filter(|taint| taint["effect"] != "PreferNoSchedule")
 }
 
 fn namespace_of(run_id: &str) -> String {
@@ -62,7 +68,7 @@ impl<'a> TestResources<'a> {
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         let run_id: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
         let namespace = namespace_of(&run_id);
-        Self { client, options, run_id, namespace, created: Cell::new(0) }
+        Self { client, options, run_id, namespace, created: Cell::new(0), nodes: OnceCell::new() }
     }
 
     /// Returns the value of [`LABEL`] for this run.
@@ -152,8 +158,18 @@ impl<'a> TestResources<'a> {
     // ----- pods -----
 
     async fn create_pod(&self, namespace: &str, pod: &CanaryPod<'_>) -> Result<Value, ActiveCheckError> {
+        let node = self.nodes.get().into_iter().flatten().find(|node| Some(node.name()) == pod.node);
+
         let mut pod = pod.object(self.options.image);
         pod.set(&["spec", "activeDeadlineSeconds"], self.deadline_seconds());
+
+        // A pod for one node tolerates only the taints of that node, because policies often forbid a toleration of all.
+        let tolerate = |taint: &Value| value!({"key": taint["key"].str(), "operator": "Exists", "effect": taint["effect"].str()});
+        pod.set_or_omit(
+            &["spec", "tolerations"],
+            node.into_iter().flat_map(repelling_taints).map(tolerate).collect::<Value>(),
+        );
+
         self.create(PODS, namespace, pod).await
     }
 
@@ -222,7 +238,14 @@ impl<'a> TestResources<'a> {
             "metadata": {"name": self.namespace.as_str(), "annotations": {HEARTBEAT: clock::now().rfc3339()}},
         });
         self.create(NAMESPACES, "", namespace).await?;
-        let first = CanaryPod::new("first", &["ask"]);
+
+        // If all nodes are tainted, the scheduler would find none for the first pod.
+        let nodes = self.list(NODES, "").await.unwrap_or_default();
+        let usable = self.nodes.get_or_init(|| nodes).iter().filter(|node| node.is_ready());
+        let least_tainted = usable.min_by_key(|node| repelling_taints(node).count());
+        let node = least_tainted.filter(|node| repelling_taints(node).next().is_some()).map(ObjectExt::name);
+
+        let first = CanaryPod { node, ..CanaryPod::new("first", &["ask"]) };
         self.create_pod(&self.namespace, &first).await?;
         let is_decided = |pod: &Value| pod.is_finished() || lacks_image(pod);
         let pod = self.wait_for((PODS, &self.namespace, first.name), is_decided).await;
