@@ -1,4 +1,4 @@
-# The tests that take too long for every change: real controllers, real upgrades and workflows on real clusters.
+# The tests that take too long for every change: real controllers, and incidents, upgrades and workflows on real clusters.
 # They cache nothing, because GitHub evicts a cache that is not used for a week.
 name: Weekly
 
@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: [guests, upgrades, workflows]
+        tier: [guests, incidents, upgrades, workflows]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:

@@ -16,6 +16,7 @@ mod cluster;
 mod codegen;
 mod dist;
 mod guests;
+mod incidents;
 #[cfg(feature = "reference")]
 mod reference;
 mod screenshot;
@@ -100,6 +101,11 @@ const COMMANDS: &[Command] = &[
         name: "cluster",
         about: "start, upgrade or delete a cluster with real nodes and containers (needs root; see --help)",
         run: cluster::run,
+    },
+    Command {
+        name: "incidents",
+        about: "inject faults into a real cluster and score whether check names their causes (needs root)",
+        run: incidents::run,
     },
     Command {
         name: "upgrades",

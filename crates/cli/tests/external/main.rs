@@ -20,6 +20,7 @@ mod generated_workloads;
 mod git;
 mod go_operators;
 mod in_cluster;
+mod incidents;
 mod kubectl;
 mod manual;
 mod operator_health;

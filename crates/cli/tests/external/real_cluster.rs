@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use testkit::{TestDir, Unavailable, cache_directory};
 
-/// Set by `cargo xtask upgrades` and `cargo xtask workflows`, once they have checked that this host can run a cluster.
+/// Set by the tiers of xtask, such as `cargo xtask upgrades`, once they have checked that this host can run a cluster.
 const ENABLED_VARIABLE: &str = "SEAWORTHY_TEST_REAL_CLUSTERS";
 
 /// The cluster's kubeconfig has only this context.
