@@ -10,7 +10,7 @@ metadata:
     seaworthy.dev/stage: dependency
   annotations:
     marketplace.testkube.io/display-name: Services
-    marketplace.testkube.io/description: Every Service leads to pods, and no NetworkPolicy blocks DNS; pod-health checks that those pods are Ready
+    marketplace.testkube.io/description: Every Service leads to Ready pods, and no NetworkPolicy blocks DNS
 spec:
   config:
     namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
