@@ -182,7 +182,7 @@
     - connect timed out
     - connection timeout
     - etimedout
-    - "dial *: i/o timeout"
+    - i/o timeout
     - upstream timed out
     - download timed out
     - timeout exceeded while awaiting headers

@@ -176,3 +176,11 @@ pub(crate) fn image_name(container: &Value) -> &str {
     let name = container["image"].str().rsplit('/').next().unwrap_or_default();
     name.split([':', '@']).next().unwrap_or_default()
 }
+
+/// Returns the seconds until a probe's first attempt and until its final failure (`core/v1.Probe` has the
+/// defaults).
+pub(crate) fn probe_times(probe: &Value) -> (i64, i64) {
+    let or = |field: &str, default| probe[field].as_i64().filter(|seconds| *seconds > 0).unwrap_or(default);
+    let first = or("initialDelaySeconds", 0);
+    (first, first.saturating_add(or("periodSeconds", 10).saturating_mul(or("failureThreshold", 3) - 1)))
+}

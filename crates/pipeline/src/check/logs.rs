@@ -3,9 +3,11 @@
 use crate::failure::Failure;
 use crate::stages::Cluster;
 use kubeclient::{Client, OpenError};
+use object::ObjectExt;
 use report::{Draft, Gap, GapKind, plural};
 use std::sync::Arc;
 use view::View;
+use view::logs::LogName;
 
 /// Returns the views of a cluster with logs, and records the logs that they lack.
 pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Result<Vec<View>, Failure> {
@@ -13,6 +15,20 @@ pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Resul
     let mut wanted = rules::logs_to_read(all, |pod| cluster.scope.has_object(pod));
 
     let logs = if let Some(access) = cluster.input.live() {
+        // The API server asks the kubelet for a log, and waits in vain if the node is down.
+        let is_down = |name: &mut LogName| {
+            let pod = all.get("pods", &name.namespace, &name.pod);
+            pod.and_then(|pod| all.get("nodes", "", pod.node_name())).is_some_and(|node| !node.is_ready())
+        };
+        let down = wanted.extract_if(.., is_down).count();
+        if down > 0 {
+            draft.gaps.push(Gap::new(
+                GapKind::Unreadable,
+                plural(down, "container log"),
+                "the node is NotReady",
+            ));
+        }
+
         let limit = rules::logs_max(&cluster.pipeline.config.parameters);
         if wanted.len() > limit {
             let subject = plural(wanted.split_off(limit).len(), "container log");

@@ -1,5 +1,5 @@
 //! What admission has added to a list that is one field, such as a pod's tolerations. `managedFields` credits the whole
-//! list to whoever sent the request.
+//! list to the client that sent the request.
 
 use object::diff::{Change, Step};
 use object::{ObjectExt, Value, json};

@@ -7,6 +7,7 @@
             </properties>
             <failure message="Deployment shop/search: container app is in CrashLoopBackOff (9 restarts)" type="fail">fail POD_CRASH_LOOP Pod shop/search-6f-a: container app is in CrashLoopBackOff (9 restarts) [61aa880e8011e8aa]
     basis: simulated
+    log: panic: no index
     impact: Deployment shop/search has no ready pods, so shop.example.com/search is down
     evidence: /status/containerStatuses/0/state/waiting/reason = CrashLoopBackOff (expected running)
     evidence: Node worker-1 /status/conditions/0 = False, set by kubelet at 10:00

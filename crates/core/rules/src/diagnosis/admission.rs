@@ -53,6 +53,29 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pati
     }
 }
 
+/// Explains a pod that is rejected because its request exceeds the limit that a LimitRange filled in.
+pub(super) fn explain_rejection(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding) {
+    let Some((_, rest)) = finding.title.split_once("must be less than or equal to ") else { return };
+    let resource = rest.split(' ').next().unwrap_or_default().to_owned();
+    let namespace = finding.object.namespace.clone();
+
+    for range in diagnoser.view.list_in("limitranges", &namespace) {
+        if let Some(default) =
+            range["spec"]["limits"].items().iter().find_map(|limit| limit["default"].get(&resource))
+        {
+            let text = format!(
+                "{} gives a container without a {resource} limit the default {default}",
+                ObjectRef::of(range)
+            );
+            observe(finding, ObservationKind::Cause, text);
+            return advise(
+                finding,
+                format!("set resources.limits.{resource} in the pod template, or lower the request"),
+            );
+        }
+    }
+}
+
 fn is_whole_container(change: &Change<'_>) -> bool {
     change.path.len() == 3 && container_of(change).is_some()
 }

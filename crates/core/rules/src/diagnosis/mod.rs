@@ -115,10 +115,12 @@ pub(crate) fn attach<'a>(
     for (check, at, finding) in ranked.into_iter().take(DIAGNOSED_MAX) {
         let mut finding = finding.clone();
 
-        if finding.code != Code::SERVICE_UNAVAILABLE {
-            diagnoser.diagnose(&mut finding);
-        } else if finding.caused_by.is_none() {
-            diagnoser.diagnose_outage(&mut finding);
+        match Code::parse(&finding.code) {
+            Some(Code::SERVICE_UNAVAILABLE) if finding.caused_by.is_some() => {}
+            Some(Code::SERVICE_UNAVAILABLE | Code::WORKLOAD_ROLLOUT_STUCK) => {
+                diagnoser.diagnose_by_pods(&mut finding)
+            }
+            _ => diagnoser.diagnose(&mut finding),
         }
 
         finding.diagnosis.sort_by_key(|observation| observation.kind);
@@ -148,6 +150,7 @@ impl<'a> Diagnoser<'a, '_> {
         selectors::explain(self, finding);
         children::explain(self, finding);
         claims::explain(self, finding);
+        admission::explain_rejection(self, finding);
 
         let is_about_pods = stops_pods(finding) || OF_PODS.iter().any(|code| finding.code == *code);
         let is_about_node = finding.owner.as_ref().unwrap_or(&finding.object).kind == "Node";
@@ -178,17 +181,22 @@ impl<'a> Diagnoser<'a, '_> {
     /// Returns a problem of some pods or workloads that has no finding yet, because it is in its grace period.
     fn early_cause(&self, objects: &[ObjectRef]) -> Option<Finding> {
         let is_cause = |cause: &&Finding| {
+            let mut named = cause.affected.iter().chain([&cause.object]).chain(&cause.owner);
+
+            // A workload's count of ready pods only repeats the problem.
             stops_pods(cause)
-                && cause.affected.iter().chain([&cause.object]).any(|named| objects.contains(named))
+                && cause.code != Code::WORKLOAD_UNAVAILABLE
+                && cause.code != Code::WORKLOAD_ROLLOUT_STUCK
+                && named.any(|named| objects.contains(named))
         };
 
-        // A workload's count of ready pods only repeats the outage.
-        let causes = self.early.get_or_init(self.without_grace).iter().filter(is_cause);
-        causes.min_by_key(|cause| cause.code == Code::WORKLOAD_UNAVAILABLE).cloned()
+        self.early.get_or_init(self.without_grace).iter().find(is_cause).cloned()
     }
 
-    fn diagnose_outage(&self, finding: &mut Finding) {
-        let Some(mut cause) = self.early_cause(&finding.affected) else { return self.diagnose(finding) };
+    /// Explains a Service or a workload by the problem of its pods.
+    fn diagnose_by_pods(&self, finding: &mut Finding) {
+        let named = [&finding.affected[..], std::slice::from_ref(&finding.object)].concat();
+        let Some(mut cause) = self.early_cause(&named) else { return self.diagnose(finding) };
         self.diagnose(&mut cause);
 
         observe(finding, ObservationKind::Cause, format!("{}: {}", cause.shown_object(), cause.title));

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value, value};
-use report::{Finding, ObservationKind, abbreviate, plural};
+use report::{Code, Finding, ObservationKind, abbreviate, plural};
 use view::View;
 use view::placement::{Resources, matches_selector, matches_term, requests, tolerated};
 
@@ -35,7 +35,7 @@ struct Placement<'a, 'd> {
 }
 
 pub(super) fn explain<'a>(diagnoser: &Diagnoser<'a, '_>, finding: &mut Finding, pod: &'a Value) {
-    if finding.object.kind != "Pod" || pod.condition("PodScheduled")["reason"] != "Unschedulable" {
+    if finding.code != Code::POD_UNSCHEDULABLE || pod.condition("PodScheduled")["reason"] != "Unschedulable" {
         return;
     }
 
@@ -145,6 +145,10 @@ impl Placement<'_, '_> {
                 (true, true) => Some((
                     format!("podAntiAffinity forbids a pod with {selector} in the same {key}"),
                     "add a node, run fewer replicas, or make the podAntiAffinity preferred".to_owned(),
+                )),
+                (false, false) if node.label(key).is_none() => Some((
+                    format!("podAffinity needs the node label {key}"),
+                    "correct the topologyKey of the podAffinity, or label the nodes".to_owned(),
                 )),
                 (false, false) => Some((
                     format!("podAffinity needs a pod with {selector} in the same {key}"),

@@ -92,7 +92,9 @@ pub(super) fn explain(
 
     let undo = kubectl(&format!("rollout undo --to-revision={}", working.number), &named);
     finding.remedy.retain(|step| !step.contains("rollout undo") && !step.ends_with("roll back:"));
-    finding.remedy.extend(["if the rollout is the cause, roll it back:".to_owned(), undo]);
+    finding
+        .remedy
+        .extend([format!("if the rollout is the cause, roll back to revision {}", working.number), undo]);
 }
 
 /// Says why a failed rolling update has left no working pods.
@@ -142,7 +144,7 @@ fn last_proven<'r, 'a>(all: &'r [Revision<'a>]) -> Option<&'r Revision<'a>> {
     all.windows(2).find(lasted).map(|pair| &pair[1]).or(all.get(1))
 }
 
-/// Returns the field manager that made the changes. Nobody manages a removed field, so the time may have to tell.
+/// Returns the field manager that made the changes. A removed field has no manager, so the time may have to tell.
 fn author<'a>(workload: &'a Value, changes: &[Change<'_>], time: Time) -> Option<&'a str> {
     let owner_of = |change: &Change<'_>| {
         let path = [&[Step::Field("spec"), Step::Field("template")], &change.path[..]].concat();

@@ -39,7 +39,7 @@ pub(super) fn link<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mut
         no_ready_node(view, indexes, &all),
         control_plane(&all),
         same_images(view, &all),
-        simultaneous_restarts(&all),
+        simultaneous_restarts(view, &all),
     ];
 
     for (symptom, cause) in links.into_iter().flatten() {
@@ -204,8 +204,10 @@ fn same_images(view: &View, findings: &[&Finding]) -> Vec<Link> {
     links
 }
 
-fn simultaneous_restarts(findings: &[&Finding]) -> Vec<Link> {
+/// Groups restarts that are over. A pod that is still down has a problem of its own.
+fn simultaneous_restarts(view: &View, findings: &[&Finding]) -> Vec<Link> {
     let mut restarts: Vec<_> = with_code(findings, Code::POD_RESTARTS)
+        .filter(|(_, finding)| pods_of(view, finding).all(ObjectExt::is_ready))
         .filter_map(|(at, finding)| Some((since(finding)?, at)))
         .collect();
     restarts.sort_unstable();

@@ -1,6 +1,7 @@
 //! The lines of a log, their times, and the few of them that say why a container failed.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use object::Time;
 
@@ -10,6 +11,7 @@ use super::patterns;
 const QUOTED_MAX: usize = 3;
 /// Only the start of a line is searched for a time.
 const TIME_WITHIN: usize = 80;
+const ZONE_TOLERANCE_SECONDS: u64 = 300;
 
 /// Words of a line that reports the end of a program.
 const FATAL: [&str; 9] = [
@@ -23,6 +25,8 @@ const FATAL: [&str; 9] = [
     "out of memory",
     "outofmemory",
 ];
+/// The levels of lines that report no error, whichever words they have.
+const INFO: [&str; 6] = ["level=info", "level=debug", "\"level\":\"info\"", "[info]", " info ", " debug "];
 /// Words of any other line that reports an error.
 const ERRORS: [&str; 20] = [
     "error",
@@ -64,7 +68,19 @@ pub(crate) fn parse(log: &str, now: Time) -> Vec<Line<'_>> {
         }
     };
 
-    log.lines().map(read).filter(|line| !line.text.trim().is_empty()).collect()
+    let mut lines: Vec<Line<'_>> =
+        log.lines().map(read).filter(|line| !line.text.trim().is_empty()).collect();
+
+    // Without the kubelet's timestamps, a log that ends whole hours ago is probably in a time zone west of UTC.
+    let has_timestamps = log.split_whitespace().next().is_some_and(|first| Time::parse(first).is_ok());
+    let behind = lines.iter().rev().find_map(|line| line.time).map_or(0, |last| now.since(last).as_secs());
+    let hours = (behind + 1800) / 3600;
+    if !has_timestamps && hours <= 12 && behind.abs_diff(hours * 3600) <= ZONE_TOLERANCE_SECONDS {
+        for time in lines.iter_mut().filter_map(|line| line.time.as_mut()) {
+            *time = *time + Duration::from_hours(hours);
+        }
+    }
+    lines
 }
 
 /// Reads `E0131 09:30:00.000000`, which has no year.
@@ -126,8 +142,14 @@ fn weight(text: &str) -> u8 {
     let has_any = |words: &[&str]| words.iter().any(|word| lower.contains(word));
     let is_klog_error =
         text.starts_with(['E', 'F']) && text.get(1..5).is_some_and(|day| day.parse::<u16>().is_ok());
+    let is_info = has_any(&INFO)
+        || text.starts_with('I') && text.get(1..5).is_some_and(|day| day.parse::<u16>().is_ok());
 
-    if patterns::find(text).is_some() || has_any(&FATAL) {
+    if patterns::find(text).is_some() {
+        2
+    } else if is_info {
+        0
+    } else if has_any(&FATAL) {
         2
     } else {
         u8::from(is_klog_error || has_any(&ERRORS))
@@ -175,6 +197,18 @@ mod tests {
 
         let python = "Traceback (most recent call last):\n  File \"a.py\", line 1\n    port = env['PORT']\nKeyError: 'PORT'";
         assert_eq!(decisive(&parse(python, now())), ["KeyError: 'PORT'"]);
+    }
+
+    #[test]
+    fn a_line_at_the_level_info_is_no_error() {
+        let log = "level=info msg=\"cannot probe\"\nlevel=fatal msg=\"wrong mode\"";
+        assert_eq!(decisive(&parse(log, now())), ["level=fatal msg=\"wrong mode\""]);
+    }
+
+    #[test]
+    fn a_log_in_local_time_ends_now() {
+        assert_eq!(parse("2025-12-31 17:10:00 ERROR", now())[0].time, Some(now()));
+        assert_ne!(parse("2025-12-31T17:10:00Z ERROR", now())[0].time, Some(now()));
     }
 
     #[test]

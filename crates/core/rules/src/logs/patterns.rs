@@ -40,6 +40,11 @@ pub(crate) fn find(line: &str) -> Option<&'static Pattern> {
     let line = line.to_ascii_lowercase();
     let has_any = |phrases: &[String]| phrases.iter().any(|phrase| matches(phrase, &line));
 
+    // The access log of a request that succeeded has whatever the client sent.
+    if ["http/1.0\" 2", "http/1.1\" 2", "http/2.0\" 2"].iter().any(|success| line.contains(success)) {
+        return None;
+    }
+
     PATTERNS.iter().find(|pattern| has_any(&pattern.phrases) && !has_any(&pattern.except))
 }
 
@@ -64,7 +69,7 @@ mod tests {
             ("tls", "x509: certificate signed by unknown authority"),
             ("logins", r#"password authentication failed for user "shop""#),
             ("refused", "Error: connect ECONNREFUSED 10.96.3.4:6379"),
-            ("unreachable", "dial tcp 10.96.3.4:80: i/o timeout"),
+            ("unreachable", "read tcp 10.8.0.4:4711->10.96.3.4:80: i/o timeout"),
         ];
 
         for (name, line) in lines {
@@ -80,6 +85,7 @@ mod tests {
             "http: TLS handshake error from 10.8.0.1:50312: tls: first record does not look like a TLS handshake",
             r#"[INFO] 10.8.0.4:4711 - 1 "A IN db.shop.svc.cluster.local. udp 54 false 512" NXDOMAIN qr,aa,rd"#,
             r#"10.8.0.1 - - "GET /admin HTTP/1.1" 403 Forbidden"#,
+            r#"10.8.0.1 - - "GET / HTTP/1.1" 200 5 "-" "no space left on device""#,
             "ERROR payment declined for order 4711",
         ] {
             assert!(find(line).is_none(), "{line}");

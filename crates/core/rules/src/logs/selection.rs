@@ -24,7 +24,7 @@ pub fn logs_to_read(view: &View, is_selected: impl Fn(&Value) -> bool) -> Vec<Lo
     let mut turns = BTreeMap::new();
     let mut ranked = Vec::new();
 
-    for pod in view.list("pods").filter(|pod| is_reachable(view, pod) && is_selected(pod)) {
+    for pod in view.list("pods").filter(|pod| !pod.is_deleting() && is_selected(pod)) {
         let owner = workload::of_pod(view, pod);
 
         for container in containers(pod) {
@@ -44,11 +44,6 @@ pub fn logs_to_read(view: &View, is_selected: impl Fn(&Value) -> bool) -> Vec<Lo
 
     ranked.sort();
     ranked.into_iter().map(|(_, name)| name).collect()
-}
-
-/// The API server asks the kubelet for a log, and waits in vain if the node is down.
-fn is_reachable(view: &View, pod: &Value) -> bool {
-    !pod.is_deleting() && view.get("nodes", "", pod.node_name()).is_none_or(ObjectExt::is_ready)
 }
 
 /// Returns the log of a container's last run, if that has ended and is no success.

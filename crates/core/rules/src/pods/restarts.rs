@@ -175,7 +175,15 @@ fn crash_loop<'a>(
 ) -> Option<Symptom<'a>> {
     let ContainerRef { pod, container, .. } = place;
     let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
-    let is_loop = if is_backing_off {
+
+    // After each crash, the kubelet shows the termination for a while before it shows the back-off.
+    let has_just_crashed = container.status["state"]["terminated"]["exitCode"].int() != 0
+        && container.restart_policy(pod) != "Never"
+        && history.total >= 3
+        && !is_caused_by_reboot(history)
+        && context.since(history.finished).may_be_within(BACKOFF_RESET);
+
+    let is_loop = if is_backing_off || has_just_crashed && is_established(context, pod, history) {
         is_established(context, pod, history)
     } else {
         let enough = context.count(&RESTARTS_FAIL);

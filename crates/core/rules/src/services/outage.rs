@@ -7,7 +7,7 @@ use report::{Code, Evidence, ObjectRef, Outcome, count_of};
 use view::managers::writers;
 
 use super::GRACE;
-use crate::container::{Container, containers, unready_since};
+use crate::container::{Container, containers, probe_times, unready_since};
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::agreeing;
@@ -161,15 +161,11 @@ fn is_starting(context: &CheckContext<'_>, pod: &Value, grace: Duration) -> bool
         && containers.iter().all(is_on_time)
 }
 
-/// Returns the time that the probes of a container allow for its start (`core/v1.Probe` has the defaults).
+/// Returns the time that the probes of a container allow for its start.
 fn delay(container: &Container<'_>) -> Duration {
     let startup = &container.spec["startupProbe"];
-    let or = |field: &str, default| startup[field].as_i64().unwrap_or(default);
+    let (readiness, _) = probe_times(&container.spec["readinessProbe"]);
 
-    let mut seconds = container.spec["readinessProbe"]["initialDelaySeconds"].int();
-    if !startup.is_null() {
-        let attempts = or("periodSeconds", 10).saturating_mul(or("failureThreshold", 3));
-        seconds = seconds.max(attempts.saturating_add(or("initialDelaySeconds", 0)));
-    }
+    let seconds = if startup.is_null() { readiness } else { readiness.max(probe_times(startup).1) };
     Duration::from_secs(u64::from(u32::try_from(seconds).unwrap_or_default()))
 }

@@ -75,7 +75,7 @@ fn left_behind(context: &mut CheckContext<'_>, service: &Value, pods: &[&Value])
         .evidence(
             Evidence::new("/endpoints", listed(&stale)).expected("running pods").on(ObjectRef::of(slice)),
         )
-        .remedy("delete the EndpointSlice; if no correct one appears, check kube-controller-manager:")
+        .remedy("delete the EndpointSlice; if no correct one appears, check kube-controller-manager")
         .remedy(kubectl("delete", &ObjectRef::of(slice)));
     context.report(finding);
 }

@@ -3,6 +3,7 @@
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
 
+use crate::container::probe_times;
 use crate::context::CheckContext;
 use crate::format::kubectl;
 use crate::workload::{DesiredState, Template};
@@ -51,14 +52,6 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
     }
 }
 
-/// Returns the seconds until a probe's first attempt and until its final failure (`core/v1.Probe` has the
-/// defaults).
-fn times(probe: &Value) -> (i64, i64) {
-    let or = |field: &str, default| probe[field].as_i64().filter(|seconds| *seconds > 0).unwrap_or(default);
-    let first = or("initialDelaySeconds", 0);
-    (first, first + or("periodSeconds", 10) * (or("failureThreshold", 3) - 1))
-}
-
 /// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.
 fn early_liveness_kill(
     context: &mut CheckContext<'_>,
@@ -71,8 +64,8 @@ fn early_liveness_kill(
     if liveness.is_null() || readiness.is_null() || !container["startupProbe"].is_null() {
         return;
     }
-    let (_, killed) = times(liveness);
-    let (first_readiness, _) = times(readiness);
+    let (_, killed) = probe_times(liveness);
+    let (first_readiness, _) = probe_times(readiness);
     if killed >= first_readiness {
         return;
     }

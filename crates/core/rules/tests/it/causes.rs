@@ -110,3 +110,29 @@ fn past_restarts_and_leftovers_have_no_impact() {
     assert!(!has_impact(&[&service, &web]));
     assert!(has_impact(&[&service, &with(&web, &[("metadata.labels", "{app: web}")])]));
 }
+
+#[test]
+fn pods_that_are_still_down_are_not_grouped_by_the_time_of_their_restarts() {
+    let down = |name| {
+        with(
+            &restarted(name, "@11:58", 2),
+            &[("status.conditions", "[{type: Ready, status: 'False', lastTransitionTime: @11:58}]")],
+        )
+    };
+
+    assert_eq!(roots(&[&down("a"), &down("b"), &down("c")]), ["a", "b", "c"]);
+}
+
+#[test]
+fn a_custom_resource_that_stopped_by_itself_or_has_no_ready_replica_is_reported() {
+    let cache = |status: &str| roots(&[&object("example.com/v1", "Cache", "a", &[("status", status)])]).len();
+    let stopped = |reason: &str| {
+        cache(&format!("{{conditions: [{{type: Ready, status: 'False', reason: {reason}}}]}}"))
+    };
+
+    assert_eq!(["StoppedUnexpectedly", "AccountSuspended", "Suspended"].map(stopped), [1, 1, 0]);
+    assert_eq!(
+        [0, 3].map(|ready| cache(&format!("{{phase: Running, replicas: 3, readyReplicas: {ready}}}"))),
+        [1, 0]
+    );
+}

@@ -48,7 +48,7 @@ fn a_crash_after_a_rollout_names_the_change_and_how_to_undo_it() {
         .set("Deployment", &[("metadata.managedFields", manager)])
         .says("change: revision 3 (30m ago, by helm) preceded the problem")
         .says("changes image from \"web:1\" to \"web\", removes env[name=GATES] (\"4\")")
-        .says("if the rollout is the cause, roll it back:\nkubectl -n shop rollout undo --to-revision=2 deployment web")
+        .says("if the rollout is the cause, roll back to revision 2\nkubectl -n shop rollout undo --to-revision=2 deployment web")
         .omits("hunter2");
 }
 
@@ -257,4 +257,42 @@ fn a_pending_claim_names_the_nearest_volume() {
             "cause: PersistentVolume large is available, but its labels (tier=archive) do not match the PVC's selector tier=cache"
         ]
     );
+}
+
+#[test]
+fn a_probe_is_blamed_only_if_it_had_the_time_to_give_up() {
+    let event = [
+        ("involvedObject", "{kind: Pod, namespace: shop, name: web-1-a}"),
+        ("reason", "Unhealthy"),
+        ("message", "'Startup probe failed: refused'"),
+    ];
+    let ran_since = |start: &str| {
+        Shop::new()
+            .crashing("@11:00", &format!("exitCode: 1, startedAt: {start}"))
+            .set("Pod", &[("spec.containers", "[{name: app, startupProbe: {failureThreshold: 12}}]")])
+            .and(object("v1", "Event", "web.1", &event))
+    };
+
+    ran_since("@11:57").says("the kubelet killed it");
+    ran_since("@11:59").omits("the kubelet killed it");
+}
+
+#[test]
+fn a_crash_loop_stays_one_at_the_moment_of_a_crash() {
+    let ended = "state: {terminated: {exitCode: 1, startedAt: @12:00, finishedAt: @12:00}}";
+    let crashed = |restarts: u8| Shop::new().unready("@11:59", &format!("restartCount: {restarts}, {ended}"));
+
+    assert_eq!(crashed(4).codes(), ["fail POD_CRASH_LOOP"]);
+    crashed(1).omits("crash loop");
+}
+
+#[test]
+fn a_rejected_request_names_the_limit_range() {
+    let message = "'spec.containers[0].resources.requests: Invalid value: 700m: must be less than or equal to cpu limit'";
+    let failure = format!("[{{type: ReplicaFailure, status: 'True', message: {message}}}]");
+    let deployment = object("apps/v1", "Deployment", "web", &[("status.conditions", &failure)]);
+    let range = object("v1", "LimitRange", "cpu", &[("spec.limits", "[{default: {cpu: 500m}}]")]);
+
+    let found = crate::objects::findings(&[&deployment, &range]);
+    assert!(found[0].diagnosis[0].text.starts_with("LimitRange shop/cpu gives"), "{found:?}");
 }

@@ -42,7 +42,7 @@ pub async fn read_logs(client: &Client, names: &[LogName]) -> Logs {
                 Err("RBAC forbids the verb get on pods/log".to_owned())
             }
             Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("the kubelet did not answer within {}s", TIME_MAX.as_secs())),
+            Err(_) => Err(format!("the kubelet did not respond within {}s", TIME_MAX.as_secs())),
         };
 
         bytes += log.as_ref().map_or(0, String::len);

@@ -48,6 +48,10 @@ const HARMLESS: &[&str] = &[
     "zero",
 ];
 
+/// Words of a reason for a stop that no user asked for: `StoppedUnexpectedly`, `AccountSuspended`.
+const INVOLUNTARY: &[&str] =
+    &["abnormally", "account", "billing", "license", "subscription", "unexpected", "unexpectedly"];
+
 /// What a condition such as `UpdateAvailable` offers. Nothing is wrong if there is none.
 const OFFERS: &[&str] = &["update", "updates", "upgrade", "upgrades"];
 /// Conditions that end an earlier error when they become True.
@@ -112,7 +116,7 @@ impl Reader<'_> {
             || ends_with(name, &["available"]) && has_word(name, OFFERS)
             || wants_no_pods && name == "Available" && reason.is_empty()
             || ends_with(reason, FINISHED)
-            || !is_negated && has_word(reason, STOPPED)
+            || !is_negated && has_word(reason, STOPPED) && !has_word(reason, INVOLUNTARY)
             || is_in(last, HARMLESS)
             || is_negated && is_in(last, OPTIONAL) && !is_in(name, READINESS) && !is_in(name, REQUIRED)
     }

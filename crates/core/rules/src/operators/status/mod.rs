@@ -266,7 +266,11 @@ impl<'a> Reader<'a> {
         }
 
         self.fields(status, Path::Status, 0);
-        if !self.reading.is_understood {
+
+        // A phase such as Running does not outweigh a count of zero.
+        let has_none_ready =
+            self.ready.is_none() && !self.is_finished && status["readyReplicas"].as_i64() == Some(0);
+        if !self.reading.is_understood || has_none_ready {
             self.replicas(status);
         }
         self.reading
@@ -340,8 +344,8 @@ impl<'a> Reader<'a> {
         let outcome = match tone(text) {
             Tone::Failed if is_of_whole => Outcome::Fail,
             Tone::Neutral => {
-                let is_known =
-                    [WORKING, FINISHED, CHANGING, STOPPED].iter().any(|known| has_word(text, known));
+                // A snapshot does not show how long a state such as Pending has lasted, so that is no pass.
+                let is_known = [WORKING, FINISHED, STOPPED].iter().any(|known| has_word(text, known));
                 self.reading.is_understood |= is_known;
                 return;
             }
