@@ -226,15 +226,12 @@ fn port_renamed(shop: &Shop) -> Defect {
 
 fn node_lost(shop: &Shop) -> Defect {
     let node = shop.node_lost.clone();
+    let of_node = |code| ExpectedFinding { code, kind: "Node", namespace: String::new(), name: node.clone() };
+
     Defect {
         name: "node-lost",
         description: format!("the machine of node {node} failed and was not replaced"),
-        expected: vec![ExpectedFinding {
-            code: Code::POD_NODE_LOST,
-            kind: "Node",
-            namespace: String::new(),
-            name: node.clone(),
-        }],
+        expected: vec![of_node(Code::NODE_SILENT), of_node(Code::POD_NODE_LOST)],
         actions: vec![ScheduledAction::at(minutes(14), PlannedAction::LoseMachine { node })],
     }
 }
