@@ -152,7 +152,7 @@ fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
         assert!(here.join(file).is_file(), "{file} is missing");
     }
 
-    assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("12 of 12 injected problems"));
+    assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("13 of 13 injected problems"));
     assert!(tool(&here, &["env", "-i", "./seaworthy", "explain", "OOMKilled"]).contains("How to fix:"));
 
     let release = tarball.parent().expect("a directory");

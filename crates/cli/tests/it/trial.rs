@@ -19,7 +19,7 @@ fn the_demo_fits_on_one_screen_and_writes_every_report_format() {
     }
     assert!(!text.contains("Injected faults"), "{text}");
     assert!(
-        text.ends_with("\nDemo cluster: found 12 of 12 injected problems; 0 false positives\n"),
+        text.ends_with("\nDemo cluster: found 13 of 13 injected problems; 0 false positives\n"),
         "{text}"
     );
     assert!(text.lines().count() <= 60, "{text}");
