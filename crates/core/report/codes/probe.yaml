@@ -100,6 +100,16 @@ SERVER_NOT_READY:
     - Wait, then probe again.
     - If the state does not change, read the server's log with `kubectl logs -n NAMESPACE POD`.
 
+PROBE_ANNOTATION_INVALID:
+  meaning: the probe annotations of a Service cannot be used, so the Service was not probed
+  example: 'Service billing/ledger: was not probed: Secret billing/absent could not be read'
+  causes:
+    - The URL in `probe.seaworthy.dev/url` is misspelled, or has an option that annotations may not set.
+    - The Secret in `probe.seaworthy.dev/password` does not exist, or Seaworthy may not read it.
+  fix:
+    - Correct the annotation that the finding names.
+    - Grant `get` on the Secret to the account that runs the probes.
+
 SERVER_ADDRESS_DEAD:
   meaning: the tested server has several IP addresses or hosts, and some of them are unreachable
   example: 'Server postgres://app@db.shop/orders: cannot connect to 1 of 3 addresses of the host, such as 10.0.0.7:5432: connection refused'

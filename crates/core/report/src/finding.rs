@@ -265,6 +265,9 @@ pub struct Finding {
     /// What the finding breaks, one sentence each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub consequences: Vec<String>,
+    /// The calls that an outage breaks. Each path leads from a route or a workload to what is down.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub paths: Vec<Vec<String>>,
     /// The identity of the finding that causes this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caused_by: Option<String>,
@@ -309,6 +312,7 @@ impl Finding {
             shown_as: None,
             impact: None,
             consequences: Vec::new(),
+            paths: Vec::new(),
             caused_by: None,
             location: None,
             basis: None,

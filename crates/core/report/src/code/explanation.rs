@@ -31,6 +31,7 @@ macro_rules! files {
 const FILES: &[&str] = files![
     "active-checks",
     "advice",
+    "calls",
     "capacity",
     "catalog",
     "configuration",

@@ -145,6 +145,11 @@ codes! {
         ROUTE_TLS_SECRET_MISSING: Fail,
         ROUTE_TLS_TYPE: Warn,
         CLUSTER_DNS_UNAVAILABLE: Fail,
+        CALL_BLOCKED: Fail,
+        CALL_NO_ENDPOINTS: Fail,
+        CALL_NO_LOCAL_ENDPOINT: Fail,
+        CALL_PORT_MISSING: Fail,
+        CALL_SERVICE_MISSING: Fail,
         POLICY_BLOCKS_NAMES: Warn,
         POLICY_SELECTS_NOTHING: Warn,
         SERVICE_ENDPOINTS_STALE: Fail,
@@ -263,6 +268,7 @@ codes! {
         ACTIVE_VOLUME_LOST: Fail,
     }
     Probe {
+        PROBE_ANNOTATION_INVALID: Fail,
         SERVER_NAME_UNKNOWN: Fail,
         SERVER_UNREACHABLE: Fail,
         SERVER_SILENT: Fail,
