@@ -3,6 +3,7 @@
 mod http;
 mod load;
 mod remote;
+mod selection;
 
 use crate::console::Console;
 use crate::help::EXIT_CODES;
@@ -15,11 +16,13 @@ use clap::Args;
 use pipeline::failure::Failure;
 use pipeline::files;
 use probe::{
-    COMMON_OPTIONS, PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target,
-    gpu,
+    COMMON_OPTIONS, Memory, PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, Routes, SecretRef,
+    SpecError, Target, gpu,
 };
-use report::{Draft, Headline, Outcome, Source, plural};
-use std::collections::BTreeSet;
+use report::{Draft, Headline, Source, plural};
+use selection::Selection;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -69,12 +72,13 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     services: bool,
 
-    /// Test every Ingress route. Requests go to the load balancer address of the Ingress, or to the address given with
-    /// --connect-to
+    /// Test every route of the Ingresses and HTTPRoutes. Requests go to the address in the status of the Ingress or
+    /// Gateway, or to the address given with --connect-to
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Save the list of working servers in this file. Only servers that have worked before can then fail the test
+    /// Save the list of working servers in this file. Only servers that have worked before can then fail the test, and
+    /// routes that do not respond or return 502, 503 or 504
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -179,8 +183,19 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         };
     }
 
-    let specs = specs(args, console)?;
-    let fetch = |reference: &SecretRef| fetch(reference, &args.source);
+    // An annotation is resolved to validate it and again to use it, and both must see the same Secret.
+    let fetched: RefCell<BTreeMap<String, Vec<u8>>> = RefCell::default();
+    let fetch = |reference: &SecretRef| {
+        if let Some(content) = fetched.borrow().get(&reference.to_string()) {
+            return Ok(content.clone());
+        }
+        let content = fetch(reference, &args.source)?;
+        fetched.borrow_mut().insert(reference.to_string(), content.clone());
+        Ok(content)
+    };
+
+    let selection = Selection::read(args, console, &fetch)?;
+    let specs = &selection.specs;
     let built = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
     let mut targets: Vec<Target> = built.collect::<Result<_, _>>()?;
     Target::number_duplicates(&mut targets);
@@ -189,32 +204,27 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));
     draft.headline = Headline::default().passed(format!("No failures on {}", plural(names.len(), "server")));
 
-    if let Some(namespace) = args.remote.namespace() {
+    if let Some(namespace) = args.remote.namespace().filter(|_| !specs.is_empty()) {
         let options =
             [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.arguments()];
         let count = u32::try_from(specs.len()).unwrap_or(u32::MAX);
         // Allow enough time for the servers to be probed one after another.
         let lasts = args.timeout.saturating_add(args.load.lasts()).saturating_mul(count);
-        let files =
-            ProbeSpec::export(&specs, active_checks::FILES_DIRECTORY, &fetch).map_err(spec_failure)?;
+        let files = ProbeSpec::export(specs, active_checks::FILES_DIRECTORY, &fetch).map_err(spec_failure)?;
         let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source)?;
         draft.source.name += &format!(", from namespace {namespace}");
         draft.chapters = report.chapters;
         draft.problems = report.problems;
+        if let Some(chapter) = draft.chapters.first_mut() {
+            selection.complete(chapter);
+        }
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
 
-    let started = Instant::now();
-    let mut results = block_on(probe::probe_all(&targets, args.timeout));
-    while args.wait.is_some_and(|wait| started.elapsed() < wait) && !results.iter().all(has_passed) {
-        std::thread::sleep(RETRY_PAUSE);
-        results = block_on(probe::probe_all(&targets, args.timeout));
-    }
-    if let Some(path) = &args.remember {
-        remember(path, &names, &mut results)?;
-    }
+    let results = probe_here(args, &targets)?;
+    let mut chapter = probe::chapter(&targets, &results);
+    selection.complete(&mut chapter);
 
-    let chapter = probe::chapter(&targets, &results);
     let under_load = args.load.chapters(
         &targets,
         &results,
@@ -227,6 +237,35 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
+/// Probes the targets from this machine, with `--wait` and `--remember`.
+fn probe_here(args: &ProbeArgs, targets: &[Target]) -> Result<Vec<ProbeResult>, Failure> {
+    let mut memory = match args.remember.as_ref().filter(|path| path.exists()) {
+        Some(path) => Memory::parse(&files::read(path, FILE_BYTES_MAX)?),
+        None => Memory::default(),
+    };
+
+    let attempt = || {
+        let mut results = block_on(probe::probe_all(targets, args.timeout));
+        memory.fail_lost_routes(targets, &mut results);
+        results
+    };
+
+    let started = Instant::now();
+    let mut results = attempt();
+    while args.wait.is_some_and(|wait| started.elapsed() < wait)
+        && !results.iter().all(ProbeResult::has_passed)
+    {
+        std::thread::sleep(RETRY_PAUSE);
+        results = attempt();
+    }
+
+    if let Some(path) = &args.remember {
+        memory.apply(targets, &mut results);
+        files::write(path, &memory.to_string())?;
+    }
+    Ok(results)
+}
+
 fn list_protocols() -> String {
     let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
     let gpu = format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS.iter().copied()));
@@ -235,17 +274,14 @@ fn list_protocols() -> String {
 }
 
 fn required_roles(args: &ProbeArgs) -> Vec<Role> {
-    let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
-    let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
+    let of_routes = Routes::RESOURCES.into_iter().chain(Routes::GATEWAY_RESOURCES).filter(|_| args.ingresses);
+    let reads: BTreeSet<&str> = of_routes.chain(args.services.then_some("services")).collect();
+
     let mut roles = secret_roles(args);
     if roles.is_empty() || args.services || args.ingresses {
-        roles.insert(0, pipeline::rbac::role(reads));
+        roles.insert(0, pipeline::rbac::role(reads.into_iter()));
     }
     roles
-}
-
-fn has_passed(result: &ProbeResult) -> bool {
-    result.unknown.is_empty() && result.findings.iter().all(|finding| finding.outcome < Outcome::Fail)
 }
 
 /// Returns one Role for each namespace with a Secret that a URL, the password or a certificate is read from.
@@ -261,15 +297,6 @@ fn secret_roles(args: &ProbeArgs) -> Vec<Role> {
         Role::new("seaworthy-probe", &secrets[0].0, rules)
     };
     secrets.chunk_by(|a, b| a.0 == b.0).map(role).collect()
-}
-
-/// Applies `--remember`, and updates its file with the servers that have responded.
-fn remember(path: &Path, names: &[String], results: &mut [ProbeResult]) -> Result<(), Failure> {
-    let known = if path.exists() { files::read(path, FILE_BYTES_MAX)? } else { String::new() };
-    let before: BTreeSet<String> = known.lines().map(str::to_owned).collect();
-    let answered = probe::remember(names, results, &before);
-    let text: String = answered.iter().map(|name| format!("{name}\n")).collect();
-    files::write(path, &text)
 }
 
 fn is_gpu(target: &str) -> bool {
@@ -305,69 +332,6 @@ fn spec_failure(error: SpecError) -> Failure {
         );
     }
     failure
-}
-
-/// Collects the probes from arguments, files, Services and Ingresses.
-fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure> {
-    // A workflow passes an empty value for a parameter that is not set.
-    let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
-    let file = |text: &Option<String>| non_empty(text).as_deref().map(SecretRef::parse_file);
-    let mut from_flags = ProbeSpec::default();
-    from_flags.password = non_empty(&args.password)
-        .as_deref()
-        .map(SecretRef::parse_password)
-        .transpose()
-        .map_err(spec_failure)?;
-    from_flags.query = args.query.clone();
-    from_flags.expect = args.expect.clone();
-    from_flags.expect_regex = args.expect_regex.clone();
-    from_flags.http = args.http.spec();
-    from_flags.connect_to = args.connect_to.clone();
-    from_flags.insecure = args.insecure;
-    from_flags.ca = file(&args.ca);
-    from_flags.cert = file(&args.cert);
-    from_flags.key = file(&args.key);
-    from_flags.contract = file(&args.contract);
-
-    let mut specs: Vec<ProbeSpec> = args.targets.iter().map(|url| from_flags.at(url)).collect();
-    for path in &args.targets_from {
-        let text = files::read(path, FILE_BYTES_MAX)?;
-        let read = ProbeSpec::read_all(&path.display().to_string(), &text);
-        let read = read.map_err(|error| Failure::usage(error.to_string()))?;
-        specs.extend(read.into_iter().map(|spec| spec.with_connection_defaults(&from_flags)));
-    }
-
-    if args.services {
-        let loaded = args.source.input().load(console, Some(&["services"]))?;
-        let annotated = loaded.view.list("services").filter_map(ProbeSpec::from_service);
-        let annotated: Vec<ProbeSpec> = annotated.collect::<Result<_, _>>().map_err(spec_failure)?;
-        if annotated.is_empty() {
-            let message = format!(
-                "no Service has the annotation probe.seaworthy.dev/url (checked {})",
-                plural(loaded.view.count("services"), "Service")
-            );
-            return Err(Failure::usage(message));
-        }
-        specs.extend(annotated.into_iter().map(|spec| spec.with_connection_defaults(&from_flags)));
-    }
-
-    if args.ingresses {
-        let loaded = args.source.input().load(console, Some(&["ingresses.networking.k8s.io"]))?;
-        let found = loaded.view.list("ingresses.networking.k8s.io");
-        for mut spec in found.flat_map(ProbeSpec::from_ingress) {
-            spec.connect_to = from_flags.connect_to.clone().or(spec.connect_to);
-            specs.push(spec.with_connection_defaults(&from_flags));
-        }
-        if specs.is_empty() {
-            return Err(Failure::usage("no Ingress has a route with a host name or a load balancer address"));
-        }
-    }
-
-    if specs.is_empty() {
-        return Err(Failure::usage("no server to probe was given")
-            .hint("pass a URL, such as postgres://app@db.shop/orders; --list shows all protocols"));
-    }
-    Ok(specs)
 }
 
 /// Returns the content of an environment variable, a file or a Secret key.

@@ -439,6 +439,14 @@ fn dns_probe_reports_server_health() {
     log.record("an invalid name", &[&name("db..shop")]);
     log.record("a response too large for UDP", &[&name("large.shop?type=txt")]);
     log.record("a service", &[&name("_pg._tcp.shop"), "--query", "srv", "--expect", "0 0 5432 db.shop"]);
+    for (query, expected, code) in [
+        ("10.0.0.7?type=PTR", "db.shop.", 0),
+        ("7.0.0.10.in-addr.arpa?type=PTR", "db.shop", 0),
+        ("10.0.0.7?type=PTR", "cache.shop.", 1),
+        ("db.shop?type=TXT", "v=1.", 1),
+    ] {
+        log.cli.run(["probe", &name(query), "--expect", expected]).exits(code);
+    }
     log.cli = log.cli.with_env("LOCALDOMAIN", "web.svc.cluster.local svc.cluster.local");
     log.record("a name with ndots dots is tried first", &[&name("db.shop"), "--expect", "10.0.0.7"]);
     log.record("the search domains are tried next", &[&name("cache.shop"), "--expect", "10.96.0.8"]);

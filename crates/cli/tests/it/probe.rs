@@ -1,5 +1,7 @@
 //! `seaworthy probe` against fake servers. The tests with real servers are in `external/probe.rs`.
 
+mod routes;
+
 use crate::common::probe::ProbeLog;
 use std::net::TcpListener;
 use std::path::Path;

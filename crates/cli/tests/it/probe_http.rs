@@ -87,7 +87,7 @@ fn a_service_annotation_sends_only_get_requests_to_its_own_site() {
             format!("probe.seaworthy.dev/url: '{}', probe.seaworthy.dev/{annotation}", server.url());
         let metadata = format!("{{name: web, namespace: shop, annotations: {{{annotations}}}}}");
         cli.write("service.yaml", format!("{{apiVersion: v1, kind: Service, metadata: {metadata}}}"));
-        cli.run(["probe", "--services", "-f", "service.yaml", "--password", "env:GOOD"])
+        cli.run(["probe", "--services", "-f", "service.yaml", "--password", "env:GOOD", "--format=json"])
     };
     for (annotation, message) in [
         ("method: POST", "unknown annotation"),
@@ -96,12 +96,73 @@ fn a_service_annotation_sends_only_get_requests_to_its_own_site() {
         ("headers: 'X-HTTP-Method-Override: DELETE'", "can set only Accept, Host"),
     ] {
         let ran = run(annotation);
-        assert!(ran.code == Some(2) && ran.stderr.contains(message), "{}", ran.transcript());
+        assert!(ran.exits(1).contains(message), "{}", ran.transcript());
     }
     run("headers: 'Accept: text/plain'").exits(0);
     let requests = server.requests();
     assert_eq!((requests.len(), other.requests().len()), (1, 0));
     assert_eq!(["accept", "authorization"].map(|name| requests[0].header(name)), [Some("text/plain"), None]);
+}
+
+#[test]
+fn an_invalid_annotation_is_one_finding_and_the_other_services_are_probed() {
+    let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let url = server.url();
+    let service = |name: &str, url: &str, more: &str| {
+        let metadata = format!(
+            "{{name: {name}, namespace: shop, annotations: {{probe.seaworthy.dev/url: '{url}', {more}}}}}"
+        );
+        format!("---\n{{apiVersion: v1, kind: Service, metadata: {metadata}}}\n")
+    };
+    let cli = ProbeLog::new().cli;
+    cli.write("good.yaml", service("web", &url, ""));
+    cli.write(
+        "bad.yaml",
+        service("typo", &url.replace("http", "htpp"), "")
+            + &service("leak", &url.replace("//", "//app:wrong-horse@"), "")
+            + &service("locked", &url, "probe.seaworthy.dev/password: 'secret:absent/token'"),
+    );
+
+    let ran = cli.run(["probe", "--services", "-f", "good.yaml", "-f", "bad.yaml", "--format=json"]);
+    let report: serde_json::Value = serde_json::from_str(ran.exits(1)).expect("it is JSON");
+    let checks = report["chapters"][0]["checks"].as_array().expect("there are checks");
+    let findings = checks.iter().flat_map(|check| check["findings"].as_array().into_iter().flatten());
+    let invalid = findings.filter(|finding| finding["code"] == "PROBE_ANNOTATION_INVALID");
+    let subjects: Vec<_> = invalid.map(|finding| finding["subject"].clone()).collect();
+
+    assert_eq!(subjects, ["Service shop/leak", "Service shop/locked", "Service shop/typo"]);
+    assert_eq!(server.requests().len(), 1);
+    assert!(!ran.transcript().contains("horse"), "{}", ran.transcript());
+
+    cli.run(["probe", "--services", "-f", "good.yaml"]).exits(0);
+    cli.run(["probe", "--services", "-f", "bad.yaml"]).exits(1);
+    cli.run(["probe", "--services", "-f", "good.yaml", "--ca", "absent.pem"]).exits(2);
+}
+
+#[test]
+fn cookies_are_kept_across_redirects() {
+    let server = HttpServer::start(|request| match (request.path(), request.header("cookie")) {
+        ("/splash", Some("visit=1" | "own=token-of-horse; visit=1")) => HttpReply::json(200, "{}"),
+        ("/login", _) => HttpReply::json(302, "")
+            .with_header("Location", "/echo")
+            .with_header("Set-Cookie", "id=session-of-horse"),
+        ("/echo", cookie) => HttpReply::json(500, cookie.unwrap_or_default()),
+        (path, _) => {
+            HttpReply::json(302, "").with_header("Location", path).with_header("Set-Cookie", "visit=1")
+        }
+    });
+    let cli = ProbeLog::new().cli.with_env("COOKIE", "own=token-of-horse");
+    let probe =
+        |path: &str, more: &[&str]| cli.run([&["probe", &format!("{}{path}", server.url())], more].concat());
+
+    probe("/splash", &[]).exits(0);
+    probe("/splash", &["--header", "Cookie: env:COOKIE"]).exits(0);
+    assert_eq!(server.requests()[3].header("cookie"), Some("own=token-of-horse; visit=1"));
+
+    assert!(probe("/loop", &[]).exits(1).contains("loop,"));
+
+    let echoed = probe("/login", &["--password", "env:GOOD"]);
+    assert!(echoed.exits(1).contains("id=") && !echoed.stdout.contains("horse"), "{}", echoed.stdout);
 }
 
 #[test]

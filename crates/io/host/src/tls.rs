@@ -30,6 +30,13 @@ pub struct Trust {
     pub insecure_skip_verify: bool,
 }
 
+impl Trust {
+    /// Returns the certificates of the trusted authorities.
+    pub fn authorities(&self) -> Vec<CertificateDer<'static>> {
+        self.ca_bundle.as_deref().map_or_else(|| rustls_native_certs::load_native_certs().certs, certificates)
+    }
+}
+
 /// A client certificate and its private key, both in PEM.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClientCertificate {

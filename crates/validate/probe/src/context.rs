@@ -196,7 +196,7 @@ impl ProbeContext {
         let protocol = session.alpn_protocol().map(<[u8]>::to_vec);
         // A probe may connect several times.
         if !certificate.as_ref().is_some_and(|new| self.certificates.contains(new)) {
-            certificate::examine(chain, host::clock::now(), target.verifies_certificates(), &mut self.result);
+            certificate::examine(chain, host::clock::now(), &target.trust(), &mut self.result);
             self.certificates.extend(certificate.clone());
         }
         let mut connection = Connection::new(secured);

@@ -4,6 +4,7 @@
 //! A [`Target`] is a parsed connection URL. [`probe_all`] connects to each target in its own protocol and
 //! records the last [`Phase`] it reached, the duration of each phase, and what the server reports about its
 //! health. [`chapter()`] turns the results into a report chapter, and [`RULES`] lists the possible findings.
+//! [`Routes`] and [`AnnotatedServices`] find probes in a cluster's objects.
 //! [`run_load`] sends requests at a fixed rate, and [`Measurement`] compares the latencies of two runs.
 //!
 //! ```
@@ -24,6 +25,7 @@
 //!   variables from the caller; only the AWS credential chain and the DNS resolver read their own configuration.
 //! - Only `gpu::driver` contains unsafe code.
 
+mod annotated;
 mod certificate;
 mod chapter;
 mod compare;
@@ -33,23 +35,26 @@ mod error;
 mod expected;
 mod format;
 pub mod gpu;
-mod ingress;
 mod load;
 mod measurement;
+mod memory;
 mod protocols;
 mod result;
+mod routes;
 mod rules;
 mod spec;
 mod target;
 mod writes;
 
+pub use annotated::AnnotatedServices;
 pub use chapter::chapter;
 pub use expected::Expected;
-pub use ingress::remember;
 pub use load::{Block, LoadOptions, RATE_MAX, run_load};
 pub use measurement::Measurement;
+pub use memory::Memory;
 pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
+pub use routes::{RouteAddress, RouteProbe, Routes, UnverifiedRoute};
 pub use rules::RULES;
 pub use spec::{EXPORT_FILE, HttpSpec, HttpSpecError, ProbeSpec, ResolveError, SecretRef, SpecError};
 pub use target::options::{COMMON_OPTIONS, UrlOption};
@@ -103,7 +108,8 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
     let works = answered.is_ok();
     match answered {
         Ok(answer) => {
-            if let Some(expected) = target.expected.as_ref().filter(|expected| !expected.is_met_by(&answer)) {
+            let expected = target.expected.as_ref();
+            if let Some(expected) = expected.filter(|expected| !session.meets(&answer, expected)) {
                 context.result.add_finding(
                     Code::SERVER_ANSWER,
                     format!("the response is {:?}, expected {expected}", format::short(&answer)),

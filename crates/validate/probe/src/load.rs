@@ -179,7 +179,7 @@ impl Server {
             None => (self.target.protocol.open)(&mut context).await?,
         };
         let answer = context.phase(Phase::Query, session.query(&self.target.query)).await?;
-        if self.target.expected.as_ref().is_some_and(|expected| !expected.is_met_by(&answer)) {
+        if self.target.expected.as_ref().is_some_and(|expected| !session.meets(&answer, expected)) {
             return Err(ProbeError::ExpectationNotMet);
         }
         if session.is_open() {

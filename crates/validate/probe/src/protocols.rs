@@ -20,6 +20,7 @@ pub(crate) use s3::s3_host;
 
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
+use crate::expected::Expected;
 use crate::target::TlsMode;
 use crate::target::options::UrlOption;
 pub(crate) use amqp::AmqpError;
@@ -55,6 +56,11 @@ pub(crate) trait Session: Send {
     /// Runs one read-only query in the server's language. An empty query selects the protocol's default
     /// health check.
     async fn query(&mut self, query: &str) -> Result<String, ProbeError>;
+
+    /// Returns whether the answer to the last query is the expected one.
+    fn meets(&self, answer: &str, expected: &Expected) -> bool {
+        expected.is_met_by(answer)
+    }
 
     /// Runs a statement that may write.
     async fn execute(&mut self, _statement: &str) -> Result<String, ProbeError> {

@@ -78,6 +78,8 @@ pub struct ProbeResult {
     pub failed: Option<Phase>,
     /// The response to the query.
     pub response: Option<String>,
+    /// The status of the last response to an HTTP probe.
+    pub(crate) http_status: Option<u16>,
     /// Information that the server reported, such as its version.
     pub facts: Vec<String>,
     /// What could not be checked, and why.
@@ -88,6 +90,11 @@ pub struct ProbeResult {
 }
 
 impl ProbeResult {
+    /// Returns whether everything was checked, and nothing is worse than a warning.
+    pub fn has_passed(&self) -> bool {
+        self.unknown.is_empty() && self.findings.iter().all(|finding| finding.outcome < Outcome::Fail)
+    }
+
     /// Adds to the duration of a phase, which may run more than once.
     pub(crate) fn took(&mut self, phase: Phase, time: Duration) {
         match self.timings.iter_mut().find(|(known, _)| *known == phase) {

@@ -55,6 +55,13 @@ pub static RULES: &[Rule] = &[
         "the server rejects clients until it is ready",
         &["wait and probe again; if the server stays in this state, read its log"],
     ),
+    Rule::new(Code::PROBE_ANNOTATION_INVALID).matters(
+        "a failure of this Service would go unnoticed",
+        &[
+            "correct the probe.seaworthy.dev annotations, and check that Seaworthy may read the Secrets that they name",
+            "kubectl edit service -n {namespace} {name}",
+        ],
+    ),
     Rule::new(Code::SERVER_ADDRESS_DEAD).matters(
         "clients that pick the unreachable address fail or wait for a timeout",
         &["restore the server at that address, or remove the address from DNS or the URL"],

@@ -7,6 +7,7 @@ pub use self::http::{HttpSpec, HttpSpecError};
 use self::http::{scalar, split_reference};
 use crate::expected::Expected;
 use crate::protocols::ContractError;
+use crate::target::http::PathMatch;
 use crate::target::{HostPort, Target, TargetError};
 use document::{Document, Node, Read};
 use host::tls::ClientCertificate;
@@ -83,16 +84,16 @@ pub enum SpecError {
     EmptyPattern { server: String },
     #[error("{server}: invalid regular expression: {source}")]
     InvalidRegex { server: String, source: regex::Error },
-    #[error("Service {service}: the annotation {ANNOTATION}{key} must be \"true\" or \"false\"")]
-    InvalidSwitch { service: String, key: String },
+    #[error("the annotation {ANNOTATION}{key} must be \"true\" or \"false\"")]
+    InvalidSwitch { key: String },
     #[error("{reference}: {source}")]
     InvalidContract { reference: SecretRef, source: Box<ContractError> },
     #[error(
-        "Service {service}: a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
+        "a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
     )]
-    NonLocalSecret { service: String },
-    #[error("Service {service}: {}", document::unknown("annotation", .key, &ANNOTATION_KEYS))]
-    UnknownAnnotation { service: String, key: String },
+    NonLocalSecret,
+    #[error("{}", document::unknown("annotation", .key, &ANNOTATION_KEYS))]
+    UnknownAnnotation { key: String },
 }
 
 /// A reference to a value that is too sensitive or too long to write inline.
@@ -175,6 +176,8 @@ pub struct ProbeSpec {
     pub(crate) is_untrusted: bool,
     /// Whether the URL of an annotation is the S3 server of the annotated Service itself.
     pub(crate) is_own_service: bool,
+    /// Set if the URL is a route of an Ingress or HTTPRoute.
+    pub(crate) route: Option<PathMatch>,
     /// The directory of the file that has the spec. A relative path that does not exist otherwise is looked for there.
     pub(crate) directory: PathBuf,
     /// References that stand for others, by their text. An exported spec uses them for the variables and files of its URL.
@@ -223,6 +226,9 @@ impl ProbeSpec {
             default_host: fields.text("host")?,
             is_untrusted: fields.or("untrusted", false, Node::bool)?,
             is_own_service: fields.or("ownService", false, Node::bool)?,
+            route: fields.maybe("exactRoute", |node| {
+                Ok(if node.bool()? { PathMatch::Exact } else { PathMatch::Prefix })
+            })?,
             directory: directory.to_owned(),
             references: fields.or("references", Vec::new(), |node| {
                 node.entries()?.iter().map(|(name, node)| Ok(((*name).to_owned(), file(node)?))).collect()
@@ -236,7 +242,7 @@ impl ProbeSpec {
     ///
     /// Annotations may refer only to Secrets in the Service's namespace, so that their author gains no access
     /// to this machine or to other namespaces.
-    pub fn from_service(service: &Value) -> Option<Result<Self, SpecError>> {
+    pub(crate) fn from_service(service: &Value) -> Option<Result<Self, SpecError>> {
         let annotations = service["metadata"]["annotations"].entries();
         let own = annotations
             .filter_map(|(key, value)| Some((key.as_str().strip_prefix(ANNOTATION)?, value.str())));
@@ -259,7 +265,7 @@ impl ProbeSpec {
             let secret = parts
                 .filter(|(_, key)| !key.contains('/'))
                 .map(|(name, key)| SecretRef::secret(namespace, name, key));
-            secret.ok_or_else(|| SpecError::NonLocalSecret { service: service.full_name() })
+            secret.ok_or(SpecError::NonLocalSecret)
         };
 
         for (key, text) in annotations {
@@ -273,8 +279,7 @@ impl ProbeSpec {
                 "expect-status" => spec.http.expect_status = Some((*text).to_owned()),
                 "http-version" => spec.http.version = Some((*text).to_owned()),
                 "follow-redirects" => {
-                    let invalid =
-                        |_| SpecError::InvalidSwitch { service: service.full_name(), key: (*key).to_owned() };
+                    let invalid = |_| SpecError::InvalidSwitch { key: (*key).to_owned() };
                     spec.http.follows_redirects = Some(text.parse().map_err(invalid)?);
                 }
                 "headers" => {
@@ -285,12 +290,7 @@ impl ProbeSpec {
                         });
                     }
                 }
-                _ => {
-                    return Err(SpecError::UnknownAnnotation {
-                        service: service.full_name(),
-                        key: (*key).to_owned(),
-                    });
-                }
+                _ => return Err(SpecError::UnknownAnnotation { key: (*key).to_owned() }),
             }
         }
 
@@ -367,6 +367,9 @@ impl ProbeSpec {
             item.set(&["untrusted"], true);
         }
         item.set_or_omit(&["ownService"], self.is_own_service);
+        if let Some(path_match) = self.route {
+            item.set(&["exactRoute"], path_match == PathMatch::Exact);
+        }
         self.http.export(&mut item);
 
         // Building the target reveals which references it needs, including those in options and headers.
@@ -468,6 +471,7 @@ impl ProbeSpec {
         let mut target = self.parse_url(resolve)?;
         target.is_untrusted = self.is_untrusted;
         target.is_own_service = self.is_own_service;
+        target.http.route = self.route;
         if let Some(reference) = &self.password {
             target.password = Some(Secret::new(
                 String::from_utf8_lossy(&resolve(reference)?).trim_end_matches(['\r', '\n']),

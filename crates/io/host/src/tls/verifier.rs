@@ -1,6 +1,6 @@
 //! Verifies a server's certificate and its handshake signature.
 
-use super::{NameCheck, TlsConfigError, Trust, certificates};
+use super::{NameCheck, TlsConfigError, Trust};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
@@ -40,9 +40,11 @@ impl Verifier {
         if trust.insecure_skip_verify {
             return Ok(Self { trusted: Vec::new(), roots: None, names, algorithms });
         }
-        let (trusted, if_empty) = match &trust.ca_bundle {
-            Some(pem) => (certificates(pem), TlsConfigError::EmptyCaBundle),
-            None => (rustls_native_certs::load_native_certs().certs, TlsConfigError::NoSystemRoots),
+        let trusted = trust.authorities();
+        let if_empty = if trust.ca_bundle.is_some() {
+            TlsConfigError::EmptyCaBundle
+        } else {
+            TlsConfigError::NoSystemRoots
         };
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(trusted.iter().cloned());

@@ -5,6 +5,7 @@ use super::{Protocol, Session, scheme};
 use crate::connection::{self, Connection};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
+use crate::expected::Expected;
 use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, TlsMode};
@@ -24,7 +25,11 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     schemes: &[scheme("dns", 53, TlsMode::Disabled)],
     proves: "the DNS name has records of the requested type, over both UDP and TCP",
     query: "a DNS record type, such as AAAA, which overrides type= in the URL",
-    options: &[option("type", OptionValue::Word(TYPES), "A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
+    options: &[option(
+        "type",
+        OptionValue::Word(TYPES),
+        "A (default), AAAA, CNAME, MX, NS, SRV, TXT, or PTR, which also takes an IP address as the name",
+    )],
     variables: &[],
     needs_host: false,
     open: |context| Box::pin(open(context)),
@@ -41,6 +46,8 @@ struct DnsSession {
     name: Name,
     /// The names to try, in order.
     candidates: Vec<Name>,
+    /// The name in `in-addr.arpa` or `ip6.arpa`, if the URL has an IP address in place of a name.
+    reverse: Option<Name>,
     kind: String,
     answered: Option<Query>,
 }
@@ -94,7 +101,9 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     let default = HostPort { host: IpAddr::from(&settings.nameservers[0]).to_string(), port: 53 };
     let address = target.dial_address(target.hosts.first().unwrap_or(&default));
     let server = context.phase(Phase::Resolve, connection::resolve(address)).await?[0];
-    let name = Name::from_str_relaxed(&target.path).ok().filter(|_| !target.path.is_empty());
+    let reverse = target.path.trim_matches(['[', ']']).parse::<IpAddr>().ok().map(Name::from);
+    let name =
+        Name::from_str_relaxed(&target.path).ok().filter(|_| !target.path.is_empty()).or(reverse.clone());
     let mut name = name.ok_or_else(|| DnsError::InvalidName { name: target.path.clone() })?;
     let domains = search.iter().filter(|_| !name.is_fqdn());
     let mut candidates: Vec<Name> = domains.flat_map(|domain| name.clone().append_domain(domain)).collect();
@@ -102,7 +111,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     candidates
         .insert(if name.iter().len() > settings.ndots as usize { 0 } else { candidates.len() }, name.clone());
     let kind = target.option("type").unwrap_or("A").to_owned();
-    Ok(Box::new(DnsSession { server, name, candidates, kind, answered: None }))
+    Ok(Box::new(DnsSession { server, name, candidates, reverse, kind, answered: None }))
 }
 
 impl DnsSession {
@@ -161,9 +170,12 @@ impl Session for DnsSession {
         let kind = if query.is_empty() { self.kind.clone() } else { query.to_uppercase() };
         let parsed = kind.parse().ok().filter(|_| TYPES.contains(&&*kind));
         let kind: RecordType = parsed.ok_or(DnsError::UnknownType { kind })?;
+        let reverse = self.reverse.as_ref().filter(|_| kind == RecordType::PTR);
+        let candidates = reverse.map_or(&self.candidates[..], std::slice::from_ref);
+
         let mut failure = DnsError::NxDomain;
         let mut is_searching = true;
-        for name in &self.candidates {
+        for name in candidates {
             if !is_searching && *name != self.name {
                 continue;
             }
@@ -173,13 +185,25 @@ impl Session for DnsSession {
                     self.answered = Some(query);
                     return Ok(records.join("\n"));
                 }
-                Err(ProbeError::Dns(DnsError::Refused(_))) if *name != self.name => is_searching = false,
+                Err(ProbeError::Dns(DnsError::Refused(_))) if *name != self.name && reverse.is_none() => {
+                    is_searching = false
+                }
                 Err(ProbeError::Dns(error)) if matches!(failure, DnsError::NxDomain) => failure = error,
                 Err(ProbeError::Dns(_)) => {}
                 Err(error) => return Err(error),
             }
         }
         Err(failure.into())
+    }
+
+    /// Names are the same with and without their final dot, which `dig` prints and users copy.
+    fn meets(&self, answer: &str, expected: &Expected) -> bool {
+        let has_names = self.answered.as_ref().is_some_and(|query| {
+            !matches!(query.query_type(), RecordType::A | RecordType::AAAA | RecordType::TXT)
+        });
+        let with_dots = || answer.replace('\n', ".\n") + ".";
+
+        expected.is_met_by(answer) || has_names && expected.is_met_by(&with_dots())
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

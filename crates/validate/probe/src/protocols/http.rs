@@ -1,6 +1,7 @@
 //! The HTTP probe, and the client that other probes use for gRPC, S3, OpenAPI and management APIs.
 
 mod client;
+mod cookies;
 mod query;
 mod redirect;
 mod transport;
@@ -126,7 +127,9 @@ impl HttpSession {
             // The caller compares the status with `--expect`.
             None if matches!(query, Query::Status) && target.expected.is_some() => {}
             None => {
-                response.check(target)?;
+                if !target.http.route.is_some_and(|path_match| path_match.tolerates(response.status)) {
+                    response.check(target)?;
+                }
                 if matches!(response.status, 401 | 403) && self.route.client().is_forwarded() {
                     self.route.notes.add_unknown(format!(
                         "HTTP {0} may come from the proxy instead of the server; if the server returns it, pass --expect-status {0}",
@@ -166,6 +169,8 @@ impl Session for HttpSession {
 }
 
 fn describe(response: &HttpResponse, result: &mut ProbeResult) {
+    result.http_status = Some(response.status);
+
     let server = response.header("server");
     let by = if server.is_empty() { String::new() } else { format!(" from {server}") };
     let version = if response.is_http2 { " over HTTP/2" } else { "" };

@@ -24,7 +24,7 @@ fn a_service_annotation_can_use_only_secrets_of_its_namespace() {
         let error = service(&password).expect_err(reference);
         assert_eq!(
             error.to_string(),
-            "Service shop/db: a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
+            "a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
         );
         assert!(service(&value!({url: reference})).is_err(), "{reference} is no address there");
     }

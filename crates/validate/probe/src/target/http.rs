@@ -18,12 +18,29 @@ pub(crate) struct HttpSettings {
     pub body: Bytes,
     pub expected_statuses: Option<Statuses>,
     pub redirects: Redirects,
+    /// Set if the target is a route of an Ingress or HTTPRoute.
+    pub route: Option<PathMatch>,
     /// Without a version, ALPN selects one, and a connection without TLS uses HTTP/1.1.
     pub version: Option<Version>,
     /// The proxy for all hosts. It takes precedence over the variables.
     pub proxy: Option<Url>,
     /// The values of `HTTPS_PROXY` and the like.
     pub proxy_variables: Vec<(&'static str, String)>,
+}
+
+/// How a route matches the path of its probe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PathMatch {
+    Prefix,
+    Exact,
+}
+
+impl PathMatch {
+    /// Returns whether a working application may reject a plain GET request with this status.
+    pub(crate) fn tolerates(self, status: u16) -> bool {
+        // An API often has no page at its bare prefix, but an exact path names something that should exist.
+        (400..500).contains(&status) && (status != 404 || self == Self::Prefix)
+    }
 }
 
 /// The redirects that a probe follows.

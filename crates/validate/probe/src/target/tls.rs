@@ -111,11 +111,14 @@ impl Target {
         self.tls.authorities.as_deref().or_else(|| self.file("sslrootcert"))
     }
 
+    pub(crate) fn trust(&self) -> Trust {
+        let ca_bundle = self.authorities().map(<[u8]>::to_vec);
+        Trust { ca_bundle, insecure_skip_verify: !self.verifies_certificates() }
+    }
+
     /// Returns the TLS client configuration, which is built once.
     pub(crate) fn tls_config(&self) -> Result<Arc<ClientConfig>, ProbeError> {
         let made = self.tls.config.get_or_init(|| {
-            let ca_bundle = self.authorities().map(<[u8]>::to_vec);
-            let trust = Trust { ca_bundle, insecure_skip_verify: !self.verifies_certificates() };
             let names = match self.tls_mode() {
                 // The clients of PostgreSQL and MySQL, the two protocols that negotiate TLS, also read the Common Name.
                 TlsMode::Verified if self.scheme.tls_mode == TlsMode::Preferred => NameCheck::OrCommonName,
@@ -127,7 +130,7 @@ impl Target {
                 certificate: certificate.to_vec(),
                 key: key.to_vec(),
             });
-            host::tls::client_with(&trust, self.tls.identity.as_ref().or(of_options.as_ref()), names)
+            host::tls::client_with(&self.trust(), self.tls.identity.as_ref().or(of_options.as_ref()), names)
         });
         made.clone().map_err(ProbeError::TlsConfig)
     }

@@ -1,5 +1,6 @@
 //! Sends the request of an HTTP probe, and follows its redirects.
 
+use super::cookies::CookieJar;
 use super::{HttpClient, HttpError, HttpResponse, path};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -7,13 +8,16 @@ use crate::result::ProbeResult;
 use crate::target::HostPort;
 use crate::target::http::Redirects;
 use bytes::Bytes;
-use http::header::LOCATION;
+use http::header::{COOKIE, HeaderValue, LOCATION};
 use http::{HeaderMap, Method};
 use std::sync::Arc;
 use url::{Position, Url};
 
 /// The limit of Go's client, and so of blackbox_exporter.
 pub(super) const REDIRECTS_MAX: usize = 10;
+
+/// A shorter cookie is a flag rather than a session, and masking it would hide ordinary words.
+const SESSION_BYTES_MIN: usize = 12;
 
 /// The connections of a probe, and where its last request went.
 pub(super) struct Route {
@@ -23,13 +27,21 @@ pub(super) struct Route {
     /// Whether a redirect left the URL's origin. A later redirect back gets no credentials either.
     has_left: bool,
     location: Option<Url>,
+    cookies: CookieJar,
     /// What the redirects and their connections revealed.
     pub notes: ProbeResult,
 }
 
 impl Route {
     pub(super) fn new(own: HttpClient) -> Self {
-        Self { own, other: None, has_left: false, location: None, notes: ProbeResult::default() }
+        Self {
+            own,
+            other: None,
+            has_left: false,
+            location: None,
+            cookies: CookieJar::default(),
+            notes: ProbeResult::default(),
+        }
     }
 
     /// Returns the client for the current location.
@@ -45,6 +57,7 @@ impl Route {
     ) -> Result<HttpResponse, ProbeError> {
         self.has_left = false;
         self.location = None;
+        self.cookies = CookieJar::default();
         self.notes = ProbeResult::default();
 
         let target = self.own.target.clone();
@@ -53,7 +66,8 @@ impl Route {
         let mut path = path(&target);
 
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.client().exchange(&method, &path, headers, &body).await?;
+            let headers = self.with_cookies(headers);
+            let response = self.client().exchange(&method, &path, &headers, &body).await?;
             let location = response
                 .headers
                 .get(LOCATION)
@@ -68,6 +82,8 @@ impl Route {
 
             let from = Url::parse(&format!("{}{path}", self.client().origin()))
                 .map_err(|_| HttpError::InvalidHost)?;
+            self.cookies.store(&from, &response.headers, host::clock::now());
+
             let to = from.join(&location).ok().filter(|to| matches!(to.scheme(), "http" | "https"));
             let to = to.ok_or(HttpError::InvalidRedirect)?;
 
@@ -95,6 +111,28 @@ impl Route {
         }
 
         Err(HttpError::TooManyRedirects.into())
+    }
+
+    /// Adds the cookies that earlier redirects have set for the current location.
+    fn with_cookies(&self, headers: &HeaderMap) -> HeaderMap {
+        let mut headers = headers.clone();
+        let stored = self.location.as_ref().map(|url| self.cookies.pairs_for(url)).unwrap_or_default();
+        if stored.is_empty() {
+            return headers;
+        }
+
+        // This header replaces the user's, so it repeats those of the user's cookies that the server has not set again.
+        let of_user = self.own.target.http.headers.get_all(COOKIE).iter().filter(|_| !self.has_left);
+        let of_user =
+            of_user.filter_map(|line| line.to_str().ok()).flat_map(|line| line.split(';')).map(str::trim);
+        let is_kept = |pair: &&str| !stored.iter().any(|new| new.split('=').next() == pair.split('=').next());
+        let pairs: Vec<&str> = of_user.filter(is_kept).chain(stored.iter().map(String::as_str)).collect();
+
+        if let Ok(mut value) = HeaderValue::from_str(&pairs.join("; ")) {
+            value.set_sensitive(true);
+            headers.insert(COOKIE, value);
+        }
+        headers
     }
 
     /// Returns why the probe does not follow a redirect to another origin.
@@ -135,6 +173,11 @@ impl Route {
     }
 
     pub(super) fn report(&mut self, result: &mut ProbeResult) {
+        // The session that a login started is as secret as the password, and an error page may repeat it.
+        if self.own.target.has_http_credentials() {
+            self.cookies.values().filter(|value| value.len() >= SESSION_BYTES_MIN).for_each(redact::register);
+        }
+
         result
             .facts
             .extend(self.location.iter().map(|location| format!("redirected to {}", shown(location))));

@@ -1,0 +1,148 @@
+//! Turns the findings of route probes into findings on Ingresses and HTTPRoutes, with one entry for each cause.
+
+use super::{RouteProbe, Routes, UnverifiedRoute};
+use crate::chapter::LAYER;
+use report::{Chapter, CheckResult, Code, Finding, Impact, ObjectRef, Outcome, Rule, plural};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Its placeholders are those of the Service.
+const BACKEND: Rule = Rule::new(Code::SERVER_ANSWER).matters(
+    "users of this route get errors or timeouts, even if the pods behind it are Ready",
+    &[
+        "check that the Service has ready endpoints, and that its targetPort is the port on which the pods listen",
+        "kubectl describe service -n {namespace} {name}",
+        "read the logs of those pods and of the ingress controller, and check that NetworkPolicies admit the controller",
+    ],
+);
+
+const CONTROLLER: Rule = Rule::new(Code::SERVER_UNREACHABLE).matters(
+    "no route at this address works while its ingress controller or load balancer does not respond",
+    &[
+        "check the pods and the Service of the ingress controller",
+        "if only this machine cannot reach the address, run `seaworthy probe --ingresses` with --connect-to or --from",
+    ],
+);
+
+/// What several findings can have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Cause<'a> {
+    /// The ingress controller at an address.
+    Controller(&'a str),
+    Backend(&'a [ObjectRef]),
+    /// The certificate or the TLS settings of a host.
+    Host(&'a str, String),
+}
+
+impl RouteProbe {
+    fn address(&self) -> &str {
+        self.spec.connect_to.as_deref().unwrap_or(&self.host)
+    }
+
+    fn cause(&self, finding: &Finding, silent_addresses: &BTreeSet<&str>) -> Option<Cause<'_>> {
+        let is_one_of = |codes: &[Code]| codes.iter().any(|code| finding.code == *code);
+
+        if is_one_of(&[Code::SERVER_NAME_UNKNOWN, Code::SERVER_UNREACHABLE, Code::SERVER_ADDRESS_DEAD])
+            || silent_addresses.contains(self.address())
+        {
+            Some(Cause::Controller(self.address()))
+        } else if is_one_of(&[Code::SERVER_ANSWER, Code::SERVER_SILENT]) {
+            (!self.services.is_empty()).then_some(Cause::Backend(&self.services))
+        } else {
+            Some(Cause::Host(&self.host, finding.code.clone()))
+        }
+    }
+
+    /// Moves a finding from the URL to the route. Its subject stays the URL, and so its identity does not change.
+    fn adopt(&self, finding: &mut Finding, url: &str, cause: Option<&Cause<'_>>) {
+        let services: Vec<String> = self.services.iter().map(ObjectRef::to_string).collect();
+        let backend =
+            if services.is_empty() { String::new() } else { format!(" to {}", services.join(" and ")) };
+        let controller = match cause {
+            Some(Cause::Controller(address)) => format!(", through the ingress controller at {address}"),
+            _ => String::new(),
+        };
+
+        finding.title = format!("route {url}{backend}{controller}: {}", finding.title);
+        finding.object = self.object.clone();
+        finding.affected = [&self.object].into_iter().chain(&self.services).cloned().collect();
+
+        let advice = match cause {
+            Some(Cause::Controller(_)) if finding.outcome == Outcome::Fail => {
+                CONTROLLER.finding(self.object.clone(), "")
+            }
+            Some(Cause::Backend([service, ..])) => BACKEND.finding(service.clone(), ""),
+            _ => return,
+        };
+        finding.why = advice.why;
+        finding.remedy = advice.remedy;
+        finding.impact = (finding.outcome == Outcome::Fail).then_some(Impact::Outage);
+    }
+}
+
+impl Routes {
+    /// Makes the routes the objects of their findings, and adds a check for each route that is not verified.
+    ///
+    /// The last checks of `chapter` must be those of [`Self::probes`], in order. It may come from another process.
+    pub fn attribute(&self, chapter: &mut Chapter) {
+        let Some(first) = chapter.checks.len().checked_sub(self.probes.len()) else {
+            chapter.errors.push("the report does not have a result for every route".to_owned());
+            return chapter.judge();
+        };
+        let checks = &mut chapter.checks[first..];
+        let silent_addresses = self.silent_addresses(checks);
+
+        // A failure is never listed under a warning.
+        let mut leaders: BTreeMap<(Cause<'_>, Outcome), String> = BTreeMap::new();
+        for (route, check) in self.probes.iter().zip(checks) {
+            for finding in &mut check.findings {
+                let cause = route.cause(finding, &silent_addresses);
+                route.adopt(finding, &check.name, cause.as_ref());
+
+                let Some(cause) = cause else { continue };
+                let leader =
+                    leaders.entry((cause, finding.outcome)).or_insert_with(|| finding.identity.clone());
+                finding.caused_by = (*leader != finding.identity).then(|| leader.clone());
+            }
+        }
+
+        let mut by_name: BTreeMap<&str, Vec<&UnverifiedRoute>> = BTreeMap::new();
+        for route in &self.unverified {
+            by_name.entry(&route.name).or_default().push(route);
+        }
+        chapter.checks.extend(by_name.iter().map(|(name, routes)| unverified_check(name, routes)));
+
+        if !self.unverified.is_empty() {
+            chapter.headline += &format!("; {} not verified", plural(self.unverified.len(), "route"));
+        }
+        chapter.judge();
+    }
+
+    /// Returns the addresses at which every route timed out. If they lead to different Services, the controller hangs.
+    fn silent_addresses(&self, checks: &[CheckResult]) -> BTreeSet<&str> {
+        let mut responding = BTreeSet::new();
+        let mut backends: BTreeMap<&str, BTreeSet<&[ObjectRef]>> = BTreeMap::new();
+
+        for (route, check) in self.probes.iter().zip(checks) {
+            if check.findings.iter().any(|finding| finding.code == Code::SERVER_SILENT) {
+                backends.entry(route.address()).or_default().insert(&route.services);
+            } else {
+                responding.insert(route.address());
+            }
+        }
+
+        backends.retain(|address, backends| backends.len() > 1 && !responding.contains(address));
+        backends.into_keys().collect()
+    }
+}
+
+fn unverified_check(name: &str, routes: &[&UnverifiedRoute]) -> CheckResult {
+    let check = CheckResult::new(name, LAYER, "its routes respond");
+    let reasons: Vec<&str> = routes.iter().map(|route| route.reason.as_str()).collect();
+    let text = format!("not verified: {}", reasons.join("; "));
+
+    if routes.iter().any(|route| route.is_error) {
+        check.with_errors([text])
+    } else {
+        check.with_skipped(text)
+    }
+}
