@@ -102,6 +102,13 @@ impl Needs {
         Self { resources, secrets: true, releases: true, copy: true, operators: true, ..Self::default() }
     }
 
+    /// Returns whether it has the objects from which the calls between workloads are found.
+    pub(crate) fn finds_calls(&self) -> bool {
+        ["services", "configmaps", "networkpolicies.networking.k8s.io"]
+            .iter()
+            .all(|resource| self.resources.contains(*resource))
+    }
+
     pub(crate) fn reads(&self) -> Vec<&str> {
         self.resources.iter().map(String::as_str).collect()
     }

@@ -4,8 +4,10 @@
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use report::{Chapter, Code, Evidence, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, Table, plural};
 use rules::Parameters;
+use rules::calls::CallGraph;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::{Action, Step, Target};
@@ -104,6 +106,7 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
     let title = format!("Pods that have not recovered {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
     let mut table = Table::new(title, ["simulated loss", "not recovered"]);
     let mut comparison = RuleComparison::new(parameters, [before.clone(), control.clone()]);
+    let graph = LazyCell::new(|| CallGraph::of(&before));
     let mut survived = Vec::new();
     let mut fatal = Vec::new();
     for ((part, loss), end) in losses.into_iter().zip(ends) {
@@ -132,7 +135,9 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
             chapter.checks.push(part);
             survived.push(loss.what);
         } else {
-            chapter.findings.push(finding(&loss, missing));
+            let mut finding = finding(&loss, missing);
+            add_callers(&mut finding, &graph, &end);
+            chapter.findings.push(finding);
             fatal.push(loss.what);
         }
     }
@@ -241,6 +246,22 @@ fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
     match &loss.shown_as {
         Some(shown) => finding.shown_as(shown.clone()),
         None => finding,
+    }
+}
+
+/// Adds what depends on the workloads that have no Ready pod at the end. The others still serve.
+fn add_callers(finding: &mut Finding, graph: &CallGraph<'_>, end: &View) {
+    let counts = count(end, &BOUND);
+    let workloads = finding.affected.clone();
+    let down = workloads.iter().filter(|workload| counts.get(workload).is_none_or(|(ready, _)| *ready == 0));
+
+    let with_callers = down.filter_map(|workload| {
+        let affected = graph.affected_by_workload(workload);
+        Some((workload, affected.names(&workload.namespace)?, affected))
+    });
+    for (workload, names, affected) in with_callers.take(NAMED_MAX) {
+        finding.consequences.push(format!("{workload} stays down, which affects {names}"));
+        affected.add_paths(finding, &[finding.shown_object()]);
     }
 }
 

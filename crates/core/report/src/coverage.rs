@@ -23,6 +23,8 @@ pub enum GapKind {
     Forbidden,
     /// A request, a file or an expression failed.
     Unreadable,
+    /// The objects do not show whether it works, and it was not probed.
+    NotVerified,
     /// A flag or the configuration file leaves it out.
     Excluded,
     /// A waiver or the baseline accepts the finding.
@@ -34,11 +36,12 @@ pub enum GapKind {
 }
 
 impl GapKind {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::NotPlanned,
         Self::NotSimulated,
         Self::Forbidden,
         Self::Unreadable,
+        Self::NotVerified,
         Self::Excluded,
         Self::Waived,
         Self::Unmatched,
@@ -52,6 +55,7 @@ impl GapKind {
             Self::NotSimulated => "not_simulated",
             Self::Forbidden => "forbidden",
             Self::Unreadable => "unreadable",
+            Self::NotVerified => "not_verified",
             Self::Excluded => "excluded",
             Self::Waived => "waived",
             Self::Unmatched => "unmatched",
@@ -64,6 +68,7 @@ impl GapKind {
         match self {
             Self::NotPlanned => "not in the plan",
             Self::NotSimulated => "not simulated",
+            Self::NotVerified => "not verified",
             Self::NotInInput => "not in the input",
             other => other.as_str(),
         }

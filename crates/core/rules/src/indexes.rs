@@ -8,6 +8,7 @@ use view::View;
 use view::placement::{Resources, requests};
 
 use crate::attempts::Successes;
+use crate::calls::CallGraph;
 use crate::workload::{self, Template, is_live};
 
 /// A kind, a namespace and a name, as a map key.
@@ -25,6 +26,7 @@ pub(crate) struct Load {
 pub(crate) struct ViewIndexes<'a> {
     view: &'a View,
     successes: OnceCell<Successes<'a>>,
+    calls: OnceCell<CallGraph<'a>>,
     pods: OnceCell<ByLabel<'a, &'a Value>>,
     templates: OnceCell<ByLabel<'a, Template<'a>>>,
     controlled: OnceCell<BTreeMap<Named<'a>, Vec<&'a Value>>>,
@@ -38,6 +40,7 @@ impl<'a> ViewIndexes<'a> {
         Self {
             view,
             successes: OnceCell::new(),
+            calls: OnceCell::new(),
             pods: OnceCell::new(),
             templates: OnceCell::new(),
             controlled: OnceCell::new(),
@@ -88,6 +91,10 @@ impl<'a> ViewIndexes<'a> {
     pub(crate) fn is_ready_node(&self, name: &str) -> bool {
         let all = || self.view.list("nodes").filter(|node| node.is_ready()).map(|node| node.name()).collect();
         self.ready_nodes.get_or_init(all).contains(name)
+    }
+
+    pub(crate) fn calls(&self) -> &CallGraph<'a> {
+        self.calls.get_or_init(|| CallGraph::of(self.view))
     }
 
     pub(crate) fn successes(&self) -> &Successes<'a> {

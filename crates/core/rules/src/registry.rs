@@ -12,8 +12,8 @@ use crate::indexes::ViewIndexes;
 use crate::parameters::{GracePeriods, ParameterError, Parameters};
 use crate::rule_file::{Owners, RuleSet};
 use crate::{
-    advice, api, capacity, devices, diagnosis, gateways, impact, logs, manifests, nodes, operators, pods,
-    routes, services, settings, upgrade, volumes, workloads,
+    advice, api, call_health, capacity, devices, diagnosis, gateways, impact, logs, manifests, nodes,
+    operators, pods, routes, services, settings, upgrade, volumes, workloads,
 };
 
 /// All checks, in report order. A static, so that other crates do not compile them again.
@@ -25,6 +25,7 @@ pub static ALL: &[Check] = &[
     capacity::CHECK,
     workloads::CHECK,
     services::CHECK,
+    call_health::CHECK,
     gateways::CHECK,
     api::CHECK,
     settings::CHECK,

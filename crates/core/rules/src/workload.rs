@@ -91,6 +91,7 @@ impl DesiredState {
 #[derive(Clone, Copy)]
 pub(crate) struct Template<'a> {
     pub(crate) workload: &'a Value,
+    pub(crate) metadata: &'a Value,
     pub(crate) labels: &'a Value,
     pub(crate) spec: &'a Value,
     pub(crate) wants: DesiredState,
@@ -148,7 +149,8 @@ fn template<'a>(resource: &str, workload: &'a Value) -> Template<'a> {
         _ if spec["replicas"].as_i64() == Some(0) => (&spec["template"], DesiredState::Nothing),
         _ => (&spec["template"], DesiredState::Pods),
     };
-    Template { workload, labels: &template["metadata"]["labels"], spec: &template["spec"], wants }
+    let metadata = &template["metadata"];
+    Template { workload, metadata, labels: &metadata["labels"], spec: &template["spec"], wants }
 }
 
 /// Uses the counts in the DaemonSet's status.

@@ -19,7 +19,7 @@ pub(crate) use notes::Note;
 
 use crate::helm::keep_manifests;
 use crate::parallel::map_chunks;
-use crate::redact::redact;
+use crate::redact::{Reduce, redact_except};
 use crate::{
     LoadProblem, Loaded, NowFrom, Objects, Options, Origin, Origins, PlacedObject, Record, SourceError,
 };
@@ -69,7 +69,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let collector = Collector::of(
         objects,
         &files,
-        Normalization { is_raw: false, secrets: options.secrets },
+        Normalization { is_raw: false, secrets: options.secrets, reduce: options.reduce_secrets },
         &mut problems,
     );
     notes.extend(collector.notes());
@@ -175,8 +175,12 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let record = batch.take_record();
     batch.drop_placeholders();
     let Batch { files, objects, mut problems, .. } = batch;
-    let collector =
-        Collector::of(objects, &files, Normalization { is_raw: true, secrets: true }, &mut problems);
+    let collector = Collector::of(
+        objects,
+        &files,
+        Normalization { is_raw: true, secrets: true, reduce: None },
+        &mut problems,
+    );
     notes.extend(collector.notes());
     let newest = newest_time(collector.kept.iter().map(|given| &given.object));
     let origins = Origins::new(&files, collector.places, &collector.kept);
@@ -206,6 +210,7 @@ struct Normalization {
     is_raw: bool,
     /// Whether Secrets keep their values.
     secrets: bool,
+    reduce: Option<Reduce>,
 }
 
 #[derive(Default)]
@@ -234,7 +239,7 @@ impl<'a> Collector<'a> {
     fn of(
         mut objects: Vec<ParsedObject>,
         files: &'a [FileName],
-        Normalization { is_raw, secrets }: Normalization,
+        Normalization { is_raw, secrets, reduce }: Normalization,
         problems: &mut Vec<LoadProblem>,
     ) -> Self {
         map_chunks(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
@@ -243,7 +248,7 @@ impl<'a> Collector<'a> {
             map_chunks(&mut objects, |part| {
                 for given in part {
                     if !secrets {
-                        redact(&mut given.object);
+                        redact_except(&mut given.object, reduce);
                     }
                     mend_times(&mut given.object);
                 }

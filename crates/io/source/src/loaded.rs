@@ -26,6 +26,8 @@ pub struct Options<'a> {
     pub stored_form: bool,
     /// Keeps the values of Secrets, for a copy.
     pub secrets: bool,
+    /// What to keep of the values of Secrets if they are redacted.
+    pub reduce_secrets: Option<crate::redact::Reduce>,
     /// Keeps the ends of the container logs that files contain. For a live cluster, see [`read_logs`](crate::read_logs).
     pub logs: bool,
     /// Which Secrets and ConfigMaps of a live cluster are read with their data. By default, all but the superseded

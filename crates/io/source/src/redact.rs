@@ -7,9 +7,11 @@
 //!   `redacted`;
 //! - `tls.crt` is public and is kept: always in a `kubernetes.io/tls` Secret, and in other Secrets if it is a
 //!   certificate, but never if it contains a private key;
+//! - on request, a value keeps a part of itself, such as the host and port of a URL;
 //! - annotations are dropped unless they are known to be harmless, because kubectl, kapp, Rancher and
 //!   OpenShift repeat the values there.
 
+use base64ct::{Base64, Encoding};
 use host::text::decode_base64;
 use object::{Key, ObjectExt, Value};
 
@@ -80,6 +82,31 @@ pub fn redact(object: &mut Value) {
         }
     }
     drop_annotations(object);
+}
+
+/// Reduces the value of a Secret's key to what may be known about it. `None` redacts all of it.
+pub type Reduce = fn(key: &str, value: &str) -> Option<String>;
+
+/// Does what [`redact()`] does, except that each value of a Secret keeps what `reduce` returns for it.
+pub(crate) fn redact_except(object: &mut Value, reduce: Option<Reduce>) {
+    let original = object.clone();
+    redact(object);
+
+    let is_opaque = original.kind() == "Secret" && !original["type"].str().starts_with("helm.sh/");
+    let Some(reduce) = reduce.filter(|_| is_opaque) else { return };
+
+    for (key, value) in original["data"].entries() {
+        let text = decode_base64(value.str()).and_then(|bytes| String::from_utf8(bytes).ok());
+        if let Some(kept) = text.and_then(|text| reduce(key.as_str(), &text)) {
+            object.set(&["data", key.as_str()], Base64::encode_string(kept.as_bytes()));
+        }
+    }
+
+    for (key, value) in original["stringData"].entries() {
+        if let Some(kept) = reduce(key.as_str(), value.str()) {
+            object.set(&["stringData", key.as_str()], kept);
+        }
+    }
 }
 
 /// Does what [`redact()`] does, except that a Helm release keeps its manifest, without its values and the data of its Secrets.

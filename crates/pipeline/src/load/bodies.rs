@@ -69,6 +69,17 @@ fn add_names(
         return add_mentions(object, known, named);
     }
 
+    if needs.finds_calls() {
+        let spec = &object["spec"];
+        let specs = [spec, &spec["template"]["spec"], &spec["jobTemplate"]["spec"]["template"]["spec"]];
+
+        // The ReplicaSet of an earlier revision has no pods, and may refer to what nothing uses anymore.
+        for holder in specs.into_iter().filter(|_| spec["replicas"] != 0).flat_map(rules::calls::holders) {
+            let kind = if holder.is_secret { "Secret" } else { "ConfigMap" };
+            named.insert((kind.to_owned(), object.namespace().to_owned(), holder.name.to_owned()));
+        }
+    }
+
     match object.kind() {
         "Ingress" => named.extend(references(object)),
         "Pod" => {

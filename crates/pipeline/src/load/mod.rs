@@ -115,6 +115,7 @@ impl Pipeline {
             deprecated_apis: needs.releases,
             // A simulated copy has the keys of all Secrets and ConfigMaps.
             on_demand: (!needs.copy).then_some(on_demand),
+            reduce_secrets: Some(rules::calls::addresses_only),
             logs: needs.logs,
             falls_back: true,
             ..source::Options::default()
@@ -129,6 +130,8 @@ fn optional_reads(needs: &Needs) -> Vec<&'static str> {
     let mut optional = vec!["namespaces"];
 
     optional.extend(rules::DIAGNOSIS_READS.iter().filter(|_| needs.diagnoses_pods));
+
+    optional.extend(rules::CALL_READS.iter().copied().flatten().filter(|_| needs.finds_calls()));
 
     // Rule files can quote any message and a log can have anything, so the values that they could repeat must be known.
     if needs.operators || needs.logs || !needs.of_user_rules.is_empty() {

@@ -123,6 +123,7 @@ fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
         same.impact = same.impact.into_iter().chain(finding.impact).min();
         append_new(&mut same.affected, finding.affected);
         append_new(&mut same.consequences, finding.consequences);
+        append_new(&mut same.paths, finding.paths);
     }
     for read in other.looked_at {
         match result.looked_at.iter_mut().find(|known| known.resource == read.resource) {

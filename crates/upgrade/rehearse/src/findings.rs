@@ -4,8 +4,10 @@ use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
+use rules::calls::CallGraph;
 use rules::property::{Subject, Violation};
 use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::{Plurals, View};
@@ -251,7 +253,8 @@ pub(crate) fn measured_downtimes(
 
 /// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that
 /// recovered, and one for those that did not.
-pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Finding> {
+pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>, view: &View) -> Vec<Finding> {
+    let graph = LazyCell::new(|| CallGraph::of(view));
     let (back, unavailable): (Vec<_>, Vec<_>) = downtimes.partition(|downtime| downtime.recovers);
     let of = |silent: Vec<ServiceDowntime>, outcome: Outcome, impact: Impact, words: &str| {
         let first = silent.first()?.service.clone();
@@ -267,7 +270,7 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Fi
         )
         .about([outcome.as_str()])
         .because("requests to a Service fail while it has no ready endpoints")
-        .affecting(silent.into_iter().map(|downtime| downtime.service))
+        .affecting(silent.iter().map(|downtime| downtime.service.clone()))
         .remedy(match outcome {
             Outcome::Fail => {
                 "check that evicted pods can start on another node (capacity, volumes, webhooks)"
@@ -280,6 +283,8 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Fi
             finding.consequences.push(format!("while {} is down, no pod can resolve names", dns.full_name()));
             finding.impact = Some(Impact::Outage);
         }
+
+        add_callers(&mut finding, &silent, &graph);
         Some(finding)
     };
     let back = of(back, Outcome::Warn, Impact::AtRisk, "no ready endpoints during the upgrade");
@@ -291,6 +296,20 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Fi
             "no ready endpoints during the upgrade, and no recovery after it",
         ))
         .collect()
+}
+
+/// Adds the workloads and routes that each outage affects, for as many Services as a title names.
+fn add_callers(finding: &mut Finding, downtimes: &[ServiceDowntime], graph: &CallGraph<'_>) {
+    let with_callers = downtimes.iter().filter_map(|downtime| {
+        let affected = graph.affected_by_services(std::slice::from_ref(&downtime.service));
+        Some((downtime, affected.names(&downtime.service.namespace)?, affected))
+    });
+
+    for (ServiceDowntime { service, duration, recovers }, names, affected) in with_callers.take(NAMED_MAX) {
+        let state = if *recovers { format!("is down for {duration}") } else { "stays down".to_owned() };
+        finding.consequences.push(format!("{} {state}, which affects {names}", service.full_name()));
+        affected.add_paths(finding, &[]);
+    }
 }
 
 /// Returns the findings for objects and fields that the new version cannot read. `upgrade-readiness` reports

@@ -28,6 +28,9 @@ const ALIKE_MAX: usize = 20;
 /// Longer texts are collapsed.
 const LONG: usize = 280;
 
+/// A longer path is drawn without its middle.
+const STEPS_MAX: usize = 8;
+
 /// The entry of the namespace filter for objects without a namespace.
 const CLUSTER_SCOPED: &str = "(cluster-scoped)";
 
@@ -205,6 +208,24 @@ fn part<'a>(cards: impl Iterator<Item = Card<'a>>) -> (Vec<Card<'a>>, BTreeMap<&
 /// Splits a text at its backticks. Each part says whether it is code.
 fn spans(text: &str) -> Vec<(&str, bool)> {
     text.split('`').enumerate().map(|(at, part)| (part, at % 2 == 1)).collect()
+}
+
+/// Returns the kind and the name of each step of a path. A route has no kind.
+fn steps(path: &[String]) -> Vec<(&str, String)> {
+    let mut steps: Vec<(&str, String)> = Vec::new();
+    for step in path {
+        let object = step
+            .split_once(' ')
+            .filter(|(kind, _)| kind.starts_with(|first: char| first.is_ascii_uppercase()));
+        let (kind, name) = object.unwrap_or(("", step));
+        steps.push((kind, name.to_owned()));
+    }
+
+    if steps.len() > STEPS_MAX {
+        let middle = STEPS_MAX / 2 - 1..steps.len() - STEPS_MAX / 2;
+        steps.splice(middle.clone(), [("", format!("{} more", middle.len()))]);
+    }
+    steps
 }
 
 fn is_long(text: &str) -> bool {

@@ -8,6 +8,7 @@ use report::{Code, Finding, ObjectRef, ObservationKind};
 
 use super::{Diagnoser, Onset, Patient, advise, config, observe, placement, rollout, selectors};
 use crate::age::created_at;
+use crate::calls::uses_cluster_dns;
 use crate::format::{kubectl, listed};
 use crate::logs::patterns;
 use crate::routes::endpoints::slices;
@@ -102,8 +103,7 @@ fn lookup<'a>(diagnoser: &Diagnoser<'a, '_>, finding: &mut Finding, pod: &'a Val
 
     // kubernetes.io, "DNS for Services and Pods". The errors of a name outside the cluster have other causes.
     let policy = spec["dnsPolicy"].as_str().unwrap_or("ClusterFirst");
-    let uses_cluster_dns =
-        policy == "ClusterFirstWithHostNet" || policy == "ClusterFirst" && !spec["hostNetwork"].bool();
+    let uses_cluster_dns = uses_cluster_dns(spec);
     let names_service = addresses(line)
         .any(|(host, _)| host.contains(".svc") || resolve(diagnoser, pod, host, Some(0)).is_some());
     if !uses_cluster_dns && names_service {

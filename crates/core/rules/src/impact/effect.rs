@@ -2,6 +2,8 @@
 
 use report::{Code, Finding, Impact, Outcome};
 
+use super::calls::is_broken_call;
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Effect {
     /// The code alone determines the impact.
@@ -24,7 +26,8 @@ pub(super) fn of(code: Code, outcome: Outcome) -> Effect {
         }
         // These are warnings only because they are not certain.
         _ if [Code::POD_LOGS_ERRORS, Code::SERVICE_PORT_UNDECLARED, Code::SERVICE_SELECTS_TOO_MUCH]
-            .contains(&code) =>
+            .contains(&code)
+            || is_broken_call(code) =>
         {
             Effect::Fixed(Impact::Degraded)
         }
@@ -67,6 +70,8 @@ fn of_failure(code: Code) -> Effect {
         | C::SERVICE_PORT_UNSERVED
         | C::SERVICE_UNAVAILABLE
         | C::WEBHOOK_DOWN => Effect::Fixed(Impact::Outage),
+
+        _ if is_broken_call(code) => Effect::Fixed(Impact::Outage),
 
         C::DATABASE_NOT_READY | C::DEFINITION_REFUSED | C::INFERENCE_NOT_READY => {
             Effect::Fixed(Impact::Unavailable)

@@ -3,6 +3,7 @@
 //! The impact never changes an outcome or an exit code. Where the view does not show that something is down,
 //! the impact is the lower one.
 
+mod calls;
 mod causes;
 mod effect;
 mod minor;
@@ -14,6 +15,7 @@ use object::{ObjectExt, Time, Value};
 use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 use view::View;
 
+use crate::calls::Affected;
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
 use effect::Effect;
@@ -24,11 +26,17 @@ use topology::{Readiness, ServiceName, Topology};
 const CONSEQUENCES_MAX: usize = 5;
 
 /// Findings with these codes are symptoms if the Service behind them has no ready pods.
-const NEEDS_ENDPOINTS: [Code; 4] =
-    [Code::ROUTE_NO_ENDPOINTS, Code::WEBHOOK_DOWN, Code::WEBHOOK_IDLE, Code::API_UNAVAILABLE];
+const NEEDS_ENDPOINTS: [Code; 5] = [
+    Code::CALL_NO_ENDPOINTS,
+    Code::ROUTE_NO_ENDPOINTS,
+    Code::WEBHOOK_DOWN,
+    Code::WEBHOOK_IDLE,
+    Code::API_UNAVAILABLE,
+];
 
 /// Sets the impact, the consequences and the cause of every finding.
 pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mut [CheckResult]) {
+    calls::drop_explained_calls(results);
     drop_explained_outages(results);
 
     let topology = Topology::of(view, indexes);
@@ -49,7 +57,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         };
         let workloads = topology.workloads_stopped_by(finding);
         let mut damages: Vec<Damage<'a>> =
-            workloads.iter().filter_map(|owner| damage(&topology, owner)).collect();
+            workloads.iter().filter_map(|owner| damage(&topology, indexes, owner)).collect();
         // Impacts are ordered from the worst to the mildest.
         damages.sort_by_key(|damage| (damage.impact, std::cmp::Reverse(damage.sentences.len())));
         let impacts = damages.iter().map(|damage| damage.impact).chain([floor]);
@@ -57,6 +65,16 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         for service in damages.iter().flat_map(|damage| &damage.services) {
             service_causes.entry(*service).or_insert_with(|| (finding.identity.clone(), finding.outcome));
         }
+
+        // A pod is part of its workload, but a node or a volume is a further step.
+        let cause = Some(finding.object.to_string()).filter(|_| finding.object.kind != "Pod");
+        for damage in &damages {
+            let mut rest: Vec<String> =
+                [damage.workload.to_string()].into_iter().chain(cause.clone()).collect();
+            rest.dedup();
+            damage.affected.add_paths(finding, &rest);
+        }
+
         finding.consequences = shortened(damages.into_iter().flat_map(|damage| damage.sentences).collect());
     }
 
@@ -88,6 +106,8 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
 
     minor::clear(view, indexes, &mut findings);
     causes::link(view, indexes, &mut findings);
+    calls::follow(indexes, &mut findings);
+    calls::link(&mut findings);
 }
 
 /// Replaces the finding of a Service with a note if other failures cover its pods. Their consequences name the Service.
@@ -128,16 +148,31 @@ pub(crate) fn since(finding: &Finding) -> Option<Time> {
 
 /// What the missing pods of one workload break.
 struct Damage<'a> {
+    workload: ObjectRef,
     impact: Impact,
     /// The most important one first.
     sentences: Vec<String>,
     /// The Services that have no ready endpoints as a result.
     services: Vec<ServiceName<'a>>,
+    /// What depends on those Services.
+    affected: Affected,
 }
 
 /// Returns `None` if the workload has all the pods that it desires.
-fn damage<'a>(topology: &Topology<'a, '_>, owner: &ObjectRef) -> Option<Damage<'a>> {
-    let contained = |impact, sentences| Some(Damage { impact, sentences, services: Vec::new() });
+fn damage<'a>(
+    topology: &Topology<'a, '_>,
+    indexes: &ViewIndexes<'a>,
+    owner: &ObjectRef,
+) -> Option<Damage<'a>> {
+    let contained = |impact, sentences| {
+        Some(Damage {
+            workload: owner.clone(),
+            impact,
+            sentences,
+            services: Vec::new(),
+            affected: Affected::default(),
+        })
+    };
     let readiness = topology.readiness(owner);
     match readiness {
         Readiness::Reported { ready, desired } if ready >= desired => return None,
@@ -164,13 +199,24 @@ fn damage<'a>(topology: &Topology<'a, '_>, owner: &ObjectRef) -> Option<Damage<'
             format!("Services {} have no ready endpoints", listed(&many))
         }
     };
-    let routes: BTreeSet<&str> = services.iter().flat_map(|service| topology.routes_to(*service)).collect();
-    let sentences = match Vec::from_iter(routes)[..] {
+
+    let graph = indexes.calls();
+    let routes: BTreeSet<&str> = services.iter().flat_map(|service| graph.routes_to(*service)).collect();
+    let mut sentences = match routes.iter().copied().collect::<Vec<_>>()[..] {
         [] => vec![format!("{state}, so {no_endpoints}")],
         [route] => vec![format!("{state}, so {route} is down"), no_endpoints],
         ref routes => vec![format!("{state}, so {} are down", listed(routes)), no_endpoints],
     };
-    Some(Damage { impact: Impact::Outage, sentences, services })
+
+    let down: Vec<ObjectRef> =
+        services.iter().map(|(namespace, name)| ObjectRef::new("v1", "Service", namespace, name)).collect();
+    let mut affected = graph.affected_by_services(&down);
+    affected.routes.retain(|route| !routes.contains(route.as_str()));
+    if let Some(names) = affected.names(&owner.namespace) {
+        sentences[0].push_str(&format!(", which affects {names}"));
+    }
+
+    Some(Damage { workload: owner.clone(), impact: Impact::Outage, sentences, services, affected })
 }
 
 fn shortened(mut sentences: Vec<String>) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! The path from a finding to the workloads that it stops, their Services, and the routes to those.
+//! The path from a finding to the workloads that it stops, and to their Services.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,18 +31,11 @@ pub(super) struct Topology<'a, 'i> {
     indexes: &'i ViewIndexes<'a>,
     with_ready_pods: OnceCell<BTreeSet<ObjectRef>>,
     services_down: OnceCell<BTreeMap<ObjectRef, BTreeSet<ServiceName<'a>>>>,
-    routes: OnceCell<BTreeMap<ServiceName<'a>, BTreeSet<String>>>,
 }
 
 impl<'a, 'i> Topology<'a, 'i> {
     pub(super) fn of(view: &'a View, indexes: &'i ViewIndexes<'a>) -> Self {
-        Self {
-            view,
-            indexes,
-            with_ready_pods: OnceCell::new(),
-            services_down: OnceCell::new(),
-            routes: OnceCell::new(),
-        }
+        Self { view, indexes, with_ready_pods: OnceCell::new(), services_down: OnceCell::new() }
     }
 
     /// Returns the workloads that lack a pod because of a finding.
@@ -134,20 +127,6 @@ impl<'a, 'i> Topology<'a, 'i> {
         })
     }
 
-    /// Returns the hosts and paths of Ingresses and HTTPRoutes that have a Service as their only backend.
-    pub(super) fn routes_to(&self, service: ServiceName<'a>) -> Vec<&str> {
-        let all = || {
-            let mut routes: BTreeMap<ServiceName<'a>, BTreeSet<String>> = BTreeMap::new();
-            let ingresses = self.view.list("ingresses.networking.k8s.io").flat_map(ingress_routes);
-            let http_routes = self.view.list("httproutes.gateway.networking.k8s.io").flat_map(http_routes);
-            for (service, route) in ingresses.chain(http_routes) {
-                routes.entry(service).or_default().insert(route);
-            }
-            routes
-        };
-        self.routes.get_or_init(all).get(&service).into_iter().flatten().map(String::as_str).collect()
-    }
-
     /// Returns the Service that a finding about a route, a webhook or an APIService depends on, if there is
     /// exactly one.
     pub(super) fn backend_of<'f>(&self, finding: &'f Finding) -> Option<ServiceName<'f>>
@@ -184,50 +163,4 @@ impl<'a, 'i> Topology<'a, 'i> {
 
 fn is_serving(pod: &Value) -> bool {
     is_live(pod, false) && pod.is_ready()
-}
-
-/// Names a route as users know it: by host and path, or by its object if it has no host.
-fn route_name(object: &Value, host: Option<&str>, path: &str) -> String {
-    let path = if path == "/" { "" } else { path };
-    match host {
-        Some(host) => format!("{host}{path}"),
-        None if path.is_empty() => ObjectRef::of(object).to_string(),
-        None => format!("{path} of {}", ObjectRef::of(object)),
-    }
-}
-
-fn ingress_routes(ingress: &Value) -> Vec<(ServiceName<'_>, String)> {
-    let namespace = ingress.namespace();
-    let spec = &ingress["spec"];
-    let mut routes = Vec::new();
-    if let Some(name) = spec["defaultBackend"]["service"]["name"].as_str() {
-        routes.push(((namespace, name), format!("the default backend of {}", ObjectRef::of(ingress))));
-    }
-    for rule in spec["rules"].items() {
-        for path in rule["http"]["paths"].items() {
-            let route = route_name(ingress, rule["host"].as_str(), path["path"].str());
-            routes.push(((namespace, path["backend"]["service"]["name"].str()), route));
-        }
-    }
-    routes
-}
-
-fn http_routes(route: &Value) -> Vec<(ServiceName<'_>, String)> {
-    let host = route["spec"]["hostnames"].items().first().and_then(Value::as_str);
-    let mut routes = Vec::new();
-    for rule in route["spec"]["rules"].items() {
-        let weighted: Vec<&Value> = rule["backendRefs"]
-            .items()
-            .iter()
-            .filter(|backend| backend["weight"].as_i64() != Some(0))
-            .collect();
-        if let [backend] = weighted[..]
-            && backend["kind"].as_str().is_none_or(|kind| kind == "Service")
-        {
-            let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
-            let path = rule["matches"].items().first().map_or("", |first| first["path"]["value"].str());
-            routes.push(((namespace, backend["name"].str()), route_name(route, host, path)));
-        }
-    }
-    routes
 }

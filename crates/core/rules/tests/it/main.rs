@@ -1,5 +1,6 @@
 //! The integration tests of `rules`.
 
+mod calls;
 mod causes;
 mod codes;
 mod common;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use object::{ObjectExt, Time, Value};
-use report::Finding;
+use report::{CheckResult, Finding};
 use rules::Parameters;
 use view::View;
 use view::logs::{LogName, Logs};
@@ -134,14 +134,28 @@ impl Shop {
         self
     }
 
-    pub(crate) fn findings(&self) -> Vec<Finding> {
+    fn results(&self) -> Vec<CheckResult> {
         let view = View::from_objects(self.objects.clone(), Time::parse("2026-03-02T12:00:00Z").unwrap());
         let view = self.logs.iter().fold(view, |view, logs| view.with_logs(Arc::new(logs.clone())));
         assert!(view.problems().is_empty(), "{:?}", view.problems());
 
-        let checks = ["pod-health", "node-health", "service-health", "setting-health", "log-health"];
-        let results = rules::run_all(&view, None, &self.parameters, &checks);
-        results.into_iter().flat_map(|result| result.findings).collect()
+        let checks =
+            ["pod-health", "node-health", "service-health", "call-health", "setting-health", "log-health"];
+        rules::run_all(&view, None, &self.parameters, &checks)
+    }
+
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        self.results().into_iter().flat_map(|result| result.findings).collect()
+    }
+
+    /// Returns the reasons of the gaps in the coverage.
+    pub(crate) fn gaps(&self) -> String {
+        self.results()
+            .into_iter()
+            .flat_map(|result| result.gaps)
+            .map(|gap| gap.reason)
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     /// Returns `outcome CODE` for each finding, with `<` in front of a symptom.

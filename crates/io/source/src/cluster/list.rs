@@ -4,7 +4,7 @@ use super::discovery::{self, Discovered, Resource};
 use super::permissions::Permissions;
 use super::{is_namespace, names, watch_list};
 use crate::helm::{RELEASE_TYPE, keep_manifests};
-use crate::redact::{redact, redact_for_copy};
+use crate::redact::{redact_except, redact_for_copy};
 use crate::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
 use futures::stream;
@@ -448,7 +448,7 @@ impl<'a> Lister<'a> {
             match (self.options.secrets, self.options.stored_form) {
                 (true, _) => {}
                 (false, true) => redact_for_copy(object),
-                (false, false) => redact(object),
+                (false, false) => redact_except(object, self.options.reduce_secrets),
             }
         }
         objects

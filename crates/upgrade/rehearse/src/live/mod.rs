@@ -336,7 +336,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         }));
 
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
-        found.extend(findings::silent(findings::measured_downtimes(&all_outages, &after)));
+        found.extend(findings::silent(findings::measured_downtimes(&all_outages, &after), &after));
         self.now = after;
 
         let outage = longest.map(format::outage);

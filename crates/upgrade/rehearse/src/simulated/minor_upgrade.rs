@@ -202,8 +202,10 @@ impl<'a> MinorUpgrade<'a> {
         for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
             downtime.recovers = findings::has_ready_pod(&end, &downtime.service);
         }
-        let silent =
-            findings::silent(forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total));
+        let silent = findings::silent(
+            forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total),
+            &end,
+        );
         let consequence = after_blocked_drain(&self.runner.platforms.main().facts);
         let findings = self
             .findings

@@ -2,47 +2,18 @@
 
 use object::{ObjectExt, Value};
 
-use super::labels::{Endpoint, Label, matches};
 use super::policies::Access;
 use super::server::Server;
-
-pub(in crate::services) const RESOURCES: [&str; 2] =
-    ["ciliumnetworkpolicies.cilium.io", "ciliumclusterwidenetworkpolicies.cilium.io"];
-
-const NAMESPACE: &str = "io.kubernetes.pod.namespace";
-const NAMESPACE_LABELS: &str = "io.cilium.k8s.namespace.labels.";
+use crate::policies::cilium::{self, names_namespaces, selects};
 
 /// Returns the rule sets of a policy that have egress rules for pods.
 pub(super) fn specs(policy: &Value) -> impl Iterator<Item = &Value> {
-    let specs = policy["specs"].items().iter().chain([&policy["spec"]]);
-    specs.filter(|spec| !spec["egress"].is_empty() && !spec["endpointSelector"].is_null())
+    cilium::specs(policy).filter(|spec| !spec["egress"].is_empty())
 }
 
 /// Returns whether the pods that a rule set selects may use only the egress that some policy allows.
 pub(super) fn restricts_egress(spec: &Value) -> bool {
     spec["enableDefaultDeny"]["egress"].as_bool() != Some(false)
-}
-
-/// Evaluates an endpoint selector, whose keys may name the source of the label, the namespace or its labels.
-pub(super) fn selects(selector: &Value, endpoint: &Endpoint<'_>) -> Option<bool> {
-    matches(selector, |key| match without_source(key) {
-        NAMESPACE => Label::Is(endpoint.namespace),
-        key => match key.strip_prefix(NAMESPACE_LABELS) {
-            Some(key) => endpoint.namespace_label(key),
-            None if key.starts_with("io.cilium.k8s.policy.") => Label::Unknown,
-            None => endpoint.label(key),
-        },
-    })
-}
-
-fn without_source(key: &str) -> &str {
-    key.strip_prefix("k8s:").or_else(|| key.strip_prefix("any:")).unwrap_or(key)
-}
-
-fn names_namespaces(selector: &Value) -> bool {
-    let expressions = selector["matchExpressions"].items().iter().map(|term| term["key"].str());
-    let keys = selector["matchLabels"].entries().map(|(key, _)| key.as_str()).chain(expressions);
-    keys.map(without_source).any(|key| key == NAMESPACE || key.starts_with(NAMESPACE_LABELS))
 }
 
 /// Returns the best access to a DNS server that a rule set of a policy gives to the pods that it selects.

@@ -1,7 +1,6 @@
 //! The cluster DNS: it has pods, and network policies let other pods reach it.
 
 mod cilium;
-mod labels;
 mod network_policy;
 mod other_policies;
 mod policies;
@@ -10,11 +9,11 @@ pub(crate) mod server;
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-pub(super) use cilium::RESOURCES as CILIUM_POLICIES;
 pub(super) use policies::judge as judge_policies;
 
 use crate::context::CheckContext;
 use crate::format::kubectl;
+pub(super) use crate::policies::other_kinds::CILIUM as CILIUM_POLICIES;
 use crate::routes::endpoints;
 use crate::workload::is_live;
 use crate::workload::{DesiredState, WITH_TEMPLATES};

@@ -5,14 +5,6 @@ use object::{ObjectExt, Value};
 use super::policies::Access;
 use super::server::Server;
 
-/// Without `policyTypes`, a policy restricts egress only if it has egress rules.
-pub(super) fn restricts_egress(policy: &Value) -> bool {
-    match policy["spec"]["policyTypes"].items() {
-        [] => !policy["spec"]["egress"].is_empty(),
-        types => types.iter().any(|kind| *kind == "Egress"),
-    }
-}
-
 /// Returns the best access to a DNS server that a policy gives to the pods that it selects, such as `client`.
 pub(super) fn access(policy: &Value, client: &Value, server: &Server<'_>) -> Access {
     let of_rule = |rule: &Value| {

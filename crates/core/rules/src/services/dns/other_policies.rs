@@ -5,18 +5,10 @@
 use object::{ObjectExt, Value};
 use view::View;
 
-use super::labels::{Endpoint, Label};
 use super::server::{PORT, Server};
+use crate::policies::other_kinds::{ADMIN, CALICO, CALICO_IN_FILES, admin_peer_matches};
 
-const ADMIN: &str = "adminnetworkpolicies.policy.networking.k8s.io";
-/// Calico stores its policies in the group `crd.projectcalico.org`. Users' files have the group `projectcalico.org`.
-pub(super) const RESOURCES: [&str; 5] = [
-    ADMIN,
-    "globalnetworkpolicies.crd.projectcalico.org",
-    "networkpolicies.crd.projectcalico.org",
-    "globalnetworkpolicies.projectcalico.org",
-    "networkpolicies.projectcalico.org",
-];
+pub(super) const RESOURCES: [&str; 5] = [ADMIN, CALICO[0], CALICO[1], CALICO_IN_FILES[0], CALICO_IN_FILES[1]];
 
 /// Returns the policies that have an Allow rule for DNS.
 pub(super) fn allowing<'a>(view: &'a View, servers: &[Server<'_>]) -> Vec<&'a Value> {
@@ -28,34 +20,8 @@ pub(super) fn allowing<'a>(view: &'a View, servers: &[Server<'_>]) -> Vec<&'a Va
     RESOURCES.iter().flat_map(|resource| view.list(*resource)).filter(allows).collect()
 }
 
-pub(super) fn may_select(policy: &Value, client: &Endpoint<'_>) -> bool {
-    let spec = &policy["spec"];
-    if is_admin(policy) {
-        return admin_peer_matches(&spec["subject"], client);
-    }
-    let namespace_label = |key: &str| match key {
-        "projectcalico.org/name" => Label::Is(client.namespace),
-        _ => client.namespace_label(key),
-    };
-    let label = |key: &str| match key {
-        "projectcalico.org/namespace" => Label::Is(client.namespace),
-        _ if key.starts_with("projectcalico.org/") => Label::Unknown,
-        _ => client.label(key),
-    };
-    ["", client.namespace].contains(&policy.namespace())
-        && calico_may_match(spec["selector"].str(), label)
-        && calico_may_match(spec["namespaceSelector"].str(), namespace_label)
-}
-
 fn is_admin(policy: &Value) -> bool {
     policy.kind() == "AdminNetworkPolicy"
-}
-
-fn admin_peer_matches(peer: &Value, endpoint: &Endpoint<'_>) -> bool {
-    let namespaces = &peer["namespaces"];
-    let pods = &peer["pods"];
-    !namespaces.is_null() && endpoint.may_match(namespaces, &Value::Null)
-        || !pods.is_null() && endpoint.may_match(&pods["namespaceSelector"], &pods["podSelector"])
 }
 
 fn admin_rule_allows(rule: &Value, server: &Server<'_>) -> bool {
@@ -97,17 +63,3 @@ fn calico_rule_allows(rule: &Value, server: &Server<'_>) -> bool {
 
 /// The IP protocol number of UDP.
 const UDP_NUMBER: i64 = 17;
-
-/// Evaluates the terms `key == 'value'` and `key != 'value'` of a conjunction. Any other selector may match.
-fn calico_may_match<'a>(selector: &str, label: impl Fn(&str) -> Label<'a>) -> bool {
-    let may_hold = |term: &str| {
-        let Some((key, value)) = term.split_once("==").or_else(|| term.split_once("!=")) else { return true };
-        match label(key.trim()) {
-            Label::Is(found) => (found == value.trim().trim_matches(['\'', '"'])) == term.contains("=="),
-            Label::Absent => !term.contains("=="),
-            Label::Unknown => true,
-        }
-    };
-    let is_conjunction = !selector.contains("||") && !selector.contains("!(") && !selector.contains("! (");
-    !is_conjunction || selector.split("&&").all(|term| may_hold(term.trim().trim_matches(['(', ')'])))
-}

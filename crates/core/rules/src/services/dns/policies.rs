@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
 
-use super::labels::Endpoint;
 use super::server::{self, PORT, Server};
 use super::{cilium, network_policy, other_policies};
 use crate::context::CheckContext;
-
-const NETWORK_POLICIES: &str = "networkpolicies.networking.k8s.io";
+use crate::policies::cilium::selects;
+use crate::policies::labels::Endpoint;
+use crate::policies::other_kinds::{CILIUM, may_select};
+use crate::policies::{Direction, NETWORK_POLICIES};
 
 /// How close an egress rule comes to allowing DNS, from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,7 +63,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
     let servers = server::all(context);
     let mut clients = Clients::default();
 
-    for policy in view.list(NETWORK_POLICIES).filter(|policy| network_policy::restricts_egress(policy)) {
+    for policy in view.list(NETWORK_POLICIES).filter(|policy| Direction::Egress.is_restricted_by(policy)) {
         let namespace = policy.namespace();
         let consequence =
             || format!("cannot check whether NetworkPolicies in namespace {namespace} block DNS");
@@ -77,7 +78,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
         }
     }
 
-    for policy in cilium::RESOURCES.iter().flat_map(|resource| view.list(*resource)) {
+    for policy in CILIUM.iter().flat_map(|resource| view.list(*resource)) {
         for spec in cilium::specs(policy) {
             let access = best(&servers, |server| cilium::access(policy, spec, server));
             let pods: Vec<&Value> = match policy.namespace() {
@@ -85,7 +86,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
                 namespace => view.list_in("pods", namespace).collect(),
             };
             for pod in pods.into_iter().filter(|pod| is_subject(pod)) {
-                match cilium::selects(&spec["endpointSelector"], &Endpoint::of(view, pod)) {
+                match selects(&spec["endpointSelector"], &Endpoint::of(view, pod)) {
                     Some(true) => clients.add(pod, cilium::restricts_egress(spec).then_some(policy), access),
                     None => clients.add(pod, None, access),
                     Some(false) => {}
@@ -99,8 +100,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
     for Client { pod, restricted_by, access } in clients.0.into_values() {
         let Some(policy) = restricted_by.filter(|_| !is_enough(access, pod)) else { continue };
         let endpoint = Endpoint::of(view, pod);
-        if !others.iter().any(|other| other_policies::may_select(other, &endpoint))
-            && reported.insert(ObjectRef::of(policy))
+        if !others.iter().any(|other| may_select(other, &endpoint)) && reported.insert(ObjectRef::of(policy))
         {
             report(context, policy, pod, access, servers.first().map_or(PORT, |server| server.port));
         }
@@ -134,7 +134,7 @@ fn report(context: &mut CheckContext<'_>, policy: &Value, pod: &Value, access: A
     };
     let mut title = format!("blocks DNS for pod {}: {gap}", pod.full_name());
     let view = context.view();
-    let resources = [NETWORK_POLICIES].into_iter().chain(cilium::RESOURCES).chain(other_policies::RESOURCES);
+    let resources = [NETWORK_POLICIES].into_iter().chain(CILIUM).chain(other_policies::RESOURCES);
     let mut unread = resources.filter_map(|resource| view.readable_in(resource, pod.namespace()).err());
     if let Some(unread) = unread.find(|unread| !unread.is_not_given) {
         title.push_str(&format!("; {} could not be read, and may allow DNS", unread.resource));

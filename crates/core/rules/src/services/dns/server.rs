@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use object::{ObjectExt, Selector, Value, value};
 use view::View;
 
-use super::labels::Endpoint;
 use crate::context::CheckContext;
+use crate::policies::cidr::{contains, is_in_block};
+use crate::policies::labels::Endpoint;
 use crate::workload::is_live;
 
 pub(super) const PORT: i64 = 53;
@@ -131,9 +132,8 @@ impl Server<'_> {
     /// An assumed server is in the pod network, like `client`. If the rule is for DNS only, the server may be at any
     /// private address.
     pub(super) fn may_be_in(&self, block: &str, except: &[Value], client: &Value, is_for_dns: bool) -> bool {
-        let is_allowed = |address: &IpAddr| {
-            contains(block, *address) && !except.iter().any(|block| contains(block.str(), *address))
-        };
+        let is_allowed = |address: &IpAddr| is_in_block(block, except, *address);
+
         // Node-local caches and the resolvers of cloud providers have link-local addresses.
         if block.starts_with("169.254.") {
             return is_for_dns
@@ -152,17 +152,6 @@ impl Server<'_> {
 
 /// RFC 1918, RFC 6598 and RFC 4193.
 const PRIVATE: [&str; 5] = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"];
-
-fn contains(block: &str, address: IpAddr) -> bool {
-    let (first, length) = block.split_once('/').unwrap_or((block, "128"));
-    let common = match (first.parse::<IpAddr>(), address) {
-        (Ok(first), _) if first == address => return true,
-        (Ok(IpAddr::V4(first)), IpAddr::V4(address)) => (first.to_bits() ^ address.to_bits()).leading_zeros(),
-        (Ok(IpAddr::V6(first)), IpAddr::V6(address)) => (first.to_bits() ^ address.to_bits()).leading_zeros(),
-        _ => return false,
-    };
-    length.parse::<u32>().is_ok_and(|length| common >= length)
-}
 
 /// Returns whether a Service has one of the usual names of cluster DNS.
 pub fn is_cluster_dns(service: &report::ObjectRef) -> bool {

@@ -1,0 +1,117 @@
+//! Calls to a name for which the view has no Service.
+//!
+//! Many charts configure optional components that are not installed, and manifests call what other manifests create. The name
+//! alone therefore proves nothing.
+
+use object::ObjectExt;
+use report::{Code, Observation, ObservationKind};
+
+use super::{Edge, GRACE, Judgement, usage};
+use crate::calls::{IGNORE_CALLS, Origin};
+use crate::context::CheckContext;
+
+/// Shorter names differ by one letter too often.
+const TYPO_LENGTH_MIN: usize = 5;
+
+pub(super) fn judge(
+    context: &mut CheckContext<'_>,
+    edge: Edge<'_, '_>,
+    namespace: &str,
+    name: &str,
+) -> Judgement {
+    let view = context.view();
+    let call = edge.call;
+
+    let consequence = || format!("cannot check the Services that {} calls", call.caller.workload);
+    if view.namespace().is_some_and(|only| only != namespace)
+        || !context.knows("services", namespace, consequence)
+    {
+        return Judgement::NotVerified("the Services of the server's namespace were not read".to_owned());
+    }
+    if context.age(call.caller.object).is_within(context.duration(&GRACE)) {
+        return Judgement::NotVerified(
+            "the workload is new, and its Service may still be created".to_owned(),
+        );
+    }
+
+    // A full name in a cluster was meant for that cluster, if its namespace is in use there.
+    let is_in_cluster = !call.caller.object.uid().is_empty();
+    let is_meant = is_in_cluster
+        && call.address.host.contains('.')
+        && !matches!(call.origin, Origin::File { .. })
+        && view.list_in("services", namespace).next().is_some();
+
+    let cause = likely_cause(context, edge, namespace, name);
+    if cause.is_none() && !is_meant && usage::proof(context, edge).is_none() {
+        return Judgement::NotVerified(
+            "no Service has the name, but the address may be unused or outside the input".to_owned(),
+        );
+    }
+
+    let title = format!("calls {}, which does not exist", call.service().unwrap_or_default());
+    let steps = vec![
+        format!("create the Service, or correct the address in {}", call.origin),
+        format!("if the address is unused, list it in the annotation {IGNORE_CALLS}"),
+    ];
+
+    let mut judgement = edge.broken(context, Code::CALL_SERVICE_MISSING, title, steps);
+    if let Judgement::Broken(finding) = &mut judgement {
+        finding.diagnosis.extend(cause.map(|cause| Observation::new(ObservationKind::Cause, cause)));
+    }
+    judgement
+}
+
+/// Returns what suggests that the address was meant to work.
+fn likely_cause(
+    context: &CheckContext<'_>,
+    edge: Edge<'_, '_>,
+    namespace: &str,
+    name: &str,
+) -> Option<String> {
+    let view = context.view();
+    let call = edge.call;
+    let is_own = |kind: &str| {
+        call.caller.namespace() == namespace
+            && call.caller.workload.kind == kind
+            && call.caller.workload.name == name
+    };
+
+    let workloads =
+        ["deployments.apps", "statefulsets.apps"].map(|resource| view.get(resource, namespace, name));
+    let runs = workloads
+        .into_iter()
+        .flatten()
+        .find(|workload| !is_own(workload.kind()) && workload["spec"]["replicas"] != 0);
+    if let Some(workload) = runs {
+        return Some(format!(
+            "{} {} exists, but no Service has its name",
+            workload.kind(),
+            workload.full_name()
+        ));
+    }
+
+    // Other names in a file are too often its own, or examples.
+    if matches!(call.origin, Origin::File { .. }) {
+        return None;
+    }
+
+    // Names that differ only in a number belong to different servers.
+    let letters = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
+    let is_typo = |other: &str| {
+        name.len() >= TYPO_LENGTH_MIN
+            && name.len().abs_diff(other.len()) <= 1
+            && strsim::osa_distance(name, other) == 1
+            && letters(name) != letters(other)
+    };
+    if let Some(similar) = view.list_in("services", namespace).find(|service| is_typo(service.name())) {
+        return Some(format!("the namespace has a Service {:?}", similar.name()));
+    }
+
+    // A name that several namespaces have is a common one, such as `redis`.
+    match context.indexes().calls().resolver().namespaces_with(name) {
+        [other] if !call.address.host.contains('.') => Some(format!(
+            "a short name resolves only in the caller's namespace, and the Service is {name}.{other}"
+        )),
+        _ => None,
+    }
+}

@@ -1,0 +1,213 @@
+//! Call health: judges each edge of the call graph without connecting.
+//!
+//! A configured address may be unused, so a finding is a warning unless something shows that the call is made.
+
+mod endpoints;
+mod missing;
+mod network;
+mod usage;
+
+use std::collections::BTreeMap;
+
+use object::{Selector, Value};
+use report::{Code, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Rule, plural};
+
+use crate::calls::{CALLS, Call, Caller, Server};
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
+use crate::format::{agreeing, listed};
+use crate::parameters::Parameter;
+use crate::policies::{self, Policies};
+use crate::workload::{self, is_live, with_templates};
+
+/// The resources without which the check verifies less, and names fewer routes.
+pub const CALL_READS: [&[&str]; 2] =
+    [&policies::RESOURCES, &["ingresses.networking.k8s.io", "httproutes.gateway.networking.k8s.io"]];
+
+const WHY: &str = "if the workload uses this address, its connections fail, although its pods may be Ready";
+
+pub(crate) const CHECK: Check = Check {
+    name: "call-health",
+    source: "concepts/services-networking/dns-pod-service",
+    layer: Layer::Dependencies,
+    stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
+    description: "each Service that a workload is configured to call exists, has endpoints and is allowed by NetworkPolicies",
+    parameters: &[GRACE],
+    reads: &with_templates![
+        "services",
+        "endpointslices.discovery.k8s.io",
+        "endpoints",
+        "networkpolicies.networking.k8s.io",
+        "pods",
+        "namespaces",
+        "configmaps",
+        "secrets",
+    ],
+    explains: &[],
+    rules: &[
+        Rule::new(Code::CALL_BLOCKED).see("concepts/services-networking/network-policies").matters(WHY, &[]),
+        Rule::new(Code::CALL_NO_ENDPOINTS)
+            .see("tasks/debug/debug-application/debug-service")
+            .matters(WHY, &[]),
+        Rule::new(Code::CALL_NO_LOCAL_ENDPOINT)
+            .see("concepts/services-networking/service-traffic-policy")
+            .matters(
+                WHY,
+                &["set the Service's internalTrafficPolicy to Cluster, or run one of its pods on every node"],
+            ),
+        Rule::new(Code::CALL_PORT_MISSING).see("concepts/services-networking/service").matters(WHY, &[]),
+        Rule::new(Code::CALL_SERVICE_MISSING).matters(WHY, &[]),
+    ],
+    evaluate,
+};
+
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "5m",
+    "how long a Service may have no ready endpoints, and how old a workload must be before its Services must exist",
+);
+
+/// A call, and the running pods that make it.
+#[derive(Clone, Copy)]
+struct Edge<'a, 'g> {
+    call: &'g Call<'a>,
+    pods: &'g [&'a Value],
+}
+
+/// What the objects say about a call.
+enum Judgement {
+    Possible,
+    Broken(Box<Finding>),
+    /// Has the reason.
+    NotVerified(String),
+}
+
+fn evaluate(context: &mut CheckContext<'_>) {
+    let indexes = context.indexes();
+    let graph = indexes.calls();
+
+    for unread in graph.unread() {
+        let caller = &unread.caller;
+        for holder in &unread.holders {
+            let consequence = || format!("cannot find the addresses that {} calls", caller.workload);
+            context.get(holder.resource(), caller.namespace(), holder.name, consequence);
+        }
+    }
+
+    for workload in graph.with_invalid_annotation() {
+        let reason = "each entry must be a URL, HOST:PORT or a host in lowercase";
+        context.not_covered(Gap::new(
+            GapKind::NotVerified,
+            format!("annotation {CALLS} of {workload}"),
+            reason,
+        ));
+    }
+
+    let calls: Vec<&Call<'_>> =
+        graph.calls().iter().filter(|call| !matches!(call.server, Server::External)).collect();
+    context.subjects("services");
+    if calls.is_empty() {
+        return context.skip("no workload has the address of a Service");
+    }
+
+    let policies = Policies::of(context.view());
+    let mut judged = Vec::new();
+    for of_caller in calls.chunk_by(|one, next| one.caller.workload == next.caller.workload) {
+        let pods = pods_of(context, &of_caller[0].caller);
+
+        for call in of_caller {
+            judged.push((*call, judge(context, &policies, Edge { call, pods: &pods })));
+        }
+    }
+    network::excuse_shared(&mut judged);
+
+    let mut not_verified: BTreeMap<String, Vec<&Call<'_>>> = BTreeMap::new();
+    for (call, judgement) in judged {
+        match judgement {
+            Judgement::Possible => {}
+            Judgement::Broken(finding) => context.report(*finding),
+            Judgement::NotVerified(reason) => not_verified.entry(reason).or_default().push(call),
+        }
+    }
+
+    for (reason, calls) in not_verified {
+        let first = format!("{} → {}", calls[0].caller.workload.full_name(), calls[0].server_name());
+        let subject = match calls.len() {
+            1 => format!("call {first}"),
+            count => format!("{}, such as {first}", plural(count, "call")),
+        };
+        context.not_covered(Gap::new(GapKind::NotVerified, subject, reason));
+    }
+}
+
+fn pods_of<'a>(context: &CheckContext<'a>, caller: &Caller<'a>) -> Vec<&'a Value> {
+    let mut pods = context.indexes().pods(caller.namespace(), &Selector::from_map(caller.labels()));
+    pods.retain(|pod| is_live(pod, false) && workload::of_pod(context.view(), pod) == caller.workload);
+    pods
+}
+
+fn judge<'a>(context: &mut CheckContext<'a>, policies: &Policies<'a>, edge: Edge<'a, '_>) -> Judgement {
+    let service = match &edge.call.server {
+        Server::Service(service) => *service,
+        Server::Missing { namespace, name } => return missing::judge(context, edge, namespace, name),
+        Server::External => return Judgement::Possible,
+    };
+
+    let address = &edge.call.address;
+    let all: Vec<&Value> = service["spec"]["ports"].items().iter().collect();
+    let is_called =
+        |port: &&Value| address.effective_port().is_none_or(|number| port["port"].int() == i64::from(number));
+    let mut ports: Vec<&Value> = all.iter().copied().filter(is_called).collect();
+
+    // The name of a headless Service leads to its pods, on any port.
+    if ports.is_empty() && service["spec"]["clusterIP"] != "None" {
+        // A URL without a port in a shared file or ConfigMap is often only the start of an address.
+        if address.port.is_some() || edge.call.origin.imported_from().is_none() {
+            return missing_port(context, edge, service);
+        }
+        ports = all;
+    }
+
+    match endpoints::judge(context, edge, service, &ports) {
+        Judgement::Possible => network::judge(context, policies, edge, service, &ports),
+        other => other,
+    }
+}
+
+fn missing_port(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value) -> Judgement {
+    let named = ObjectRef::of(service);
+    let called = edge.call.address.effective_port().unwrap_or_default();
+    let ports: Vec<String> =
+        service["spec"]["ports"].items().iter().map(|port| port["port"].to_string()).collect();
+
+    let noun = agreeing(ports.len(), "port", "ports");
+    let title = format!("calls port {called} of {named}, which has only {noun} {}", listed(&ports));
+    let step = format!("correct the port in {}, or add port {called} to the Service", edge.call.origin);
+
+    edge.broken(context, Code::CALL_PORT_MISSING, title, vec![step])
+}
+
+impl Edge<'_, '_> {
+    /// Creates the finding. Its object is the caller, and it affects the Service.
+    fn broken(self, context: &CheckContext<'_>, code: Code, title: String, steps: Vec<String>) -> Judgement {
+        let Call { caller, address, origin, .. } = self.call;
+        let service = self.call.service().unwrap_or_default();
+        let port = address.effective_port().map(|port| port.to_string()).unwrap_or_default();
+
+        let mut finding = context
+            .finding_on(code, caller.workload.clone(), title)
+            .about([&*caller.workload.to_string(), &service.to_string(), &port])
+            .affecting([caller.workload.clone(), service])
+            .evidence(Evidence::new(origin.to_string(), self.call.shown_address()));
+        finding.remedy.extend(steps);
+
+        match usage::proof(context, self) {
+            Some(proof) => {
+                finding.why = "the workload's connections to this address fail".to_owned();
+                finding.evidence.push(proof);
+            }
+            None => finding.outcome = Outcome::Warn,
+        }
+        Judgement::Broken(Box::new(finding))
+    }
+}

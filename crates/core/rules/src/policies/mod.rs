@@ -1,0 +1,217 @@
+//! Whether network policies let one pod connect to another.
+//!
+//! Only NetworkPolicies are evaluated. A connection is blocked only if that holds whatever the view does not show.
+
+pub(crate) mod cidr;
+pub(crate) mod cilium;
+pub(crate) mod labels;
+mod network_policy;
+pub(crate) mod other_kinds;
+mod suggestion;
+
+use std::collections::BTreeMap;
+
+use object::Value;
+use view::View;
+
+use labels::Endpoint;
+use network_policy::{Answer, Connection};
+use other_kinds::{ADMIN, CALICO, CALICO_IN_FILES, CILIUM, ISTIO};
+
+pub(crate) const NETWORK_POLICIES: &str = "networkpolicies.networking.k8s.io";
+
+/// The policies to read from a cluster.
+pub(crate) const RESOURCES: [&str; 11] = [
+    NETWORK_POLICIES,
+    ADMIN,
+    "baselineadminnetworkpolicies.policy.networking.k8s.io",
+    "clusternetworkpolicies.policy.networking.k8s.io",
+    CILIUM[0],
+    CILIUM[1],
+    CALICO[0],
+    CALICO[1],
+    "clusternetworkpolicies.crd.antrea.io",
+    "networkpolicies.crd.antrea.io",
+    ISTIO,
+];
+
+/// A pod or pod template at one end of a connection.
+#[derive(Clone, Copy)]
+pub(crate) struct Peer<'a> {
+    pub(crate) namespace: &'a str,
+    pub(crate) labels: &'a Value,
+    /// The pod's spec.
+    pub(crate) spec: &'a Value,
+    /// `None` for a template.
+    pub(crate) ip: Option<&'a str>,
+}
+
+impl<'a> Peer<'a> {
+    fn endpoint(&self, view: &'a View) -> Endpoint<'a> {
+        let mut endpoint = Endpoint::new(view, self.namespace, self.labels.clone());
+        endpoint.is_template = self.ip.is_none();
+        endpoint
+    }
+
+    fn has_host_network(&self) -> bool {
+        self.spec["hostNetwork"].bool()
+    }
+}
+
+pub(crate) enum Verdict<'a> {
+    Allowed,
+    /// Has one entry for each direction that blocks, egress first.
+    Blocked(Vec<Block<'a>>),
+    /// Has the reason, as a lowercase fragment.
+    NotVerified(String),
+}
+
+pub(crate) struct Block<'a> {
+    pub(crate) direction: Direction,
+    /// The policies that isolate the pod, from the most specific to one that denies everything. Never empty.
+    pub(crate) policies: Vec<&'a Value>,
+    /// The rule that would allow the connection in any of these policies, as one line of YAML.
+    pub(crate) rule: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Direction {
+    Ingress,
+    Egress,
+}
+
+impl Direction {
+    /// Returns the field of a policy's spec that has the rules.
+    pub(crate) fn field(self) -> &'static str {
+        match self {
+            Self::Ingress => "ingress",
+            Self::Egress => "egress",
+        }
+    }
+
+    /// Returns the field of a rule that has the peers.
+    fn peers_field(self) -> &'static str {
+        match self {
+            Self::Ingress => "from",
+            Self::Egress => "to",
+        }
+    }
+
+    /// Without `policyTypes`, a NetworkPolicy restricts ingress, and egress only if it has egress rules.
+    pub(crate) fn is_restricted_by(self, policy: &Value) -> bool {
+        match policy["spec"]["policyTypes"].items() {
+            [] => self == Self::Ingress || !policy["spec"]["egress"].is_empty(),
+            types => types.iter().any(|kind| kind.str().eq_ignore_ascii_case(self.field())),
+        }
+    }
+}
+
+/// The policies of a view.
+pub(crate) struct Policies<'a> {
+    view: &'a View,
+    /// The policies by resource and by the namespace whose pods they can select, which is "" for all.
+    by_scope: BTreeMap<(&'a str, &'a str), Vec<&'a Value>>,
+    is_dual_stack: bool,
+}
+
+impl<'a> Policies<'a> {
+    pub(crate) fn of(view: &'a View) -> Self {
+        let mut by_scope: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for resource in RESOURCES.into_iter().chain(CALICO_IN_FILES) {
+            for policy in view.list(resource) {
+                by_scope.entry((resource, other_kinds::scope(policy))).or_default().push(policy);
+            }
+        }
+
+        let is_dual_stack =
+            !by_scope.is_empty() && view.list("pods").any(|pod| pod["status"]["podIPs"].items().len() > 1);
+
+        Self { view, by_scope, is_dual_stack }
+    }
+
+    /// Judges a connection to a port of the pod `to`. Policies apply after a Service has translated the port.
+    pub(crate) fn evaluate(&self, from: &Peer<'a>, to: &Peer<'a>, port: i64, protocol: &str) -> Verdict<'a> {
+        // A pod cannot block access to itself.
+        let is_alike = from.namespace == to.namespace && from.labels == to.labels;
+        if is_alike && from.ip.is_some() && from.ip == to.ip {
+            return Verdict::Allowed;
+        }
+
+        // These kinds can both allow and deny, so they outweigh any NetworkPolicy.
+        let others = RESOURCES.into_iter().chain(CALICO_IN_FILES);
+        let mut others = others.filter(|resource| ![NETWORK_POLICIES, ISTIO].contains(resource));
+        let doubt = others
+            .find_map(|resource| self.other_kind(resource, from).or_else(|| self.other_kind(resource, to)));
+        if let Some(reason) = doubt {
+            return Verdict::NotVerified(reason);
+        }
+
+        let mut blocks = Vec::new();
+        let mut doubt = None;
+        for (direction, subject, peer) in [(Direction::Egress, from, to), (Direction::Ingress, to, from)] {
+            let connection = Connection {
+                direction,
+                subject: subject.endpoint(self.view),
+                peer,
+                peer_endpoint: peer.endpoint(self.view),
+                server_spec: to.spec,
+                port,
+                protocol,
+                is_dual_stack: self.is_dual_stack,
+            };
+            let policies = self.in_scope(NETWORK_POLICIES, subject.namespace);
+
+            let answer = match self.unread(NETWORK_POLICIES, subject.namespace) {
+                Some(reason) => Answer::Unknown(reason),
+                None => connection.is_allowed(policies),
+            };
+            match answer {
+                Answer::Yes => {}
+                Answer::Unknown(reason) => doubt = doubt.or(Some(reason)),
+                Answer::No if from.has_host_network() || to.has_host_network() => {
+                    doubt = Some(network_policy::HOST_NETWORK.to_owned());
+                }
+                Answer::No if is_alike && from.ip.is_none() && from.spec == to.spec => {
+                    doubt = Some(
+                        "NetworkPolicies allow it only if the pod calls itself, and not another replica"
+                            .to_owned(),
+                    );
+                }
+                Answer::No => blocks.push(Block {
+                    direction,
+                    policies: connection.isolating(policies),
+                    rule: suggestion::rule(&connection),
+                }),
+            }
+        }
+
+        if !blocks.is_empty() {
+            return Verdict::Blocked(blocks);
+        }
+
+        // Istio can only deny what the network allows.
+        doubt.or_else(|| self.other_kind(ISTIO, to)).map_or(Verdict::Allowed, Verdict::NotVerified)
+    }
+
+    fn in_scope(&self, resource: &'a str, namespace: &'a str) -> &[&'a Value] {
+        self.by_scope.get(&(resource, namespace)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns why policies of a kind that is not evaluated may apply to a pod.
+    fn other_kind(&self, resource: &'a str, pod: &Peer<'a>) -> Option<String> {
+        let mut policies = self.in_scope(resource, pod.namespace).iter().chain(self.in_scope(resource, ""));
+        let policy = policies.find(|policy| other_kinds::may_select(policy, &pod.endpoint(self.view)));
+
+        policy
+            .map(|policy| {
+                format!("{} may apply, and its kind is not evaluated", other_kinds::describe(policy))
+            })
+            .or_else(|| self.unread(resource, pod.namespace))
+    }
+
+    /// Returns why policies may be missing. Files that omit a kind have none of it, but a denied request hides them.
+    fn unread(&self, resource: &str, namespace: &str) -> Option<String> {
+        let unread = self.view.readable_in(resource, namespace).err()?;
+        (!unread.is_not_given || unread.is_forbidden()).then(|| unread.to_string())
+    }
+}

@@ -1,0 +1,138 @@
+//! Calls that cannot work, each with a healthy counterpart. The Deployment shop/orders calls the Service shop/web.
+
+use object::Value;
+
+use super::{caller, deployment, in_namespace, service};
+use crate::objects::{node, object, pod, with};
+use crate::shop::{Shop, owner};
+
+fn calling(address: &str) -> Shop {
+    Shop::new().and(caller("orders", address))
+}
+
+fn caller_pod(changes: &[(&str, &str)]) -> Value {
+    let defaults = [
+        ("metadata.labels", "{app: orders}"),
+        ("metadata.ownerReferences", &*owner("Deployment", "orders")),
+        ("status.podIP", "10.8.0.2"),
+        (
+            "status.conditions",
+            "[{type: Ready, status: 'True'}, {type: PodScheduled, status: 'True', lastTransitionTime: @01:00}]",
+        ),
+        ("status.containerStatuses", "[{name: app, ready: true, state: {running: {startedAt: @01:00}}}]"),
+    ];
+    with(&pod("orders-a", &defaults), changes)
+}
+
+fn policy(spec: &str) -> Value {
+    object("networking.k8s.io/v1", "NetworkPolicy", "web-clients", &[("spec", spec)])
+}
+
+#[test]
+fn a_port_that_the_service_does_not_have() {
+    assert_eq!(calling("web:8080").codes(), ["warn CALL_PORT_MISSING"]);
+    calling("https://web")
+        .says("calls port 443 of Service shop/web, which has only port 80")
+        .says("variable SERVER_URL");
+
+    calling("http://web").is_quiet();
+    calling("web").is_quiet();
+    calling("web:8080").set("Service", &[("spec.clusterIP", "None")]).is_quiet();
+}
+
+#[test]
+fn a_missing_service_needs_a_sign_that_it_is_meant_to_exist() {
+    let in_cluster = |address| Shop::new().and(with(&caller("orders", address), &[("metadata.uid", "u1")]));
+
+    calling("seats:80")
+        .and(deployment("seats", "image: seats"))
+        .says("Deployment shop/seats exists, but no Service has its name");
+    calling("catalgo:80")
+        .and(with(&service("catalog", 80), &[("spec.selector", "{}")]))
+        .says("has a Service \"catalog\"");
+    calling("cache:6379")
+        .and(with(&in_namespace(&service("cache", 6379), "data"), &[("spec.selector", "{}")]))
+        .says("cache.data");
+    assert_eq!(in_cluster("http://seats.shop.svc").codes(), ["warn CALL_SERVICE_MISSING"]);
+
+    for shop in [
+        calling("http://seats.shop.svc"),
+        in_cluster("assistant:80"),
+        in_cluster("http://jaeger.tracing.svc"),
+    ] {
+        shop.is_quiet();
+        assert!(shop.gaps().contains("the address may be unused"), "{}", shop.gaps());
+    }
+}
+
+#[test]
+fn a_service_without_endpoints_is_reported_once_for_all_callers() {
+    let idle = || {
+        let scaled = [("spec.replicas", "0"), ("status", "{}")];
+        calling("http://web").set("Deployment", &scaled).without("Pod").endpoints(&[])
+    };
+
+    idle().says("has no endpoints because Deployment shop/web is scaled to zero");
+    assert_eq!(
+        idle().and(caller("cart", "web:80")).codes(),
+        ["warn CALL_NO_ENDPOINTS", "<warn CALL_NO_ENDPOINTS"]
+    );
+    assert_eq!(calling("http://web").crashing("@11:00", "exitCode: 1").codes(), ["fail POD_CRASH_LOOP"]);
+
+    idle().set("Service", &[("metadata.creationTimestamp", "@11:59")]).is_quiet();
+}
+
+#[test]
+fn a_local_traffic_policy_without_an_endpoint_on_the_node() {
+    let on_node = |name| {
+        let shop = calling("http://web")
+            .and(with(&node(), &[("metadata.name", "n2")]))
+            .and(caller_pod(&[("spec.nodeName", name)]));
+        shop.set("Service", &[("spec.internalTrafficPolicy", "Local")])
+    };
+
+    on_node("n2").says("internalTrafficPolicy Local and no ready endpoint on node n2");
+    on_node("n1").is_quiet();
+    on_node("n2").set("Service", &[("spec.internalTrafficPolicy", "Cluster")]).is_quiet();
+}
+
+#[test]
+fn policies_apply_to_the_target_port() {
+    let allowing = |port| {
+        calling("http://web")
+            .and(policy(&format!("{{podSelector: {{}}, ingress: [{{ports: [{{port: {port}}}]}}]}}")))
+    };
+
+    allowing(80).says("NetworkPolicy shop/web-clients blocks its calls to Service shop/web on port 8080");
+    allowing(8080).is_quiet();
+}
+
+#[test]
+fn a_blocked_address_in_shared_configuration_may_be_unused() {
+    let imports = |name| deployment(name, "envFrom: [{configMapRef: {name: settings}}]");
+    let allowing = |name: &str| {
+        let spec = format!(
+            "{{podSelector: {{}}, ingress: [{{from: [{{podSelector: {{matchLabels: {{app: {name}}}}}}}]}}]}}"
+        );
+        let settings = object("v1", "ConfigMap", "settings", &[("data", "{WEB_URL: 'http://web'}")]);
+        Shop::new().and(settings).and(imports("orders")).and(imports("cart")).and(policy(&spec))
+    };
+
+    assert_eq!(allowing("other").codes(), ["warn CALL_BLOCKED", "warn CALL_BLOCKED"]);
+    allowing("cart").is_quiet();
+    assert!(allowing("cart").gaps().contains("shared configuration"));
+}
+
+#[test]
+fn evidence_of_use_makes_a_broken_call_a_failure() {
+    let logging = |line| calling("http://web:81").and(caller_pod(&[])).log("orders-a", false, line);
+    let declared = with(
+        &deployment("orders", "image: orders"),
+        &[("metadata.annotations", "{seaworthy.dev/calls: 'seats:80'}")],
+    );
+
+    assert_eq!(logging("dial tcp 10.96.0.7:81: i/o timeout").codes(), ["fail CALL_PORT_MISSING"]);
+    assert_eq!(Shop::new().and(declared).codes(), ["fail CALL_SERVICE_MISSING"]);
+
+    assert_eq!(logging("dial tcp 10.96.0.70:81: i/o timeout").codes(), ["warn CALL_PORT_MISSING"]);
+}
