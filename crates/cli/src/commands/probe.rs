@@ -77,8 +77,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Save the list of working servers in this file. Only servers that have worked before can then fail the test, and
-    /// routes that do not respond or return 502, 503 or 504
+    /// Save the list of working servers in this file. A server that has never worked is then only a warning, unless it
+    /// is a route that does not respond or returns 502, 503 or 504
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 

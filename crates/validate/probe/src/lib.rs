@@ -26,6 +26,7 @@
 //! - Only `gpu::driver` contains unsafe code.
 
 mod annotated;
+pub mod caller;
 mod certificate;
 mod chapter;
 mod compare;

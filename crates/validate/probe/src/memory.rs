@@ -64,7 +64,7 @@ fn doubtful_status(target: &Target, result: &ProbeResult) -> Option<u16> {
 /// Returns whether no application responded, which is a failure of a route whatever its past.
 fn is_outage(found: &ProbeFinding, status: Option<u16>) -> bool {
     match found.code {
-        Code::SERVER_UNREACHABLE | Code::SERVER_SILENT => true,
+        Code::SERVER_NAME_UNKNOWN | Code::SERVER_UNREACHABLE | Code::SERVER_TLS | Code::SERVER_SILENT => true,
         Code::SERVER_ANSWER => matches!(status, None | Some(502..=504)),
         _ => false,
     }

@@ -1,7 +1,7 @@
 //! Finds the credentials and TLS settings of a call in the caller's environment.
 
 use super::Callee;
-use crate::target::{HostPort, Target, TargetError, TlsMode};
+use crate::target::{HostPort, Target, TargetError};
 use host::url::escape;
 use redact::Secret;
 use std::collections::BTreeMap;
@@ -78,7 +78,8 @@ pub(super) fn target(callee: &Callee, variables: &BTreeMap<String, String>) -> R
     let mut target = Target::parse(&format!("{url}?{}", query.join("&")))?;
 
     let is_sql = is_sql(&target);
-    let or_beside = |own: &str, endings| Some(own).filter(|own| !own.is_empty()).or(beside(endings)).map(str::to_owned);
+    let or_beside =
+        |own: &str, endings| Some(own).filter(|own| !own.is_empty()).or(beside(endings)).map(str::to_owned);
     target.user = or_beside(&written.user, &USER).unwrap_or_default();
     target.path = match beside(&DATABASE) {
         Some(name) if is_sql && written.path.is_empty() => escape(name),
@@ -90,7 +91,8 @@ pub(super) fn target(callee: &Callee, variables: &BTreeMap<String, String>) -> R
     let lacks_user = target.user.is_empty() && (is_sql || callee.scheme.starts_with("amqp"));
     if !needs_files && !lacks_user {
         let password = written.password.clone().or_else(|| beside(&PASSWORD).map(Secret::new));
-        target.password = password.filter(|password| !PLACEHOLDERS.iter().any(|start| password.expose().starts_with(start)));
+        target.password = password
+            .filter(|password| !PLACEHOLDERS.iter().any(|start| password.expose().starts_with(start)));
     }
     Ok(target)
 }
@@ -104,10 +106,7 @@ pub(super) fn without_credentials(mut target: Target) -> Target {
     }
 
     target.password = None;
-    target.tls = Default::default();
-    if target.tls_mode() != TlsMode::Disabled {
-        target.skip_verification();
-    }
+    target.skip_verification();
     target
 }
 
@@ -115,7 +114,8 @@ pub(super) fn without_credentials(mut target: Target) -> Target {
 pub(super) fn mask(text: &str, target: &Target) -> String {
     let mut text = redact::text(text);
     for quote in ['"', '\''].into_iter().filter(|_| !target.user.is_empty()) {
-        text = text.replace(&format!("{quote}{}{quote}", target.user), &format!("{quote}***{quote}"));
+        text = text
+            .replace(&format!("{quote}{}{quote}", target.user), &format!("{quote}{}{quote}", redact::MASK));
     }
     text
 }
@@ -125,18 +125,21 @@ fn is_sql(target: &Target) -> bool {
 }
 
 fn is_same(one: &HostPort, other: &HostPort) -> bool {
-    one.port == other.port && one.host.trim_end_matches('.').eq_ignore_ascii_case(other.host.trim_end_matches('.'))
+    one.port == other.port
+        && one.host.trim_end_matches('.').eq_ignore_ascii_case(other.host.trim_end_matches('.'))
 }
 
 /// Returns the value of the variable that has one of `endings` in place of the ending of `address`.
 fn sibling<'a>(variables: &'a BTreeMap<String, String>, address: &str, endings: &[&str]) -> Option<&'a str> {
     let address = address.to_uppercase();
     // A plain `PASSWORD` may be that of anything.
-    let stem = ADDRESS.iter().find_map(|ending| address.strip_suffix(ending)).filter(|stem| !stem.is_empty())?;
+    let stem =
+        ADDRESS.iter().find_map(|ending| address.strip_suffix(ending)).filter(|stem| !stem.is_empty())?;
 
     endings.iter().find_map(|ending| {
         let wanted = format!("{stem}{ending}");
-        let found = variables.iter().find(|(name, value)| name.eq_ignore_ascii_case(&wanted) && !value.is_empty());
+        let found =
+            variables.iter().find(|(name, value)| name.eq_ignore_ascii_case(&wanted) && !value.is_empty());
         found.map(|(_, value)| value.as_str())
     })
 }
@@ -148,11 +151,21 @@ mod tests {
     /// Describes the login to `db:5432`, whose address is in the first variable.
     fn check(scheme: &str, variables: &[(&str, &str)]) -> String {
         let variable = variables[0].0.to_owned();
-        let callee = Callee { scheme: scheme.to_owned(), is_guess: false, host: "db".to_owned(), port: 5432, variable };
-        let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let callee = Callee {
+            scheme: scheme.to_owned(),
+            is_guess: false,
+            host: "db".to_owned(),
+            port: 5432,
+            variable,
+        };
+        let variables =
+            variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
 
         let target = target(&callee, &variables).expect("the address is valid");
-        assert!(!target.protocol.is_postgres() || target.flag("write").is_none() && target.option("hostaddr").is_none());
+        assert!(
+            !target.protocol.is_postgres()
+                || target.flag("write").is_none() && target.option("hostaddr").is_none()
+        );
         format!("{target} {}", target.password.as_ref().map_or("-", Secret::expose))
     }
 
@@ -161,10 +174,15 @@ mod tests {
         let url = "postgres://app:first-word@db/orders?write=true&hostaddr=192.0.2.1";
         assert_eq!(check("postgres", &[("DATABASE_URL", url)]), "postgres://app@db/orders first-word");
 
-        let family = [("PGHOST", "db"), ("PGUSER", "app"), ("PGPASSWORD", "second-word"), ("PGDATABASE", "orders")];
+        let family =
+            [("PGHOST", "db"), ("PGUSER", "app"), ("PGPASSWORD", "second-word"), ("PGDATABASE", "orders")];
         assert_eq!(check("postgres", &family), "postgres://app@db/orders second-word");
 
-        let spring = [("DS_URL", "jdbc:postgresql://db/orders"), ("DS_USERNAME", "app"), ("DS_PASSWORD", "third-word")];
+        let spring = [
+            ("DS_URL", "jdbc:postgresql://db/orders"),
+            ("DS_USERNAME", "app"),
+            ("DS_PASSWORD", "third-word"),
+        ];
         assert_eq!(check("postgres", &spring), "postgres://app@db/orders third-word");
     }
 

@@ -52,7 +52,8 @@ pub struct Callee {
 impl Callee {
     /// Returns whether the probe looks for credentials. An HTTP or gRPC status shows enough without a login.
     pub fn may_log_in(&self) -> bool {
-        !self.variable.is_empty() && !["http", "grpc", "tcp"].iter().any(|start| self.scheme.starts_with(start))
+        !self.variable.is_empty()
+            && !["http", "grpc", "tcp"].iter().any(|start| self.scheme.starts_with(start))
     }
 }
 
@@ -80,7 +81,8 @@ pub async fn probe(callee: &Callee, variables: &BTreeMap<String, String>, patien
             ..CallResult::default()
         });
 
-        let is_retried = |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != Code::SERVER_LOGIN;
+        let is_retried =
+            |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != Code::SERVER_LOGIN;
         if !result.findings.iter().any(is_retried) || Instant::now() + RETRY_PAUSE > deadline {
             return result;
         }
@@ -88,9 +90,13 @@ pub async fn probe(callee: &Callee, variables: &BTreeMap<String, String>, patien
     }
 }
 
-async fn probe_once(callee: &Callee, variables: &BTreeMap<String, String>) -> Result<CallResult, TargetError> {
+async fn probe_once(
+    callee: &Callee,
+    variables: &BTreeMap<String, String>,
+) -> Result<CallResult, TargetError> {
     let target = login::target(callee, variables)?;
-    let anonymous = login::without_credentials(target.clone());
+    // Unlike a clone, the result of `at` does not share the TLS configuration, which is built on first use.
+    let anonymous = login::without_credentials(target.at(target.clone()));
     if target.password.is_none() {
         return Ok(attempt(callee, anonymous).await.0);
     }
@@ -130,11 +136,12 @@ async fn attempt(callee: &Callee, mut target: Target) -> (CallResult, Option<Cod
         let text = format!("{}: {error}", result.failed.unwrap_or(Phase::Query).failure());
         match failure_code(&error, callee, &target) {
             Some(code) => {
- result.add_finding_as(code, Outcome::Fail, text);
- is_down = true;
- }
+                result.add_finding_as(code, Outcome::Fail, text);
+                is_down = true;
+            }
             None if lacks_login(&error, &target) => {
-                untested = Some("login not tested, because the probe has no credentials that it can use".to_owned());
+                untested =
+                    Some("login not tested, because the probe has no credentials that it can use".to_owned());
             }
             None => untested = Some(format!("only the TCP connection was tested; {text}")),
         }
@@ -187,8 +194,10 @@ fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<
     }
 
     // The other protocols also close the connection if the client lacks a setting, such as HTTP/2 or SASL.
-    let is_closing_unusual =
-        !callee.is_guess && !target.protocol.is_http() && !target.protocol.is_grpc() && target.scheme.name != "kafka";
+    let is_closing_unusual = !callee.is_guess
+        && !target.protocol.is_http()
+        && !target.protocol.is_grpc()
+        && target.scheme.name != "kafka";
     let has_password = target.password.is_some();
 
     match error.without_phase() {
@@ -206,7 +215,8 @@ fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<
         ProbeError::WrongProtocol { .. } => None,
         // Without the name of the database, the probe has asked for a default that may be missing or forbidden.
         other => other.code().filter(|code| {
-            has_password && (*code == Code::SERVER_LOGIN || *code == Code::SERVER_ANSWER && !target.path.is_empty())
+            has_password
+                && (*code == Code::SERVER_LOGIN || *code == Code::SERVER_ANSWER && !target.path.is_empty())
         }),
     }
 }
@@ -218,7 +228,10 @@ fn needs_client_certificate(error: &ProbeError) -> bool {
 
 fn lacks_login(error: &ProbeError, target: &Target) -> bool {
     let is_demanded = error.without_phase().code() == Some(Code::SERVER_LOGIN)
-        || matches!(error.without_phase(), ProbeError::Postgres(_) | ProbeError::Kafka(KafkaError::NotAdmitted));
+        || matches!(
+            error.without_phase(),
+            ProbeError::Postgres(_) | ProbeError::Kafka(KafkaError::NotAdmitted)
+        );
 
     needs_client_certificate(error) || is_demanded && target.password.is_none()
 }

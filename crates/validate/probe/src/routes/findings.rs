@@ -57,8 +57,10 @@ impl RouteProbe {
         let services: Vec<String> = self.services.iter().map(ObjectRef::to_string).collect();
         let backend =
             if services.is_empty() { String::new() } else { format!(" to {}", services.join(" and ")) };
-        let controller = match cause {
-            Some(Cause::Controller(address)) => format!(", through the ingress controller at {address}"),
+        let controller = match (cause, &self.spec.connect_to) {
+            (Some(Cause::Controller(_)), Some(address)) => {
+                format!(", through the ingress controller at {address}")
+            }
             _ => String::new(),
         };
 
@@ -67,7 +69,9 @@ impl RouteProbe {
         finding.affected = [&self.object].into_iter().chain(&self.services).cloned().collect();
 
         let advice = match cause {
-            Some(Cause::Controller(_)) if finding.outcome == Outcome::Fail => {
+            Some(Cause::Controller(_))
+                if finding.outcome == Outcome::Fail && finding.code != Code::SERVER_NAME_UNKNOWN =>
+            {
                 CONTROLLER.finding(self.object.clone(), "")
             }
             Some(Cause::Backend([service, ..])) => BACKEND.finding(service.clone(), ""),
