@@ -10,7 +10,10 @@ fixtures:
 - name: healthy
   answers: [200]
 - name: broken, a route is gone after the change
-  answers: [200, 503]
+  answers: [200, 404]
   finds: SERVER_ANSWER
+- name: broken, the backend was already down
+  answers: [502]
+  finds: Service default/web
 - name: lookalike, a route has never had a page at its root
   answers: [404]

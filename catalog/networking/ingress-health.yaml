@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: post-upgrade
   annotations:
     marketplace.testkube.io/display-name: Ingress responses
-    marketplace.testkube.io/description: Every Ingress route that responded before a change still responds after it
+    marketplace.testkube.io/description: Every route of an Ingress or HTTPRoute responds without 502, 503 or 504, and none stops working during a change
 spec:
   config:
-    address: {type: string, default: "", description: "The address of the ingress controller; empty for the address in the status of each Ingress"}
+    address: {type: string, default: "", description: "The address of the ingress controller; empty for the address in the status of each Ingress or Gateway"}
     wait: {type: string, default: 0s, description: "The time to wait between the two probes, during which you make the change"}
   pod: {serviceAccountName: ingress-health}
   container:

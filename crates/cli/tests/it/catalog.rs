@@ -1,6 +1,8 @@
 //! `seaworthy catalog`: every entry detects its problem without false positives, using only the RBAC
 //! permissions of its roles.
 
+mod defaults;
+
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;

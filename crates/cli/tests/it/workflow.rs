@@ -2,6 +2,7 @@
 
 use crate::common::workflow::{cli, expect, run};
 use std::path::{Path, PathBuf};
+use testkit::{HttpReply, HttpServer};
 
 /// Returns whether this machine allows the mount namespaces of `--runner process`, and records a skip if it does not.
 pub(crate) fn can_run_steps() -> bool {
@@ -11,6 +12,40 @@ pub(crate) fn can_run_steps() -> bool {
     let unavailable = if cfg!(target_os = "linux") { Required } else { Optional };
     unavailable(error.to_string()).skip();
     false
+}
+
+#[test]
+#[ignore = "needs mount namespaces"]
+fn a_variable_is_empty_only_if_its_secret_is_absent_and_optional() {
+    if !can_run_steps() {
+        return;
+    }
+
+    let server = HttpServer::start(|request| match request.path().rsplit('/').next() {
+        Some("login") => HttpReply::json(200, r#"{"kind": "Secret", "data": {"user": "YXBw"}}"#),
+        Some("locked") => HttpReply::json(403, r#"{"kind": "Status", "code": 403, "message": "denied"}"#),
+        _ => HttpReply::json(404, r#"{"kind": "Status", "code": 404}"#),
+    });
+    let cli = cli();
+    let cluster = format!("clusters: [{{name: a, cluster: {{server: '{}'}}}}]", server.url());
+    cli.write(
+        "config",
+        format!("{{current-context: a, contexts: [{{name: a, context: {{cluster: a}}}}], {cluster}}}"),
+    );
+
+    for (reference, code, text) in [
+        ("name: login, key: user, optional: false", 0, "length 3"),
+        ("name: login, key: other", 0, "length 0"),
+        ("name: gone, key: user, optional: true", 0, "length 0"),
+        ("name: login, key: other, optional: false", 3, "Secret login has no key \"other\""),
+        ("name: gone, key: user, optional: false", 3, "nor in namespace default"),
+        ("name: locked, key: user, optional: true", 3, "Secret locked could not be read"),
+    ] {
+        let env = format!("[{{name: WORD, valueFrom: {{secretKeyRef: {{{reference}}}}}}}]");
+        let spec = format!("  container: {{env: {env}}}\n  steps: [{{shell: 'echo length ${{#WORD}}'}}]");
+        let (ran, _) = run(&cli, &spec, &["--kubeconfig=config"]);
+        assert!(ran.code == Some(code) && ran.stderr.contains(text), "{reference}: {}", ran.transcript());
+    }
 }
 
 #[test]

@@ -17,8 +17,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use workflow::Library;
 use workflow::run::{
-    CancelReason, CancelToken, ClusterRunner, ConfigSource, ContainerRunner, JOB_RECORDS_VARIABLE,
-    ProcessRunner, ResumeError, RunContext, RunEvent, Runner,
+    CancelReason, CancelToken, ClusterRunner, ConfigSource, ContainerRunner, DEFAULT_STEP_IMAGE,
+    JOB_RECORDS_VARIABLE, ProcessRunner, ResumeError, RunContext, RunEvent, Runner,
 };
 
 /// The timeout of a request of the cluster runner.
@@ -301,9 +301,12 @@ impl RunArgs {
             })?,
         };
         let pull_secrets = variable("SEAWORTHY_IMAGE_PULL_SECRETS").unwrap_or_default();
+        let step_image = variable("SEAWORTHY_STEP_IMAGE").unwrap_or_else(|| DEFAULT_STEP_IMAGE.to_owned());
         let runner: Arc<dyn Runner> = match kind {
             RunnerKind::Process => Arc::new(ProcessRunner::new(temp_dir, host_env).map_err(usage)?),
-            RunnerKind::Container => Arc::new(ContainerRunner::new(temp_dir, host_env).map_err(usage)?),
+            RunnerKind::Container => {
+                Arc::new(ContainerRunner::new(temp_dir, host_env, step_image).map_err(usage)?)
+            }
             RunnerKind::Cluster if !self.env.is_empty() => {
                 return Err(Failure::usage(
                     "--env cannot be used with --runner cluster; set the field `container.env` in the workflow instead",
@@ -313,6 +316,7 @@ impl RunArgs {
                 client_config: self.client_config(RUNNER_REQUEST_TIMEOUT),
                 namespace: self.namespace.clone(),
                 image: self.image.clone(),
+                step_image,
                 service_account: self
                     .service_account
                     .clone()

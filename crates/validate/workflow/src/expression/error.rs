@@ -108,8 +108,8 @@ pub enum EvalError {
     /// `file()` or `glob()` could not read from the sandbox, whose error type this module does not know.
     #[error(transparent)]
     ReadFiles(Box<dyn std::error::Error + Send + Sync>),
-    #[error("Secret {name} with key {key:?} cannot be read")]
-    SecretUnreadable { name: String, key: String },
+    #[error("`secret()` has no value for the key {key:?}, because {source}")]
+    SecretUnreadable { key: String, source: Box<dyn std::error::Error + Send + Sync> },
     #[error(
         "the function `credential()` works only with Testkube's control plane; store the credential {name} in a Kubernetes Secret instead"
     )]

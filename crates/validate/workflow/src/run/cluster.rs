@@ -14,6 +14,7 @@ mod log;
 mod objects;
 mod placement;
 mod pod;
+mod quota;
 mod records;
 mod step;
 
@@ -62,6 +63,8 @@ pub struct ClusterRunner {
     pub namespace: String,
     /// The Seaworthy image, which runs the agent.
     pub image: String,
+    /// The image of steps that name none.
+    pub step_image: String,
     /// The ServiceAccount of pods that name none.
     pub service_account: Option<String>,
     /// The names of Secrets that are added to each pod's `imagePullSecrets`.
@@ -102,7 +105,7 @@ impl ClusterRunner {
 
 impl Runner for ClusterRunner {
     fn open(&self, spec: &SandboxSpec) -> Result<Arc<dyn Sandbox>, SandboxError> {
-        let mut spec = spec.clone();
+        let mut spec = SandboxSpec { step_image: self.step_image.clone(), ..spec.clone() };
         let settings = &mut spec.settings;
         if let Some(volume) =
             settings["pod"]["volumes"].items().iter().map(Value::to_string).find(|text| text.contains("{{"))

@@ -3,7 +3,7 @@
 use super::directories::{SharedDirectories, make_world_writable, set_mode};
 use super::output::run_streaming;
 use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
-use super::{CancelToken, DEFAULT_IMAGE, RunnerError, SandboxError, shell};
+use super::{CancelToken, RunnerError, SandboxError, shell};
 use object::{Quantity, Value};
 use std::collections::VecDeque;
 use std::fs;
@@ -22,6 +22,7 @@ const ENGINE_ENV: [&str; 5] = ["PATH", "HOME", "DOCKER_HOST", "XDG_RUNTIME_DIR",
 /// Runs steps in containers on this machine.
 pub struct ContainerRunner {
     engine: String,
+    step_image: String,
     temp_dir: PathBuf,
     kubeconfigs: Vec<PathBuf>,
     host_env: Vec<(String, String)>,
@@ -55,8 +56,9 @@ fn copy_kubeconfigs(
 }
 
 impl ContainerRunner {
-    /// Selects podman or docker, whichever works first. Steps receive the variables in `host_env`.
-    pub fn new(temp_dir: PathBuf, host_env: Vec<(String, String)>) -> Result<Self, RunnerError> {
+    /// Selects podman or docker, whichever works first. Steps receive the variables in `host_env`, and use
+    /// `step_image` if they name no image.
+    pub fn new(temp_dir: PathBuf, host_env: Variables, step_image: String) -> Result<Self, RunnerError> {
         let mut attempts = Vec::new();
         for engine in ["podman", "docker"] {
             let result =
@@ -66,7 +68,14 @@ impl ContainerRunner {
                     tracing::debug!(engine, "using container engine");
                     let (kubeconfigs, host_env) = copy_kubeconfigs(&temp_dir, host_env)?;
                     let engine = engine.to_owned();
-                    return Ok(Self { engine, temp_dir, kubeconfigs, host_env, count: AtomicUsize::new(0) });
+                    return Ok(Self {
+                        engine,
+                        step_image,
+                        temp_dir,
+                        kubeconfigs,
+                        host_env,
+                        count: AtomicUsize::new(0),
+                    });
                 }
                 Ok(outcome) => String::from_utf8_lossy(&outcome.stderr)
                     .lines()
@@ -97,6 +106,7 @@ impl Runner for ContainerRunner {
         let host_env = self.host_env.clone();
         Ok(Arc::new(ContainerSandbox {
             engine,
+            step_image: self.step_image.clone(),
             name,
             directories,
             kubeconfigs,
@@ -109,6 +119,7 @@ impl Runner for ContainerRunner {
 
 struct ContainerSandbox {
     engine: String,
+    step_image: String,
     name: String,
     directories: SharedDirectories,
     kubeconfigs: Vec<PathBuf>,
@@ -173,7 +184,7 @@ impl ContainerSandbox {
             command.args(["--entrypoint", first]);
         }
 
-        let image = container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
+        let image = container["image"].as_str().unwrap_or(&self.step_image);
         image.clone_into(&mut self.last.lock().unwrap_or_else(PoisonError::into_inner));
         let args_of_task = task.args.iter().flatten().filter(|_| script.is_none());
         command.arg(image).args(words.iter().skip(1)).args(args_of_task);
@@ -211,7 +222,7 @@ impl Sandbox for ContainerSandbox {
                 ExitOutcome::Error(format!("could not create the container: {}", last.join("; ")))
             }
             ExitOutcome::Exited(126 | 127) if task.shell.is_none() => {
-                let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
+                let image = task.container["image"].as_str().unwrap_or(&self.step_image);
                 let first = task.command.as_ref().and_then(|words| words.first());
                 ExitOutcome::MissingPrograms(vec![first.map_or_else(
                     || format!("the entrypoint of image {image}"),

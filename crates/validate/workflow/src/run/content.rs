@@ -52,7 +52,7 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
         let body = if from.is_null() {
             render(file["content"].str(), &scope)?
         } else {
-            value_from(from, &executor.run.config, &scope)
+            value_from(from, &executor.run.config, &scope)?
                 .ok_or_else(|| StepError::FileSourceUnreadable { path: path.clone() })?
         };
         files.push(File { path, body, mode: file["mode"].as_i64().map_or(0o644, |mode| mode as u32) });
@@ -126,7 +126,7 @@ fn git_fields(executor: &Executor<'_>, git: &Value, scope: &Scope, env: &Value) 
         let text = if from.is_null() {
             render(git[name].str(), scope)?
         } else {
-            value_from(from, &executor.run.config, scope).ok_or_else(|| {
+            value_from(from, &executor.run.config, scope)?.ok_or_else(|| {
                 StepError::GitCredentialUnreadable { field: name.to_owned(), reference: from.clone() }
             })?
         };
@@ -213,9 +213,9 @@ pub(crate) fn with_runtime_functions(
             "secret" => {
                 let key = texts.get(1).map_or("", String::as_str);
                 let value = config.get("Secret", first, key).map(Value::from);
-                value.ok_or_else(|| EvalError::SecretUnreadable {
-                    name: first.to_owned(),
+                value.map_err(|error| EvalError::SecretUnreadable {
                     key: key.to_owned(),
+                    source: error.into(),
                 })
             }
             "credential" => Err(EvalError::CredentialUnsupported { name: first.to_owned() }),

@@ -2,6 +2,7 @@
 
 use super::DEPTH_MAX;
 use super::cluster::ClusterError;
+use super::config::ConfigError;
 use super::directories::FILES_MAX;
 use super::git::GitError;
 use super::matrix::INSTANCES_MAX;
@@ -101,10 +102,14 @@ pub(crate) enum StepError {
         "`execute` steps are nested more than {DEPTH_MAX} levels deep; check whether a workflow executes itself"
     )]
     TooDeep,
-    #[error("could not set an environment variable, because {kind} {name} could not be read")]
-    EnvSourceUnreadable { kind: &'static str, name: String },
-    #[error("could not mount a volume, because {kind} {name} could not be read")]
-    VolumeSourceUnreadable { kind: &'static str, name: String },
+    #[error("could not set the variable {name}, because {source}")]
+    Variable { name: String, source: ConfigError },
+    #[error("could not set the variables of `envFrom`, because {0}")]
+    EnvFrom(#[source] ConfigError),
+    #[error("could not mount a volume, because {0}")]
+    VolumeSource(#[source] ConfigError),
+    #[error(transparent)]
+    Config(#[from] ConfigError),
     #[error("a container mounts volume {name}, which is not defined in `pod.volumes`")]
     UnknownVolume { name: Value },
     #[error(

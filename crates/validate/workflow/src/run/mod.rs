@@ -54,8 +54,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// The image of steps that specify none.
-const DEFAULT_IMAGE: &str = "busybox:1";
+/// The image of steps that name none, unless the user chooses another.
+pub const DEFAULT_STEP_IMAGE: &str = "busybox:1";
 
 /// The timeout for short calls of podman, docker and unshare.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(60);

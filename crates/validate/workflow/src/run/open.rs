@@ -54,7 +54,7 @@ impl RunContext<'_> {
 impl Executor<'_> {
     /// Evaluates a container, and gets the sandbox ready to run it.
     pub(crate) fn prepare_task(&self, container: &Value, scope: &Scope) -> Result<ContainerTask, StepError> {
-        // A Secret that cannot be read during an outage would count as missing.
+        // A Secret that cannot be read during an outage would fail the step.
         self.sandbox.await_cluster(&self.cancel);
         let task = task::task(container, scope, &self.run.config)?;
         self.sandbox.prepare(&task, &self.cancel)?;

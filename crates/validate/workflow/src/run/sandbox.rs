@@ -20,6 +20,8 @@ pub struct SandboxSpec {
     pub name: String,
     /// The spec with `pod`, `job`, `container` and `content`.
     pub settings: Value,
+    /// The image of steps that name none. The cluster runner sets it.
+    pub step_image: String,
     /// The `volumeMounts` of its containers.
     pub shared: Vec<Value>,
     /// The maximum lifetime.

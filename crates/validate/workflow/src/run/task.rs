@@ -1,6 +1,7 @@
 //! Resolves container specs into commands, environment variables and volumes.
 
 use super::ConfigSource;
+use super::config::ConfigError;
 use super::error::StepError;
 use super::sandbox::{ContainerTask, Sandbox, SandboxSpec};
 use crate::expression::{EvalError, Scope, absolute_path, render, text};
@@ -10,6 +11,9 @@ use object::{Quantity, Value, value};
 
 /// The variable that holds the result of [`Sandbox::describe`]. No expression can spell its name.
 pub(crate) const POD_VARIABLE: &str = "<pod>";
+
+/// The fields of an `EnvVarSource` that name a key, each with the kind of its object.
+const KEY_REFERENCES: [(&str, &str); 2] = [("secretKeyRef", "Secret"), ("configMapKeyRef", "ConfigMap")];
 
 /// Evaluates all expressions of a container and reads its environment variables.
 pub(crate) fn task(
@@ -34,10 +38,7 @@ pub(crate) fn task(
         for (field, kind) in [("secretRef", "Secret"), ("configMapRef", "ConfigMap")] {
             let from = &source[field];
             if let Some(name) = from["name"].as_str() {
-                let entries_of_source = config.get_all(kind, name);
-                let entries_of_source = entries_of_source
-                    .or(from["optional"].bool().then(Value::map))
-                    .ok_or_else(|| StepError::EnvSourceUnreadable { kind, name: name.to_owned() })?;
+                let entries_of_source = entries(config, kind, name, from).map_err(StepError::EnvFrom)?;
                 for (key, value) in entries_of_source.entries() {
                     set(&mut scope, source["prefix"].str().to_owned() + key.as_str(), text(value));
                 }
@@ -46,10 +47,20 @@ pub(crate) fn task(
     }
 
     for variable in container["env"].items() {
-        let value = match &variable["valueFrom"] {
-            Value::Null => render(variable["value"].str(), &scope)?,
-            // As in Testkube, a missing source yields an empty value.
-            from => value_from(from, config, &scope).unwrap_or_default(),
+        let from = &variable["valueFrom"];
+        let value = if from.is_null() {
+            render(variable["value"].str(), &scope)?
+        } else {
+            // Unlike in a pod, Testkube makes a reference optional unless it says `optional: false`.
+            let is_required =
+                KEY_REFERENCES.iter().any(|(field, _)| from[*field]["optional"].as_bool() == Some(false));
+            match value_from(from, config, &scope) {
+                Ok(value) => value.unwrap_or_default(),
+                Err(error) if error.is_absent() && !is_required => String::new(),
+                Err(source) => {
+                    return Err(StepError::Variable { name: variable["name"].str().to_owned(), source });
+                }
+            }
         };
         redact::learn_variable(variable["name"].str(), &value);
         set(&mut scope, variable["name"].str().to_owned(), value);
@@ -106,12 +117,26 @@ pub(crate) fn outline(container: &Value) -> ContainerTask {
     }
 }
 
-/// Resolves an `EnvVarSource`.
-pub(crate) fn value_from(from: &Value, config: &ConfigSource, scope: &Scope) -> Option<String> {
-    let at = |field: &str, kind: &str| {
-        let reference = &from[field];
-        config.get(kind, reference["name"].as_str()?, reference["key"].str())
-    };
+/// Returns all values of a Secret or ConfigMap, or none if it is absent and `reference` is optional.
+fn entries(config: &ConfigSource, kind: &str, name: &str, reference: &Value) -> Result<Value, ConfigError> {
+    match config.get_all(kind, name) {
+        Err(error) if error.is_absent() && reference["optional"].bool() => Ok(Value::map()),
+        result => result,
+    }
+}
+
+/// Resolves an `EnvVarSource`. Returns `None` for a field that the pod does not have.
+pub(crate) fn value_from(
+    from: &Value,
+    config: &ConfigSource,
+    scope: &Scope,
+) -> Result<Option<String>, ConfigError> {
+    for (field, kind) in KEY_REFERENCES {
+        if let Some(name) = from[field]["name"].as_str() {
+            return config.get(kind, name, from[field]["key"].str()).map(Some);
+        }
+    }
+
     let pod = scope.find(POD_VARIABLE).unwrap_or_default();
     let of_pod = || match from["fieldRef"]["fieldPath"].as_str()? {
         path if !pod["metadata"].is_null() => pod_field(&pod, path),
@@ -120,10 +145,7 @@ pub(crate) fn value_from(from: &Value, config: &ConfigSource, scope: &Scope) -> 
         _ => None,
     };
     let of_resources = || resource_field(&pod["resources"], &from["resourceFieldRef"]);
-    at("secretKeyRef", "Secret")
-        .or_else(|| at("configMapKeyRef", "ConfigMap"))
-        .or_else(of_pod)
-        .or_else(of_resources)
+    Ok(of_pod().or_else(of_resources))
 }
 
 /// Resolves a `fieldRef` as the kubelet does (`podFieldSelectorRuntimeValue` in Kubernetes).
@@ -201,16 +223,12 @@ pub(crate) fn populate_volumes(
         let volume =
             spec.settings["pod"]["volumes"].items().iter().find(|volume| volume["name"] == mount["name"]);
         let volume = volume.cloned().unwrap_or_else(|| value!({}));
-        let named = [
-            ("Secret", volume["secret"]["secretName"].as_str()),
-            ("ConfigMap", volume["configMap"]["name"].as_str()),
-        ];
-        for (kind, name) in named {
-            let Some(name) = name else { continue };
-            let whole = config.get_all(kind, name);
-            for (key, value) in whole
-                .ok_or_else(|| StepError::VolumeSourceUnreadable { kind, name: name.to_owned() })?
-                .entries()
+        let named =
+            [("Secret", &volume["secret"], "secretName"), ("ConfigMap", &volume["configMap"], "name")];
+        for (kind, reference, field) in named {
+            let Some(name) = reference[field].as_str() else { continue };
+            for (key, value) in
+                entries(config, kind, name, reference).map_err(StepError::VolumeSource)?.entries()
             {
                 sandbox.files().write(
                     &format!("{}/{}", mount["mountPath"].str(), key.as_str()),

@@ -1,6 +1,5 @@
 //! The parts of a pod that depend on its steps and cannot change after the pod is created.
 
-use super::super::DEFAULT_IMAGE;
 use super::super::directories::{SHARED_MOUNTS, is_below};
 use super::super::sandbox::{ContainerTask, SandboxSpec};
 use crate::expression::absolute_path;
@@ -72,7 +71,7 @@ impl StepContainer {
         let is_writable = SHARED_MOUNTS.iter().any(|mount| is_below(&task.directory, mount));
         let own = &task.container["resources"];
         Self {
-            image: task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE).to_owned(),
+            image: task.container["image"].as_str().unwrap_or(&spec.step_image).to_owned(),
             pull_policy: task.container["imagePullPolicy"].clone(),
             resources: if own.is_empty() { spec.settings["pod"]["resources"].clone() } else { own.clone() },
             directory: if has_command && is_writable { String::new() } else { task.directory.clone() },

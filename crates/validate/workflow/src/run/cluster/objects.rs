@@ -278,7 +278,8 @@ mod tests {
     use super::*;
 
     fn check(tasks: &[ContainerTask]) -> Value {
-        let spec = SandboxSpec { name: "Smoke Test-1".to_owned(), ..SandboxSpec::default() };
+        let step_image = "mirror.test/busybox:1".to_owned();
+        let spec = SandboxSpec { name: "Smoke Test-1".to_owned(), step_image, ..SandboxSpec::default() };
         let mut needs =
             tasks.iter().map(|task| (Common::of(&spec, task), StepContainer::of(&spec, task, Vec::new())));
         let (common, first) = needs.next().unwrap();
@@ -306,6 +307,14 @@ mod tests {
         for container in spec["containers"].items().iter().chain(spec["initContainers"].items()) {
             assert_eq!(container["securityContext"]["capabilities"]["drop"], value!(["ALL"]));
         }
+    }
+
+    #[test]
+    fn only_a_step_without_an_image_gets_the_configured_one() {
+        let job = check(&[script(Value::Null), script(value!({"image": "alpine:3"}))]);
+        let containers = job["spec"]["template"]["spec"]["containers"].items().iter();
+        let images: Vec<&str> = containers.map(|container| container["image"].str()).collect();
+        assert_eq!(images, ["seaworthy:1", "mirror.test/busybox:1", "alpine:3"]);
     }
 
     #[test]

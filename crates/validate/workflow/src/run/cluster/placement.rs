@@ -14,7 +14,7 @@ use std::io::{Seek, empty, sink};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a quota may be exceeded, while the pods of a previous run are deleted.
+/// How long a pod with the containers of later steps waits for a quota, before a smaller pod is tried.
 const QUOTA_GRACE: Duration = Duration::from_secs(8);
 const CLAIMS: &str = "persistentvolumeclaims";
 
@@ -260,12 +260,12 @@ impl Placement {
         (self.pod, self.failed_job) = (None, None);
         let is_first = self.snapshot.is_none();
         let timeout = if is_first { self.start_timeout } else { self.container_timeout() };
-        let quota_grace = match (self.spec.has_siblings, is_first) {
-            (true, _) => timeout,
-            (false, true) => QUOTA_GRACE,
-            (false, false) => QUOTA_GRACE * 4,
+        let quota_grace = match (layout.containers.len(), is_first) {
+            (1, _) => timeout,
+            (_, true) => QUOTA_GRACE,
+            (_, false) => QUOTA_GRACE * 4,
         };
-        let object = match job.await_pod(timeout, quota_grace, self.cancel()) {
+        let object = match job.await_pod(timeout, quota_grace, self.spec.has_siblings, self.cancel()) {
             Ok(object) => object,
             Err(error) => {
                 self.failed_job = (!self.claims.is_empty()).then_some(job);

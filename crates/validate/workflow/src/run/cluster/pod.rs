@@ -6,7 +6,7 @@ use super::api::{self, Api, interruption};
 use super::layout::Layout;
 use super::log::LogReader;
 use super::records::Record;
-use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, POLL, PROGRAM};
+use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, POLL, PROGRAM, quota};
 use active_checks::{lacks_image, status_summary};
 use kubeclient::Container;
 use object::{ObjectExt, Value, value};
@@ -46,16 +46,18 @@ impl Job {
         }
     }
 
-    /// Waits until the pod's init container runs. An exceeded quota is an error only after `quota_grace`.
+    /// Waits until the pod's init container runs. A quota that other pods use up is an error only after `quota_grace`.
     pub(super) fn await_pod(
         &self,
         timeout: Duration,
         quota_grace: Duration,
+        has_siblings: bool,
         cancel: &CancelToken,
     ) -> Result<Value, ClusterError> {
         let api = &self.api;
         let started = api.stopwatch();
         let pods = api::pods_of(&api.namespace, self.object.name());
+        let mut is_announced = false;
 
         while interruption(cancel).is_none() {
             let namespace = api.namespace.clone();
@@ -93,13 +95,17 @@ impl Job {
                     Ok(Some(event)) => {
                         let message =
                             event["message"].str().trim_start_matches("Error creating: ").to_owned();
-                        // A quota may have room again when other pods end, so that rejection gets a grace period.
-                        if is_late || waited > quota_grace || !message.contains("exceeded quota") {
+                        if is_late || waited > quota_grace || !quota::may_admit_later(&message) {
                             return Err(ClusterError::Rejected { namespace, message });
+                        }
+                        if !std::mem::replace(&mut is_announced, true) {
+                            tracing::warn!(
+                                "waiting for other pods in namespace {namespace} to end: {message}"
+                            );
                         }
                     }
                     Ok(None) if is_late => return Err(ClusterError::NoPod { namespace }),
-                    Err(_) if is_late || waited > UNEXPLAINED_TIMEOUT.max(quota_grace) => {
+                    Err(_) if is_late || waited > UNEXPLAINED_TIMEOUT && !has_siblings => {
                         let account = &self.object["spec"]["template"]["spec"]["serviceAccountName"];
                         let account = account.as_str().map(str::to_owned);
                         return Err(ClusterError::NoPodOrEvents { namespace, account });

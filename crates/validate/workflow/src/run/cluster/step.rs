@@ -2,7 +2,7 @@
 
 use super::super::output::from_exit_code;
 use super::super::sandbox::{ContainerTask, ExitOutcome};
-use super::super::{CancelReason, CancelToken, DEFAULT_IMAGE, random_hex, shell};
+use super::super::{CancelReason, CancelToken, random_hex, shell};
 use super::log::LogReader;
 use super::pod::{Pod, container_status};
 use super::{ClusterError, POLL};
@@ -187,7 +187,7 @@ impl RunningStep<'_> {
     }
 
     fn missing_program(&self) -> ExitOutcome {
-        let image = self.task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
+        let image = &self.pod.layout.containers[self.at].image;
         let program = self.task.command.iter().flatten().next().map_or("/bin/sh", String::as_str);
         ExitOutcome::MissingPrograms(vec![format!("{program} (in image {image})")])
     }
