@@ -9,6 +9,7 @@ mod false_alarms;
 mod fixtures;
 mod harbor;
 mod logs;
+mod network_policies;
 mod node;
 mod objects;
 mod operators;
