@@ -90,9 +90,9 @@ const RESERVED_OPTIONS: [&str; 12] = [
 
 /// Run checks on schedules and triggers, with a web UI
 ///
-/// The server keeps a history of findings, sends a notification when the findings change, and serves Prometheus metrics
-/// at /metrics. If you pass no tasks file, the server checks the cluster every 5 minutes, and after each rollout, new
-/// node and cluster upgrade.
+/// The server keeps a history of findings, groups them into one incident per object, sends a notification when an
+/// incident changes, and serves Prometheus metrics at /metrics. If you pass no tasks file, the server checks the cluster
+/// every 5 minutes, and after each rollout, new node and cluster upgrade.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArgs {

@@ -221,6 +221,7 @@ impl Engine {
         self.tasks.replace(tasks.clone().map(|task| (task.name.clone(), task.clone())).collect());
         tasks.into_iter().try_for_each(|task| self.plan(task))?;
         self.drop_undeliverable()?;
+        self.adopt_findings()?;
         self.remove_others()
     }
 

@@ -7,11 +7,11 @@ use report::{Chapter, CheckResult, Code, Finding, Impact, ObjectRef, Outcome, Re
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the pseudo-check for problems of a whole run.
-const RUN: &str = "run";
+pub(crate) const RUN: &str = "run";
 /// The number of resolved findings that are kept.
 const GONE_MAX: i64 = 20_000;
 /// The findings for a triggering object expire after this long without a run, because the object may be gone.
-const SCOPE_SECONDS_MAX: i64 = 7 * 86_400;
+pub(crate) const SCOPE_SECONDS_MAX: i64 = 7 * 86_400;
 const TEXT_CHARS_MAX: usize = 1_000;
 
 row! {
@@ -19,6 +19,7 @@ row! {
     FindingRow {
         id: i64,
         task: String,
+        scope: String,
         identity: String,
         check_name: String,
         code: String,
@@ -37,10 +38,16 @@ row! {
         is_regression: bool,
         label: String,
         consequences: String,
+        incident: Option<i64>,
+        stays_until: i64,
     }
 }
 
 impl FindingRow {
+    pub(crate) fn get(store: &Store, id: i64) -> DbResult<Option<Self>> {
+        Ok(store.rows("SELECT * FROM findings WHERE id = ?", &[&id])?.pop())
+    }
+
     /// Returns the object as reports display it. Rows of earlier versions have only a subject.
     pub(crate) fn label(&self) -> &str {
         if self.label.is_empty() { &self.subject } else { &self.label }
@@ -179,14 +186,8 @@ fn stages(command: &str, own: &[String]) -> String {
 }
 
 /// Stores a run's findings and returns the changes, in the order of the report. Resolved findings come last.
-pub(crate) fn update(
-    store: &Store,
-    run: &Run,
-    scope: &str,
-    report: &Report,
-    now: i64,
-) -> DbResult<Vec<FindingChange>> {
-    let history = History { store, run, scope, now, checks: checks_of(report) };
+pub(crate) fn update(history: &History<'_>) -> DbResult<Vec<FindingChange>> {
+    let History { store, run, report, now, .. } = *history;
     let open = history.open()?;
     let mut open: BTreeMap<&str, &FindingRow> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
@@ -210,7 +211,7 @@ pub(crate) fn update(
         changes.push(FindingChange { what, id });
     }
 
-    for entry in open.into_values().filter(|entry| history.was_checked(entry, report)) {
+    for entry in open.into_values().filter(|entry| history.was_checked(entry)) {
         store.execute(
             "UPDATE findings SET gone = ?, last_run = ? WHERE id = ?",
             &[&now, &run.id, &entry.id],
@@ -234,12 +235,15 @@ pub(crate) fn update(
     Ok(changes)
 }
 
-struct History<'a> {
-    store: &'a Store,
-    run: &'a Run,
-    scope: &'a str,
-    now: i64,
-    checks: BTreeMap<String, CheckResult>,
+/// A run that has ended, with the store that takes its results.
+pub(crate) struct History<'a> {
+    pub store: &'a Store,
+    pub run: &'a Run,
+    pub scope: &'a str,
+    pub report: &'a Report,
+    pub now: i64,
+    /// The result of [`checks_of`].
+    pub checks: BTreeMap<String, CheckResult>,
 }
 
 fn errors_of(check: &CheckResult) -> String {
@@ -277,7 +281,8 @@ impl History<'_> {
         self.checks.get(RUN).is_none_or(|check| check.errors.is_empty())
     }
 
-    fn was_checked(&self, entry: &FindingRow, report: &Report) -> bool {
+    /// Returns whether the run would have reported a finding if it still existed.
+    pub(crate) fn was_checked(&self, entry: &FindingRow) -> bool {
         let Some(check) = self.checks.get(&entry.check_name) else { return self.is_whole() };
         let is_left_out = match self.run.command.as_str() {
             // A check is skipped only if there are no objects of its kind.
@@ -285,7 +290,7 @@ impl History<'_> {
             // A probe stops at the first failed phase.
             "probe" => check.outcome == Outcome::Fail && entry.outcome != "error",
             // A step is skipped after an earlier step fails.
-            _ => check.skipped.is_some() && report.verdict.exit_code != 0,
+            _ => check.skipped.is_some() && self.report.verdict.exit_code != 0,
         };
         // Errors that did not hide the finding earlier do not hide it now.
         !is_left_out && (check.errors.is_empty() || errors_of(check) == entry.errors)
@@ -336,7 +341,7 @@ impl History<'_> {
     }
 
     fn set_checks(&self) -> DbResult<()> {
-        let Self { store, run, scope, now, checks } = self;
+        let Self { store, run, scope, now, checks, .. } = self;
         for (name,) in store
             .rows::<(String,)>("SELECT name FROM checks WHERE task = ? AND scope = ?", &[&run.task, scope])?
         {
@@ -372,7 +377,7 @@ impl History<'_> {
             self.store.execute(sql, &[&self.run.task, &self.scope, &(self.now - SCOPE_SECONDS_MAX)])?;
         }
         if has_changes {
-            let sql = "DELETE FROM findings WHERE last_run != ?
+            let sql = "DELETE FROM findings WHERE last_run != ? AND id NOT IN (SELECT finding FROM sightings)
                        AND id IN (SELECT id FROM findings WHERE gone NOT NULL ORDER BY last_run DESC LIMIT -1 OFFSET ?)";
             self.store.execute(sql, &[&self.run.id, &GONE_MAX])?;
         }

@@ -5,7 +5,7 @@
 //! pipeline:
 //!
 //! ```text
-//! list, watch → record → event ─┬→ queued run → run → findings → notification
+//! list, watch → record → event ─┬→ queued run → run → findings → incidents → notification
 //!                      schedule ┘
 //! ```
 //!
@@ -26,6 +26,7 @@ pub mod backup;
 mod engine;
 mod events;
 mod history;
+mod incident;
 mod log;
 mod manual;
 mod metrics;

@@ -9,7 +9,7 @@ use rusqlite::Row;
 /// A metric's name, help text and SQL query. The last column is the value, and the others are labels.
 type Family = (&'static str, &'static str, &'static str);
 
-const FAMILIES: [Family; 14] = [
+const FAMILIES: [Family; 15] = [
     (
         "seaworthy_check_result",
         "The latest result of each check.",
@@ -33,6 +33,11 @@ const FAMILIES: [Family; 14] = [
          SELECT task, check_name AS 'check', outcome AS severity, standing,
                 iif((SELECT count(*) FROM counts) > 5000, '', namespace) AS namespace, sum(count)
          FROM counts GROUP BY 1, 2, 3, 4, 5",
+    ),
+    (
+        "seaworthy_incidents",
+        "Open incidents by severity and state.",
+        "SELECT severity, state, count(*) FROM shown_incidents WHERE resolved IS NULL GROUP BY 1, 2",
     ),
     (
         "seaworthy_regressions",

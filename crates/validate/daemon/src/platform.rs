@@ -87,6 +87,9 @@ pub trait Platform {
 
     fn delete_run_files(&self, id: i64);
 
+    /// Returns whether a workflow of this server has created a Job of this name, and has not deleted it yet.
+    fn has_job(&self, name: &str) -> bool;
+
     /// Sends an HTTP request to a server other than the API server, and waits for the response's headers.
     fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>>;
 }

@@ -1,7 +1,7 @@
 //! The lifecycle of runs. A task has at most one active run and one queued run.
 
 use crate::engine::Engine;
-use crate::history;
+use crate::history::{self, History};
 use crate::platform::RunSpec;
 use crate::runner::RunError;
 use crate::store::{DbResult, row};
@@ -183,18 +183,29 @@ impl Engine {
             _ => state_of(report),
         };
         let code = (state != "stopped").then_some(code);
-        let scope = &task.scope(&run.variables);
-        let changes =
-            if code.is_some() { history::update(store, run, scope, report, now)? } else { Vec::new() };
-        self.notify(run, report, &changes)?;
+        let changes = if code.is_some() { self.record_results(run, task, report)? } else { 0 };
         let sql =
             "UPDATE runs SET state = ?, ended = ?, exit_code = ?, summary = ?, changes = ? WHERE id = ?";
-        store.execute(sql, &[&state, &now, &code, &summary(report), &(changes.len() as i64), &run.id])?;
+        store.execute(sql, &[&state, &now, &code, &summary(report), &(changes as i64), &run.id])?;
         let sql = "UPDATE tasks SET succeeded = ?1, first_succeeded = ifnull(first_succeeded, ?1) WHERE task = ? AND ? <= 1";
         store.execute(sql, &[&now, &run.task, &code])?;
         store.count("runs", &run.task, state, 1)?;
         self.prune(&run.task)?;
         Ok(state)
+    }
+
+    /// Stores a run's findings, incidents and notifications, and returns the number of changes.
+    fn record_results(&self, run: &Run, task: &Task, report: &Report) -> DbResult<usize> {
+        let scope = &task.scope(&run.variables);
+        let checks = history::checks_of(report);
+        let history = History { store: &self.store, run, scope, report, now: self.now(), checks };
+
+        let findings = history::update(&history)?;
+        let incidents = self.update_incidents(&history, task, &findings)?;
+        self.notify(run, report, &incidents)?;
+
+        // A notification links to its run, which is kept longer if it has changes.
+        Ok(findings.len().max(incidents.len()))
     }
 
     /// Deletes history by its age. A task's last result and its open findings stay, because they are its current state.
@@ -207,14 +218,11 @@ impl Engine {
             for (id,) in store.rows::<(i64,)>(sql, &[&oldest])? {
                 self.platform.delete_run_files(id);
             }
-            store.execute("DELETE FROM findings WHERE gone < ?", &[&oldest])?;
+            let sql = "DELETE FROM findings WHERE gone < ? AND id NOT IN (SELECT finding FROM sightings)";
+            store.execute(sql, &[&oldest])?;
         }
         store.execute("DELETE FROM durations WHERE day <= ?", &[&(now / DAY_SECONDS - DAYS_MAX)])?;
-        store.execute(
-            "DELETE FROM alerts WHERE finding NOT IN (SELECT id FROM findings WHERE gone IS NULL)",
-            &[],
-        )?;
-        Ok(())
+        self.expire_incidents()
     }
 
     /// Keeps a task's latest runs, and the same number of runs that changed a finding or followed an upgrade.

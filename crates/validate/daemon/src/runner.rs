@@ -156,6 +156,10 @@ impl ProcessRunner {
         drop(std::fs::remove_dir_all(self.runs.join(id.to_string())));
     }
 
+    pub(crate) fn has_job(&self, name: &str) -> bool {
+        self.jobs.join(format!("{name}.json")).exists()
+    }
+
     /// Deletes the files of the oldest runs until `bytes` more fit.
     fn evict_old_files(&self, bytes: u64) {
         let mut taken = bytes + self.sizes.borrow().values().sum::<u64>();

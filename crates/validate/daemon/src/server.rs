@@ -121,6 +121,10 @@ impl Platform for LocalPlatform {
         self.runner.delete_run_files(id);
     }
 
+    fn has_job(&self, name: &str) -> bool {
+        self.runner.has_job(name)
+    }
+
     fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>> {
         Box::pin(Reply::receive(&self.http, request))
     }

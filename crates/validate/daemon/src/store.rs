@@ -84,7 +84,9 @@ impl Store {
         if number("SELECT count(*) FROM sqlite_schema WHERE name = 'durations'")? == 0 {
             store.transaction(&mut || store.0.execute_batch(crate::trends::SCHEMA))?;
         }
-        store.0.execute_batch(crate::notify::SCHEMA)?;
+        if number("SELECT count(*) FROM sqlite_schema WHERE name = 'incidents'")? == 0 {
+            store.transaction(&mut || store.0.execute_batch(crate::incident::SCHEMA))?;
+        }
         Ok(store)
     }
 

@@ -1,5 +1,6 @@
 //! Tasks and their configuration file.
 
+use crate::incident::Thresholds;
 use crate::notify::Receiver;
 use crate::runner::RunError;
 use crate::schedule::Cron;
@@ -39,6 +40,8 @@ pub struct Config {
     pub(crate) keep: i64,
     /// The age at which runs and resolved findings are deleted.
     pub(crate) keep_days: Option<i64>,
+    /// The default for tasks that run frequently.
+    pub(crate) thresholds: Thresholds,
     pub testkube: TestkubeOptions,
 }
 
@@ -67,6 +70,7 @@ pub(crate) struct Task {
     pub triggers: Vec<Rc<Trigger>>,
     pub concurrency: Concurrency,
     pub timeout: Duration,
+    pub thresholds: Thresholds,
 }
 
 /// A part of a variable's value.
@@ -202,6 +206,7 @@ impl Task {
             triggers,
             concurrency: fields.or("concurrency", Concurrency::Queue, |node| node.word(&policies))?,
             timeout: fields.or("timeout", TIMEOUT, Node::duration)?,
+            thresholds: Thresholds::read(&mut fields)?,
         };
         fields.finish()?;
 
@@ -275,6 +280,7 @@ impl Config {
             url: fields.or("url", "", Node::text)?.trim_end_matches('/').to_owned(),
             parallel: fields.or("parallel", 4, |node| node.int(1, 256))? as usize,
             keep: fields.or("keep", keep_days.map_or(20, |_| KEEP_MAX), |node| node.int(1, KEEP_MAX))?,
+            thresholds: Thresholds::read(&mut fields)?,
             testkube: TestkubeOptions::default(),
         };
         fields.finish()?;

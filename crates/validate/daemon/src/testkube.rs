@@ -11,6 +11,7 @@ mod trigger;
 pub use check::{TriggerError, check_trigger};
 
 use crate::engine::{Engine, EngineError};
+use crate::incident::Thresholds;
 use crate::schedule::Cron;
 use crate::task::{Concurrency, TASKS_MAX, TIMEOUT, Task, TemplatePart};
 use crate::trigger::{WatchTarget, digest};
@@ -287,6 +288,7 @@ impl Engine {
             workflows,
             cron: None,
             triggers: Vec::new(),
+            thresholds: Thresholds::default(),
             concurrency: Concurrency::Queue,
             timeout,
         }

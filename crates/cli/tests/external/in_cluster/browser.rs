@@ -138,6 +138,8 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
             );
             for path in [
                 "/",
+                "/incidents",
+                "/incidents/1",
                 "/findings",
                 "/findings/1",
                 "/runs",

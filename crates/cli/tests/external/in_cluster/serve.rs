@@ -70,7 +70,7 @@ fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
 
 #[test]
 #[ignore = "needs real servers"]
-fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
+fn the_web_ui_and_the_notification_follow_the_order_of_the_report() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
@@ -81,7 +81,13 @@ fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
     let report = report::write::from_json(&daemon.get("/runs/1/report.json").1).unwrap();
     let ranked: Vec<&str> = report.ranked().iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!(message["text"].str().lines().next(), Some(report.verdict.words.as_str()));
-    assert_eq!(message["changes"].items().iter().map(|of| of["code"].str()).collect::<Vec<_>>(), ranked);
+
+    // The notification has one finding for each incident.
+    let changes = message["changes"].items();
+    let mut rest = report.ranked().into_iter();
+    assert!(changes.len() > 10 && changes.len() < ranked.len(), "{}", changes.len());
+    assert!(changes.iter().all(|change| rest.any(|finding| change["identity"] == finding.identity.as_str())));
+
     let page = daemon.get("/findings").1;
     let shown = page.split("<span class=\"code\">").skip(1).filter_map(|rest| rest.split('<').next());
     assert_eq!(shown.collect::<Vec<_>>(), ranked);

@@ -96,6 +96,7 @@ fn a_state_directory_of_the_first_release_opens_with_all_its_history() {
         sent.iter().map(|request| parsed(&request.body)["run"].int()).collect::<Vec<_>>(),
         [1, 2, 3, 4]
     );
+    assert_eq!(daemon.api("incidents?state=firing")["items"].items().len(), 2);
     assert_eq!(daemon.run("task=routes")["id"], 5);
 }
 

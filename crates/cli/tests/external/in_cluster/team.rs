@@ -181,6 +181,64 @@ fn the_examples_for_pagerduty_and_teams_get_their_alerts_and_resolutions() {
     assert!(!String::from_utf8_lossy(&log).contains(KEY));
 }
 
+/// Returns a pod of the Deployment `cart` that has been waiting for this reason since a time of day.
+fn waiting_pod(name: &str, reason: &str, since: &str) -> String {
+    let time = format!("'2026-01-15T{since}:00Z'");
+    format!(
+        "{{apiVersion: v1, kind: Pod, metadata: {{name: cart-5d8f7c9b4-{name}, namespace: shop, creationTimestamp: {time},
+           labels: {{pod-template-hash: 5d8f7c9b4}},
+           ownerReferences: [{{apiVersion: apps/v1, kind: ReplicaSet, name: cart-5d8f7c9b4, uid: a, controller: true}}]}},
+          spec: {{nodeName: a, containers: [{{name: app, image: cart}}]}},
+          status: {{phase: Pending, startTime: {time}, conditions: [{{type: Ready, status: 'False', lastTransitionTime: {time}}}],
+            containerStatuses: [{{name: app, ready: false, state: {{waiting: {{reason: {reason}}}}}}}]}}}}"
+    )
+}
+
+/// The server recognizes a grace period by the words of a note, so this test uses the real check.
+#[test]
+#[ignore = "needs real servers"]
+fn the_grace_period_of_a_replaced_pod_does_not_resolve_its_incident() {
+    let cli = cli();
+    let run = "[check, -f, pod.yaml, --only=pod-health, --at=2026-01-15T10:00:00Z]";
+    let daemon = Daemon::start(&cli, &format!("tasks: [{{name: t, run: {run}}}]"));
+
+    for (pod, result, state) in [
+        (waiting_pod("x2x7k", "ImagePullBackOff", "09:00"), "fail", "firing"),
+        (waiting_pod("q9z4m", "ImagePullBackOff", "09:59"), "pass", "firing"),
+        (waiting_pod("q9z4m", "CreateContainerError", "09:00"), "fail", "firing"),
+        (waiting_pod("q9z4m", "Completed", "09:00").replace("Pending", "Succeeded"), "pass", "resolved"),
+    ] {
+        cli.write("pod.yaml", pod);
+        assert_eq!(daemon.run("task=t")["state"], result);
+
+        let incidents = daemon.api("incidents")["items"].clone();
+        let incidents: Vec<_> =
+            incidents.items().iter().map(|of| [of["object"].str(), of["state"].str()]).collect();
+        assert_eq!(incidents, [["Deployment shop/cart", state]]);
+    }
+
+    assert_eq!(daemon.api("incidents/1")["findings"].items().len(), 2);
+    daemon.shows("/incidents/1", "POD_IMAGE_PULL");
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn the_overview_shows_an_unreachable_api_server_once() {
+    let cli = cli();
+    drop(Cluster::start(&cli));
+    let tasks = "tasks: [{name: a, run: [check], triggers: [{event: rolled-out}]}, {name: b, run: [probe, --ingresses]}]";
+    let daemon = Daemon::start(&cli, tasks);
+
+    assert_eq!(daemon.shows("/", "Server errors").matches("connection refused").count(), 1);
+    daemon.run("task=a");
+    daemon.run("task=b");
+
+    let page = daemon.get("/").1;
+    let (top, _) = page.split_once("Recent runs").unwrap();
+    assert_eq!(top.matches("connection refused").count(), 1, "{top}");
+    daemon.shows("/metrics", "seaworthy_incidents{severity=\"error\",state=\"firing\"} 1");
+}
+
 #[test]
 #[ignore = "needs real servers"]
 fn mistakes_in_a_receiver_are_reported_by_a_dry_run() {

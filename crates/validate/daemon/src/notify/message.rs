@@ -5,6 +5,7 @@ use crate::history::{self, FindingRow, truncated};
 use crate::queue::{Run, state_of};
 use object::{Time, Value, value};
 use report::{Decision, Report};
+use std::collections::BTreeSet;
 
 /// The limit on findings in the JSON of a webhook.
 pub(super) const ENTRIES_MAX: usize = 100;
@@ -13,6 +14,10 @@ const LISTED_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 300;
 /// How many lines of a diagnosis a chat message has.
 const DIAGNOSIS_LINES_MAX: usize = 3;
+/// How many consequences a chat message has per finding. They name the workloads that are affected.
+const CONSEQUENCES_MAX: usize = 6;
+/// How many other objects of an incident are named.
+const SYMPTOMS_MAX: usize = 5;
 /// Slack allows 4,000 characters per message: <https://docs.slack.dev/apis/web-api/rate-limits>.
 const TEXT_CHARS_MAX: usize = 4_000;
 
@@ -26,7 +31,7 @@ const CHANGES: [(&str, &str); 6] = [
     ("gone", "resolved"),
 ];
 
-/// A finding in a notification.
+/// An incident in a notification of the server, or a finding in that of a single command.
 pub(super) struct Entry {
     /// One of [`CHANGES`].
     change: &'static str,
@@ -40,20 +45,28 @@ pub(super) struct Entry {
     remedy: String,
     identity: String,
     diagnosis: Vec<String>,
-    consequences: String,
-    alert: Alert,
+    consequences: Vec<String>,
+    alert: String,
+    is_firing: bool,
+    incident: Option<i64>,
 }
 
 impl Entry {
-    /// `report` is that of the run, which has the diagnosis unless the finding is resolved.
-    pub(super) fn of_row(change: &'static str, alert: Alert, row: FindingRow, report: &Report) -> Self {
+    /// `others` are the incident's other open findings. `report` is that of the run, which has the diagnosis unless
+    /// the finding is resolved.
+    pub(super) fn of_alert(alert: Alert, row: FindingRow, others: &[FindingRow], report: &Report) -> Self {
         let mut findings = report.chapters.iter().flat_map(report::Chapter::unranked_findings);
         let current = findings.find(|finding| finding.identity == row.identity);
 
         Self {
             diagnosis: current.map(|finding| diagnosis(finding, false)).unwrap_or_default(),
-            change,
-            alert,
+            // What is resolved no longer breaks anything.
+            consequences: if alert.change == "gone" { Vec::new() } else { consequences(&row, others) },
+            change: alert.change,
+            alert: alert.id,
+            identity: alert.identity,
+            is_firing: alert.is_firing,
+            incident: Some(alert.incident),
             label: row.label().to_owned(),
             check: row.check_name,
             code: row.code,
@@ -61,9 +74,6 @@ impl Entry {
             subject: row.subject,
             title: row.title,
             remedy: row.remedy,
-            identity: row.identity,
-            // A resolved finding no longer breaks anything.
-            consequences: if row.gone.is_some() { String::new() } else { row.consequences },
         }
     }
 
@@ -74,8 +84,8 @@ impl Entry {
         let finding = line(&format!("{change}{} {label}: {title}", self.severity.to_uppercase()));
 
         let details = self.diagnosis.iter().map(String::as_str).take(DIAGNOSIS_LINES_MAX);
-        let details =
-            details.chain(self.consequences.lines().next()).map(|text| format!("    {}", line(text)));
+        let consequences = self.consequences.iter().map(String::as_str).take(CONSEQUENCES_MAX);
+        let details = details.chain(consequences).map(|text| format!("    {}", line(text)));
         [format!("{finding} ({})", line(code))].into_iter().chain(details).collect()
     }
 
@@ -84,12 +94,28 @@ impl Entry {
         value!({
             "change": self.change, "check": self.check.as_str(), "code": self.code.as_str(),
             "severity": self.severity.as_str(), "subject": self.subject.as_str(), "title": self.title.as_str(),
-            "remedy": list(&self.remedy), "identity": self.identity.as_str(), "consequences": list(&self.consequences),
+            "remedy": list(&self.remedy), "identity": self.identity.as_str(), "consequences": self.consequences.clone(),
             "diagnosis": self.diagnosis.iter().map(|text| Value::from(text.as_str())).collect::<Value>(),
-            "alert": self.alert.id.as_str(), "status": if self.alert.is_firing { "firing" } else { "resolved" },
+            "alert": self.alert.as_str(), "incident": self.incident, "status": if self.is_firing { "firing" } else { "resolved" },
             "summary": self.lines(false).swap_remove(0),
         })
     }
+}
+
+/// Returns what an incident breaks: the consequences of its findings, and the other objects that have one.
+fn consequences(first: &FindingRow, others: &[FindingRow]) -> Vec<String> {
+    let mut known = BTreeSet::new();
+    let all = [first].into_iter().chain(others).flat_map(|finding| finding.consequences.lines());
+    let mut lines: Vec<String> = all.filter(|text| known.insert(*text)).map(str::to_owned).collect();
+    lines.truncate(ENTRIES_MAX);
+
+    let is_symptom = |finding: &&FindingRow| finding.outcome != "error" && finding.label() != first.label();
+    let symptoms: BTreeSet<&str> = others.iter().filter(is_symptom).map(FindingRow::label).collect();
+    if !symptoms.is_empty() {
+        let text = format!("Also affected: {}", report::abbreviate(symptoms, SYMPTOMS_MAX));
+        lines.insert(lines.len().min(CONSEQUENCES_MAX - 1), text);
+    }
+    lines
 }
 
 /// Returns the lines of a finding's diagnosis. What an application wrote leaves the cluster only `with_logs`.
@@ -133,7 +159,9 @@ impl<'a> Message<'a> {
         let origin = format!("seaworthy {}", report.command);
         let entries = findings.iter().take(ENTRIES_MAX).map(|(check, finding)| Entry {
             change: "new",
-            alert: Alert { id: finding.identity.clone(), is_firing: true },
+            alert: finding.identity.clone(),
+            is_firing: true,
+            incident: None,
             check: check.name.clone(),
             code: finding.code.clone(),
             severity: finding.outcome.as_str().to_owned(),
@@ -143,7 +171,7 @@ impl<'a> Message<'a> {
             remedy: finding.remedy.join("\n"),
             identity: finding.identity.clone(),
             diagnosis: diagnosis(finding, with_logs),
-            consequences: finding.consequences.join("\n"),
+            consequences: finding.consequences.clone(),
         });
         Self {
             report,
@@ -227,11 +255,11 @@ mod tests {
     }
 
     #[test]
-    fn the_text_has_the_result_and_each_findings_first_consequence() {
+    fn the_text_has_the_result_and_each_findings_consequences() {
         let text = Message::of_report(&report(1, "<!channel> & co"), Time::UNIX_EPOCH, false).for_slack();
         assert_eq!(
             text["text"].str(),
-            "1 failure\nseaworthy check on prod\nFAIL Pod shop/cart-000: &lt;!channel&gt; &amp; co (POD_CRASH_LOOP)\n    &lt;!channel&gt; &amp; co"
+            "1 failure\nseaworthy check on prod\nFAIL Pod shop/cart-000: &lt;!channel&gt; &amp; co (POD_CRASH_LOOP)\n    &lt;!channel&gt; &amp; co\n    A second consequence."
         );
     }
 

@@ -9,10 +9,10 @@ mod template;
 
 pub use receiver::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind};
 pub use reply::Reply;
-pub(crate) use route::SCHEMA;
 
 use crate::engine::Engine;
-use crate::history::{FindingChange, FindingRow};
+use crate::history::FindingRow;
+use crate::incident::IncidentChange;
 use crate::queue::Run;
 use crate::store::DbResult;
 use message::{ENTRIES_MAX, Entry, Message};
@@ -30,24 +30,24 @@ const RETRY_AFTER_MAX: Duration = Duration::from_hours(1);
 
 impl Engine {
     /// Stores the notifications about a run's changes, for each receiver whose route has any of them.
-    pub(crate) fn notify(&self, run: &Run, report: &Report, changes: &[FindingChange]) -> DbResult<()> {
+    pub(crate) fn notify(&self, run: &Run, report: &Report, changes: &[IncidentChange]) -> DbResult<()> {
         for receiver in &self.config.receivers {
             let mut routed = Vec::new();
             for change in changes {
-                let alert = receiver.route.alert(
+                let cluster = &self.config.cluster;
+                routed.extend(receiver.route.alerts(
                     &self.store,
                     &receiver.name,
-                    &self.config.cluster,
-                    change.what,
-                    change.id,
-                )?;
-                routed.extend(alert.map(|alert| (change, alert)));
+                    cluster,
+                    &run.task,
+                    change,
+                )?);
             }
             if routed.is_empty() {
                 continue;
             }
             if receiver.is_per_finding {
-                // The least important findings are dropped.
+                // The least important incidents are dropped.
                 let excess = routed.len().saturating_sub(WAITING_MAX as usize);
                 self.store.count("notifications", &receiver.name, "dropped", excess)?;
                 for one in routed.into_iter().take(WAITING_MAX as usize) {
@@ -69,15 +69,19 @@ impl Engine {
         receiver: &Receiver,
         run: &Run,
         report: &Report,
-        routed: Vec<(&FindingChange, Alert)>,
+        routed: Vec<Alert>,
     ) -> DbResult<()> {
-        let changes = routed.iter().map(|(change, _)| change.what).collect();
+        let changes = routed.iter().map(|alert| alert.change).collect();
         let mut entries = Vec::new();
-        for (change, alert) in routed.into_iter().take(ENTRIES_MAX) {
-            let row =
-                self.store.rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[&change.id])?.pop();
-            entries.extend(row.map(|row| Entry::of_row(change.what, alert, row, report)));
+        for alert in routed.into_iter().take(ENTRIES_MAX) {
+            let Some(row) = FindingRow::get(&self.store, alert.finding)? else { continue };
+            let sql =
+                "SELECT * FROM shown_findings WHERE incident = ? AND gone IS NULL AND standing = 'counted'
+                       AND id != ? ORDER BY urgency, position, id LIMIT ?";
+            let others = self.store.rows(sql, &[&alert.incident, &row.id, &(ENTRIES_MAX as i64)])?;
+            entries.push(Entry::of_alert(alert, row, &others, report));
         }
+
         let site = &self.config.url;
         let body = receiver.body(&Message {
             report,
@@ -91,6 +95,13 @@ impl Engine {
         self.store
             .execute("INSERT INTO outbox (receiver, body) VALUES (?, ?)", &[&receiver.name, &body])
             .map(drop)
+    }
+
+    /// Moves the alerts that an earlier version sent for a finding to its incident.
+    pub(crate) fn adopt_alerts(&self, incident: i64, finding: &FindingRow) -> DbResult<()> {
+        self.config.receivers.iter().try_for_each(|receiver| {
+            receiver.route.adopt(&self.store, &receiver.name, &self.config.cluster, incident, finding)
+        })
     }
 
     /// Drops the pending notifications of removed receivers.

@@ -95,7 +95,7 @@ pub struct Receiver {
     url: Secret,
     authorization: Option<Secret>,
     pub(super) route: Route,
-    /// Whether each changed finding gets its own notification.
+    /// Whether each changed incident gets its own notification.
     pub(super) is_per_finding: bool,
     template: Option<BodyTemplate>,
     pub(super) wake: Notify,
@@ -129,8 +129,8 @@ impl Receiver {
         let name = fields.or("name", kind.as_str().to_owned(), read_name)?;
         let authorization = fields.maybe("authorization", resolve_secret)?;
         let route = Route::read(&mut fields, tasks)?;
-        let is_per_finding =
-            fields.or("per", false, |node| node.word(&[("run", false), ("finding", true)]))?;
+        let is_per_finding = fields
+            .or("per", false, |node| node.word(&[("run", false), ("incident", true), ("finding", true)]))?;
         let mut secrets = Vec::new();
         for (name, reference) in fields.or("secrets", Vec::new(), Node::entries)? {
             secrets.push((name.to_owned(), resolve_secret(&reference)?));

@@ -1,5 +1,7 @@
-//! Decides which receiver gets a change of a finding.
+//! Decides which receiver gets a change of an incident.
 
+use crate::history::FindingRow;
+use crate::incident::{IncidentChange, Sighting, worst};
 use crate::store::{DbResult, Store};
 use crate::task::read_pattern;
 use crate::trigger::digest;
@@ -8,10 +10,6 @@ use regex::Regex;
 
 const SEVERITIES: [&str; 3] = ["fail", "error", "warn"];
 
-/// The receivers that were notified of each open finding. The table was added to format 1.
-pub(crate) const SCHEMA: &str = "CREATE TABLE IF NOT EXISTS alerts (
-    finding INTEGER NOT NULL, receiver TEXT NOT NULL, alert TEXT NOT NULL, PRIMARY KEY (finding, receiver)) WITHOUT ROWID";
-
 /// The tasks and severities that a receiver gets. An empty list allows all.
 #[derive(Debug, Default)]
 pub(super) struct Route {
@@ -19,11 +17,17 @@ pub(super) struct Route {
     severities: Vec<&'static str>,
 }
 
-/// A finding as one receiver knows it.
+/// A change of an incident, as one receiver learns of it.
 pub(super) struct Alert {
-    /// The same from the first notification to the resolution.
+    /// `regression`, `new`, `worse`, `better`, `accepted` or `gone`.
+    pub change: &'static str,
+    /// The same from the first notification to the resolution, as is `identity`.
     pub id: String,
+    pub identity: String,
     pub is_firing: bool,
+    pub incident: i64,
+    /// The id of the finding that describes the incident now.
+    pub finding: i64,
 }
 
 fn non_empty<'a>(node: &Node<'a>) -> Read<Vec<Node<'a>>> {
@@ -62,36 +66,85 @@ impl Route {
         })
     }
 
-    /// Returns the alert if the receiver must be notified of a change, and records that. A receiver that was notified
-    /// of a finding gets its changes until the alert is resolved, even if the route no longer matches.
-    pub(super) fn alert(
+    fn has_task(&self, task: &str) -> bool {
+        self.tasks.is_empty() || self.tasks.iter().any(|pattern| pattern.is_match(task))
+    }
+
+    fn has_severity(&self, severity: &str) -> bool {
+        self.severities.is_empty() || self.severities.contains(&severity)
+    }
+
+    /// Returns what a receiver must be told of a change that `task` made, and records that. A receiver that was
+    /// notified of an incident gets its changes until the alert is resolved, even if the route no longer matches.
+    pub(super) fn alerts(
         &self,
         store: &Store,
         receiver: &str,
         cluster: &str,
-        change: &str,
-        finding: i64,
-    ) -> DbResult<Option<Alert>> {
-        let sql = "SELECT task, outcome, scope || identity, (SELECT alert FROM alerts WHERE finding = ?1 AND receiver = ?2)
-                   FROM findings WHERE id = ?1";
-        let row = store.rows::<(String, String, String, Option<String>)>(sql, &[&finding, &receiver])?.pop();
-        let Some((task, severity, identity, sent)) = row else { return Ok(None) };
-        let matches = (self.tasks.is_empty() || self.tasks.iter().any(|pattern| pattern.is_match(&task)))
-            && (self.severities.is_empty() || self.severities.contains(&severity.as_str()));
-        if !matches && sent.is_none() {
-            return Ok(None);
-        }
-        let is_firing = match change {
-            "gone" | "accepted" => false,
-            "better" => matches,
-            _ => true,
+        task: &str,
+        change: &IncidentChange,
+    ) -> DbResult<Vec<Alert>> {
+        let incident = change.incident;
+        let sql = "SELECT alert, identity FROM incident_alerts WHERE incident = ? AND receiver = ?";
+        let mut sent = store.rows::<(String, String)>(sql, &[&incident, &receiver])?;
+
+        let is_routed = |sighting: &&Sighting| self.has_task(&sighting.task);
+        let was_rerouted = !sent.is_empty() && worst(change.before.iter().filter(is_routed)).is_none();
+        let [before, after] = [&change.before, &change.after]
+            .map(|sightings| worst(sightings.iter().filter(|sighting| was_rerouted || is_routed(sighting))));
+        let regression = change.regression.filter(|_| self.has_task(task));
+
+        let (what, finding) = match (before, after, regression) {
+            (_, Some(_), Some(finding)) => ("regression", finding),
+            (None, Some(after), _) => ("new", after.finding),
+            (Some(before), None, _) => (if change.is_accepted { "accepted" } else { "gone" }, before.finding),
+            (Some(before), Some(after), _) if after.firing > before.firing => ("worse", after.finding),
+            (Some(before), Some(after), _) if after.firing < before.firing => ("better", after.finding),
+            _ => return Ok(Vec::new()),
         };
-        let id = sent.unwrap_or_else(|| digest(&format!("{cluster}\n{task}\n{identity}\n{finding}")));
-        if is_firing {
-            store.execute("REPLACE INTO alerts VALUES (?, ?, ?)", &[&finding, &receiver, &id])?;
+        let matches = after.is_some_and(|after| self.has_severity(after.firing.severity()));
+        let is_firing = matches || !sent.is_empty() && after.is_some() && what != "better";
+
+        if !is_firing {
+            let sql = "DELETE FROM incident_alerts WHERE incident = ? AND receiver = ?";
+            store.execute(sql, &[&incident, &receiver])?;
+        } else if sent.is_empty() {
+            // The object and the time keep the id unique after the database was lost, and its numbers start again.
+            let sql = "SELECT concat_ws(' ', id, place, object, began) FROM incidents WHERE id = ?";
+            let name = store.value::<String>(sql, &[&incident])?.unwrap_or_default();
+            let id = digest(&format!("{cluster}\n{name}"));
+
+            let sql = "INSERT INTO incident_alerts SELECT ?, ?, ?, identity FROM findings WHERE id = ? RETURNING alert, identity";
+            sent = store.rows(sql, &[&incident, &receiver, &id, &finding])?;
         } else {
-            store.execute("DELETE FROM alerts WHERE finding = ? AND receiver = ?", &[&finding, &receiver])?;
+            sent.truncate(1);
         }
-        Ok(Some(Alert { id, is_firing }))
+
+        let alert = |(id, identity)| Alert { change: what, id, identity, is_firing, incident, finding };
+        Ok(sent.into_iter().map(alert).collect())
+    }
+
+    /// Gives an incident the alert that an earlier version sent for a finding, so that it is resolved under its id.
+    pub(super) fn adopt(
+        &self,
+        store: &Store,
+        receiver: &str,
+        cluster: &str,
+        incident: i64,
+        finding: &FindingRow,
+    ) -> DbResult<()> {
+        let FindingRow { id, task, scope, identity, outcome, .. } = finding;
+        let sql = "SELECT alert FROM alerts WHERE finding = ? AND receiver = ?";
+        let sent = store.value::<String>(sql, &[id, &receiver])?;
+
+        // Version 0.1.0 did not record what it sent.
+        let matches = self.has_task(task) && self.has_severity(outcome);
+        let assumed = || matches.then(|| digest(&format!("{cluster}\n{task}\n{scope}{identity}\n{id}")));
+
+        if let Some(alert) = sent.or_else(assumed) {
+            let sql = "REPLACE INTO incident_alerts VALUES (?, ?, ?, ?)";
+            store.execute(sql, &[&incident, &receiver, &alert, identity])?;
+        }
+        Ok(())
     }
 }

@@ -32,7 +32,7 @@ fn sample(change: &str, status: &str) -> Value {
         "changes": [{
             "change": change, "status": status, "alert": "0", "check": "pod-health", "code": "POD_CRASH_LOOP", "severity": "fail",
             "subject": "Pod a/b", "title": "crashes", "summary": "FAIL", "identity": "0", "remedy": [], "consequences": [],
-            "diagnosis": [],
+            "diagnosis": [], "incident": 1,
         }],
     })
 }

@@ -2,6 +2,7 @@
 
 use super::{ErrorResponse, RequestContext, WebResult, body, not_found};
 use crate::history::FindingRow;
+use crate::incident::IncidentRow;
 use crate::queue::Run;
 use crate::runner::REPORT;
 use crate::task::Task;
@@ -11,6 +12,7 @@ use object::{Time, Value, json, value};
 
 const LIMIT_DEFAULT: i64 = 100;
 const LIMIT_MAX: i64 = 500;
+const INCIDENT_STATES: [&str; 5] = ["open", "pending", "firing", "recovering", "resolved"];
 const RUN_STATES: [&str; 8] = ["queued", "running", "stopping", "pass", "warn", "fail", "error", "stopped"];
 
 pub(super) fn json_body(value: &Value) -> WebResult {
@@ -131,6 +133,13 @@ impl RequestContext<'_> {
                 json.set(&["report"], Value::from(has_report.then(|| format!("{here}/{REPORT}"))));
                 json
             }
+            ["incidents"] => self.incidents_json(limit)?,
+            ["incidents", id] => {
+                let incident = IncidentRow::get(store, id)?.ok_or_else(|| not_found("incident"))?;
+                let mut json = self.incident_json(&incident)?;
+                json.set(&["findings"], incident.findings(store)?.iter().map(finding).collect::<Value>());
+                json
+            }
             ["findings"] => {
                 self.allow(&["task", "state", "severity", "limit", "continue"])?;
                 let state = self.word("state", &["open", "resolved"])?;
@@ -147,6 +156,27 @@ impl RequestContext<'_> {
             }
             _ => return Err(not_found("path")),
         })
+    }
+
+    fn incidents_json(&self, limit: i64) -> Result<Value, ErrorResponse> {
+        self.allow(&["state", "severity", "limit", "continue"])?;
+        let state = self.word("state", &INCIDENT_STATES)?;
+        let severity = self.word("severity", &["fail", "error", "warn"])?;
+        let before = self.number("continue", i64::MAX, i64::MAX)?;
+
+        let sql = "SELECT * FROM shown_incidents WHERE ? IN ('', state, iif(resolved, '', 'open'))
+                   AND ? IN ('', severity) AND id < ? ORDER BY id DESC LIMIT ?";
+        let rows = self.server.engine.store.rows(sql, &[&state, &severity, &before, &(limit + 1)])?;
+        let items = rows.iter().map(|incident| self.incident_json(incident));
+        Ok(page(items.collect::<Result<_, _>>()?, limit, "id"))
+    }
+
+    fn incident_json(&self, of: &IncidentRow) -> Result<Value, ErrorResponse> {
+        let first = FindingRow::get(&self.server.engine.store, of.finding)?;
+        Ok(value!({
+            "id": of.id, "object": &of.object, "state": &of.state, "severity": &of.severity,
+            "began": time(Some(of.began)), "resolved": time(of.resolved), "finding": first.as_ref().map(finding),
+        }))
     }
 
     fn task_json(&self, task: &Task) -> Result<Value, ErrorResponse> {

@@ -1,12 +1,14 @@
 //! The overview page and the pages of findings.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
-use super::{RequestContext, WebResult, not_found};
+use super::{RequestContext, WebResult, incidents, not_found};
 use crate::history::FindingRow;
+use crate::incident::API_SERVER;
 use crate::store::DbResult;
 use host::url::escape;
 use report::write::areas;
-use report::{CheckResult, Finding, ObjectRef, Outcome, plural};
+use report::{CheckResult, Finding, ObjectRef, Outcome, abbreviate, plural};
+use std::collections::BTreeMap;
 
 /// The values of the `state` parameter, each with its SQL condition.
 const STATES: [(&str, &str); 4] = [
@@ -54,17 +56,10 @@ pub(super) fn table(entries: &[FindingRow], empty: &str) -> Block {
 
 impl RequestContext<'_> {
     pub(super) fn overview(&self) -> WebResult {
-        let engine = &self.server.engine;
         let store = &self.server.engine.store;
-        let sql = "SELECT count(DISTINCT identity) FROM shown_findings WHERE gone IS NULL AND standing = 'counted' AND outcome = ?";
-        let count = |outcome: &str| store.number(sql, &[&outcome]).map(|count| count as usize);
-        let problems: Vec<_> = engine
-            .problems
-            .borrow()
-            .iter()
-            .take(ROWS as usize)
-            .map(|(component, error)| vec![text(component), text(error)])
-            .collect();
+        let sql = "SELECT count(*) FROM shown_incidents WHERE resolved IS NULL AND severity = ?";
+        let count = |severity: &str| store.number(sql, &[&severity]).map(|count| count as usize);
+        let problems = self.server_errors()?;
 
         let title = match (count("fail")?, count("error")?, count("warn")?) {
             _ if store.number("SELECT count(*) FROM last_runs", &[])? == 0 => {
@@ -85,17 +80,9 @@ impl RequestContext<'_> {
             sections.push(("Server errors", vec![Block::table(&["Component", "Error"], problems, "")]));
         }
 
-        let open = store.rows(
-            &format!("SELECT * FROM shown_findings WHERE gone IS NULL ORDER BY {WORST_FIRST} LIMIT 10"),
-            &[],
-        )?;
-        sections.push((
-            "Fix first",
-            vec![
-                table(&open, "No open findings."),
-                Block::Line(vec![text("All findings").link("/findings")]),
-            ],
-        ));
+        let open = incidents::table(store, "resolved IS NULL", 10, 0, "No open incidents.")?;
+        let links = vec![text("All incidents").link("/incidents"), text("All findings").link("/findings")];
+        sections.push(("Incidents", vec![open, Block::Line(links)]));
 
         sections.extend(self.layers()?.map(|layers| ("Results by layer", vec![layers])));
         sections.push((
@@ -104,6 +91,28 @@ impl RequestContext<'_> {
         ));
 
         self.page(&title, &sections)
+    }
+
+    /// Returns a row for each distinct error of the server's components.
+    fn server_errors(&self) -> DbResult<Vec<Vec<Item>>> {
+        let engine = &self.server.engine;
+        let sql = "SELECT count(*) FROM shown_incidents WHERE state IN ('pending', 'firing') AND instr(object, ?) = 1
+                   AND finding IN (SELECT id FROM findings WHERE gone IS NULL)";
+        let is_unreachable = engine.store.number(sql, &[&API_SERVER])? > 0;
+
+        // An unreachable API server breaks every watch, and is already listed as an incident.
+        let is_explained = |component: &str| {
+            is_unreachable && (component.starts_with("watch ") || component == "cluster version")
+        };
+
+        let problems = engine.problems.borrow();
+        let mut by_error: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (component, error) in problems.iter().filter(|(component, _)| !is_explained(component)) {
+            by_error.entry(error).or_default().push(component);
+        }
+
+        let row = |(error, components): (&str, Vec<&str>)| vec![text(abbreviate(components, 5)), text(error)];
+        Ok(by_error.into_iter().take(ROWS as usize).map(row).collect())
     }
 
     /// Returns the result of each layer of the live cluster. A finding that several tasks report counts once.
@@ -184,6 +193,11 @@ impl RequestContext<'_> {
             .pop()
             .ok_or_else(|| not_found("finding"))?;
 
+        let object =
+            store.value::<String>("SELECT object FROM incidents WHERE id = ?", &[&entry.incident])?;
+        let incident =
+            object.zip(entry.incident).map(|(object, id)| text(object).link(format!("/incidents/{id}")));
+
         let rules = if report::Code::parse(&entry.code).is_some() { "" } else { " --rules RULE_FILE" };
         let facts = vec![
             ("Problem", text(&entry.title)),
@@ -195,6 +209,7 @@ impl RequestContext<'_> {
             ("Check", text(&entry.code).class("code").detail(&entry.check_name)),
             ("More help", text(format!("seaworthy explain {}{rules}", entry.code)).class("code")),
             ("Task", task(&entry.task)),
+            ("Incident", incident.unwrap_or_default()),
         ];
 
         let of_run = |seconds: Option<i64>, run: i64| match store

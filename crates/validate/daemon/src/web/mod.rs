@@ -5,6 +5,7 @@ mod ansi;
 mod api;
 mod files;
 mod findings;
+mod incidents;
 mod login;
 mod page;
 mod proxy;
@@ -178,6 +179,8 @@ impl RequestContext<'_> {
             (_, ["api", "v1", path @ ..]) => self.api(method, path).await,
             ("POST", ["logout"]) => self.log_out(),
             ("GET", [""]) => self.overview(),
+            ("GET", ["incidents"]) => self.incidents(),
+            ("GET", ["incidents", id]) => self.incident(id),
             ("GET", ["findings"]) => self.findings(),
             ("GET", ["findings", id]) => self.finding(id),
             ("GET", ["runs"]) => self.runs(),

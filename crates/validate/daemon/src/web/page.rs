@@ -11,8 +11,9 @@ use object::Time;
 /// The page size of long tables.
 pub(super) const ROWS: i64 = 100;
 
-const MENU: [(&str, &str); 5] = [
+const MENU: [(&str, &str); 6] = [
     ("/", "Overview"),
+    ("/incidents", "Incidents"),
     ("/findings", "Findings"),
     ("/runs", "Runs"),
     ("/rehearsals", "Rehearsals and bugs"),

@@ -5,7 +5,7 @@ use object::json;
 use simtest::Sim;
 use std::time::Duration;
 
-const TASKS: &str = "keep: 2, tasks: [{name: t, run: [check], schedule: '@every 1m'}], notifications: [{slack: 'http://receiver.test'}]";
+const TASKS: &str = "keep: 2, keepFiringFor: 0s, tasks: [{name: t, run: [check], schedule: '@every 1m'}], notifications: [{slack: 'http://receiver.test'}]";
 const CRASHES: &str = "FAIL Pod shop/&lt;!channel&gt;: it crashes (POD_CRASH_LOOP)";
 
 /// Waits for several runs, and returns the notifications' lines without their headings.

@@ -3,6 +3,7 @@
 mod defects;
 mod events;
 mod history;
+mod incidents;
 mod log;
 mod schedules;
 mod testkube;

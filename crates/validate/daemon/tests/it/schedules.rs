@@ -62,7 +62,7 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
         assert_eq!(world.metric("regressions"), ["{task=nightly,check=pod-health} 1"]);
         assert!(world.sent.borrow().iter().any(|of| String::from_utf8_lossy(&of.body).contains("1 regressed (cluster upgraded from")));
         let notified_runs: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(&of.body).unwrap()["run"].int()).collect();
-        assert_eq!(notified_runs.len(), 5, "the first run of each task, and two after the upgrade");
+        assert_eq!(notified_runs.len(), 3, "one for each incident, and one for the regression");
         println!("killed {} times", world.kills.get());
         assert!(world.kills.get() > 4 * 168);
     });

@@ -20,6 +20,8 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 use tracing::subscriber::DefaultGuard;
 
+type Script = Box<dyn Fn(&str) -> Report>;
+
 /// The state that survives a crash of the engine, and the test's settings.
 #[derive(Default)]
 pub struct Outside {
@@ -29,6 +31,8 @@ pub struct Outside {
     pub run_seconds: Cell<u64>,
     /// The pods that runs report as crashing.
     pub crashing_pods: RefCell<Vec<&'static str>>,
+    /// If set, it returns the report of each run instead, given the first word of the command.
+    pub script: RefCell<Option<Script>>,
     pub is_blind: Cell<bool>,
     pub sent: RefCell<Vec<Request>>,
     pub refuses: Cell<bool>,
@@ -111,6 +115,14 @@ impl Platform for Simulated {
             if outside.is_blind.get() {
                 return Err(RunError::Stopped { reason: "no answer".to_owned() });
             }
+            if let Some(script) = &*outside.script.borrow() {
+                return Ok(outside
+                    .reports
+                    .borrow_mut()
+                    .entry(spec.id)
+                    .or_insert(script(&spec.command[0]))
+                    .clone());
+            }
             let finding = |name: &&str| {
                 Finding::new(
                     report::Code::POD_CRASH_LOOP,
@@ -133,6 +145,10 @@ impl Platform for Simulated {
 
     fn delete_run_files(&self, id: i64) {
         self.1.reports.borrow_mut().remove(&id);
+    }
+
+    fn has_job(&self, _: &str) -> bool {
+        false
     }
 
     fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<Reply, HttpError>> {
@@ -318,6 +334,10 @@ impl World {
         let mut ran = self.ran.take();
         ran.sort();
         ran
+    }
+
+    pub fn sql(&self, statements: &str) {
+        self.database.execute_batch(statements).unwrap();
     }
 
     /// Returns the causes of a task's runs.
