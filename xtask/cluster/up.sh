@@ -15,6 +15,7 @@
 #   PORT      the API server's port on the host's loopback interface
 #   NODES     the number of nodes, at most 9
 #   ONLY      if not empty, the only components to start or replace, separated by commas
+#   DNS       if not empty, adds DNS to a release that has none
 #   NODE      if not empty, the only node to start or upgrade
 set -euo pipefail
 
@@ -24,6 +25,7 @@ source "$here/machines.sh"
 
 : "${RELEASE:?}" "${NODES:?}"
 readonly CONTROL_IP=10.90.0.1
+readonly COREDNS_VERSION=1.8.4
 
 kubectl() {
   "$RELEASE/bin/kubectl" --kubeconfig "$STATE/kubeconfig" --cache-dir "$STATE/kubectl-cache" "$@"
@@ -246,7 +248,8 @@ import_images() {
   local node=$1
   local image marker
 
-  for image in "$RELEASE"/images/*.tar; do
+  for image in "$RELEASE"/images/*.tar "$STATE/coredns.tar"; do
+    [ -e "$image" ] || continue
     marker=$STATE/$node/$(basename "$image").imported
     if [ ! "$marker" -nt "$image" ]; then
       on "$node" ctr --namespace k8s.io images import "$image" >/dev/null
@@ -289,10 +292,19 @@ wait_for_nodes() {
     fail_with_log control kube-controller-manager "the controllers have not started"
 }
 
-install_addons() {
-  kubectl apply --filename "$here/addons.yaml" >/dev/null
-  kubectl --namespace kube-system rollout status deployment/coredns --timeout=60s >/dev/null
-  kubectl --namespace kube-system rollout status deployment/local-path --timeout=60s >/dev/null
+# The image is kept with the cluster, because the other clusters of this release must stay without DNS.
+pack_dns_image() {
+  local packages=$RELEASE/coredns-$COREDNS_VERSION
+
+  [ -x "$packages/bin/coredns" ] || micromamba create --yes --quiet --prefix "$packages" \
+    --override-channels --channel conda-forge "coredns==$COREDNS_VERSION"
+  "$here/pack-image.sh" "$STATE/coredns.tar" coredns:1 "$packages/bin" /coredns
+}
+
+# install_addon FILE DEPLOYMENT
+install_addon() {
+  kubectl apply --filename "$here/$1" >/dev/null
+  kubectl --namespace kube-system rollout status "deployment/$2" --timeout=120s >/dev/null
 }
 
 # Without this module, a pod gets no response from a Service whose pod runs on the same node. Loading it also affects
@@ -300,6 +312,9 @@ install_addons() {
 [ -d /proc/sys/net/bridge ] || fail "the kernel module br_netfilter is not loaded; run: modprobe br_netfilter"
 
 [ -s "$STATE/kubeconfig" ] || create_credentials
+if [[ -n ${DNS:-} && ! -e $RELEASE/images/coredns.tar && ! -e $STATE/coredns.tar ]]; then
+  pack_dns_image
+fi
 start_control_plane
 
 for number in $(seq "$NODES"); do
@@ -309,9 +324,12 @@ for number in $(seq "$NODES"); do
 done
 wait_for_nodes
 
-# Only build.sh provides the images of the add-ons.
-if [ -e "$RELEASE/images/coredns.tar" ]; then
-  install_addons
+if [[ -e $RELEASE/images/coredns.tar || -e $STATE/coredns.tar ]]; then
+  install_addon dns.yaml coredns
+fi
+# Only build.sh provides the image of the volume provisioner.
+if [ -e "$RELEASE/images/local-path-provisioner.tar" ]; then
+  install_addon addons.yaml local-path
 fi
 
 ln -sfn "$RELEASE/bin" "$STATE/bin"

@@ -2,10 +2,16 @@
 //!
 //! This is not part of `cargo xtask test`, because it needs root, and compiles Kubernetes the first time.
 
-use crate::cluster::build;
+use crate::cluster::{build, release};
 use crate::{Failure, tier};
 
 /// Runs the tests, or those whose names contain an argument.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    tier::run_on_clusters("workflows", &[build::VERSION], "test(/^cluster_workflows::/)", arguments)
+    // The test of `check.probe` runs on a downloaded version, so it need not wait for the build.
+    let is_downloaded =
+        arguments.iter().all(|name| name.starts_with("dependencies")) && !arguments.is_empty();
+    let versions: &[&str] =
+        if is_downloaded { &[release::DEFAULT] } else { &[release::DEFAULT, build::VERSION] };
+
+    tier::run_on_clusters("workflows", versions, "test(/^cluster_workflows::/)", arguments)
 }

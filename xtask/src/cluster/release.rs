@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 /// The versions that are downloaded from conda-forge. The only other one is [`build::VERSION`].
 const DOWNLOADED: [&str; 4] = ["1.32.3", "1.33.4", "1.34.0", "1.34.3"];
-pub(super) const DEFAULT: &str = "1.34.3";
+pub(crate) const DEFAULT: &str = "1.34.3";
 
 /// Written last, so that an interrupted download or build is continued.
 const COMPLETE_FILE: &str = "complete";
