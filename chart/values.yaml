@@ -29,6 +29,9 @@ check:
   args: []
   # Grants permission to list all Secrets, so that TLS certificates and references to Secrets can be checked.
   readSecrets: false
+  # Probes every call between workloads and every route: true, or `external` to include addresses outside the cluster.
+  # Grants permission to create pods in all namespaces, and such a pod can use every Secret of its namespace.
+  probe: false
   # Writes findings as OpenReports or PolicyReports, if the cluster has their CRDs. The chart does not install the CRDs.
   reports: true
   # Your own rule files, as a map from name to content. For rules about custom resources, also see rbac.apiGroups.
@@ -59,6 +62,10 @@ serve:
   tasks: []
   # Receivers, such as [{slack: "env:SLACK_URL"}]. Set the variable from a Secret with extraEnv.
   notifications: []
+  # How long a problem must last before it is notified, and how long its object must be healthy before it is resolved.
+  # docs/guides/notify.md has the defaults.
+  # for: 2m
+  # keepFiringFor: 10m
   # The external URL of the web UI, for links in notifications.
   url: ""
   # The path of the web UI, such as /seaworthy.

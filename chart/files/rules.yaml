@@ -2,6 +2,14 @@
 # only if the values require it.
 secrets:
 - {apiGroups: [""], resources: [secrets], verbs: [list]}
+probe:
+- {apiGroups: [""], resources: [pods], verbs: [get, create, delete]}
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
+# For a task with `probe --from`, in that namespace.
+probeFrom:
+- {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
+- {apiGroups: [""], resources: [secrets], verbs: [create]}
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
 reports:
 - {apiGroups: [openreports.io], resources: [clusterreports, reports], resourceNames: [NAME], verbs: [list, create, patch, delete]}
 - {apiGroups: [wgpolicyk8s.io], resources: [clusterpolicyreports, policyreports], resourceNames: [NAME], verbs: [list, create, patch, delete]}

@@ -60,6 +60,25 @@ metadata: {{- toYaml $metadata | nindent 2 }}
 {{- toJson $namespaces }}
 {{- end }}
 
+{{/* The namespaces that tasks name in `probe --from`, as a JSON list. */}}
+{{- define "seaworthy.probeNamespaces" -}}
+{{- $namespaces := list }}
+{{- range .Values.serve.tasks }}
+{{- $flag := regexFind "^probe (.* )?--from[ =][-a-z0-9]+ " (print (join " " .run) " ") }}
+{{- if $flag }}{{ $namespaces = append $namespaces (regexReplaceAll "^.*--from[ =]" $flag "" | trim) }}{{ end }}
+{{- end }}
+{{- uniq $namespaces | toJson }}
+{{- end }}
+
+{{/* The variables that name the image for the pods that Seaworthy creates, as a JSON list. */}}
+{{- define "seaworthy.imageEnv" -}}
+{{- $env := list (dict "name" "SEAWORTHY_IMAGE" "value" (include "seaworthy.image" .)) }}
+{{- $names := list }}{{ range .Values.imagePullSecrets }}{{ $names = append $names .name }}{{ end }}
+{{- with $names }}{{ $env = append $env (dict "name" "SEAWORTHY_IMAGE_PULL_SECRETS" "value" (join "," .)) }}{{ end }}
+{{- with (.Values.global | default dict).imageRegistry }}{{ $env = append $env (dict "name" "SEAWORTHY_STEP_IMAGE" "value" (printf "%s/library/busybox:1" .)) }}{{ end }}
+{{- toJson $env }}
+{{- end }}
+
 {{- define "seaworthy.metadata" -}}
 metadata:
   name: {{ include "seaworthy.name" . }}
@@ -78,6 +97,7 @@ metadata:
 {{- $words := list "check" }}
 {{- $name := include "seaworthy.globalName" . }}
 {{- if not .Values.check.readSecrets }}{{ $words = append $words "--without-secrets" }}{{ end }}
+{{- with .Values.check.probe }}{{ $words = append $words (ternary "--probe=external" "--probe" (eq (toString .) "external")) }}{{ end }}
 {{- if .Values.check.reports }}
 {{- $words = append $words (print "--reports=" $name) }}
 {{- if .Values.rbac.create }}{{ $words = append $words (print "--reports-owner=" $name ":reports") }}{{ end }}

@@ -2,6 +2,7 @@
 {{- $args := append (include "seaworthy.check" . | fromJsonArray) "--exit-zero" }}
 {{- $args = concat $args (include "seaworthy.rules" . | fromJsonArray) }}
 {{- if .Values.cronjob.pushgateway }}{{ $args = append $args (include "seaworthy.push" .) }}{{ end }}
+{{- $env := list }}{{ if .Values.check.probe }}{{ $env = include "seaworthy.imageEnv" . | fromJsonArray }}{{ end }}
 {{- $minute := mod (print .Values.clusterName "/" .Release.Namespace "/" .Release.Name | adler32sum | atoi) 60 }}
 apiVersion: batch/v1
 kind: CronJob
@@ -18,7 +19,7 @@ spec:
       backoffLimit: 0
       activeDeadlineSeconds: {{ int .Values.cronjob.activeDeadlineSeconds }}
       ttlSecondsAfterFinished: 86400
-      template: {{- include "seaworthy.pod" (dict "root" . "component" "check" "args" $args) | nindent 8 }}
+      template: {{- include "seaworthy.pod" (dict "root" . "component" "check" "args" $args "env" $env) | nindent 8 }}
 {{- end }}
 {{- if .Values.cronjob.pushgateway }}
 ---

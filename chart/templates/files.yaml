@@ -15,7 +15,7 @@
 {{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (prepend .Values.serve.tasks $check) }}
 {{- with .Values.serve.keepDays }}{{ $_ := set $head "keepDays" (int .) }}{{ end }}
 {{- with .Values.serve.keep }}{{ $_ := set $head "keep" (int .) }}{{ end }}
-{{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel") | toYaml) }}
+{{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel" "for" "keepFiringFor") | toYaml) }}
 {{- else if or .Values.serve.tasks .Values.serve.notifications .Values.serve.testkubeNamespaces }}
 {{- fail "serve.tasks, serve.notifications and Testkube's triggers require mode=serve" }}
 {{- end }}

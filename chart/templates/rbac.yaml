@@ -81,11 +81,15 @@ metadata:
 {{- $rules = append $rules (dict "apiGroups" . "resources" (list "*") "verbs" (list "list")) }}
 {{- end }}
 {{- $rules = concat $rules (ternary $more.secrets list .Values.check.readSecrets) }}
+{{- if .Values.check.probe }}{{ $rules = concat $rules $more.probe }}{{ end }}
 {{- if $serves }}{{ $rules = concat $rules (include "seaworthy.watchRules" (list . $more.triggers) | fromJsonArray) }}{{ end }}
 {{- include "seaworthy.role" (list . $name "" (concat $rules .Values.rbac.extraRules)) }}
 {{- if .Values.check.reports }}
 {{- /* This role owns the Reports, so they are garbage-collected with it. */}}
 {{- include "seaworthy.role" (list . (print $name ":reports") "" $more.reports) }}
+{{- end }}
+{{- range include "seaworthy.probeNamespaces" . | fromJsonArray }}
+{{- include "seaworthy.role" (list $ (print $name ":probe") . $more.probeFrom) }}
 {{- end }}
 {{- if and $serves (or .Values.serve.tasks .Values.serve.testkubeNamespaces) }}
 {{- $workflows := include "seaworthy.workflowRules" (list . $more.workflows) | fromJsonArray }}

@@ -9,10 +9,9 @@
 {{- range .trusted }}{{ $args = append $args (print "--trusted-proxy=" .) }}{{ end }}
 {{- range .admins }}{{ $args = append $args (print "--proxy-admin=" .) }}{{ end }}
 {{- end }}
-{{- $pullSecrets := list }}{{ range .Values.imagePullSecrets }}{{ $pullSecrets = append $pullSecrets .name }}{{ end }}
-{{- $env := list }}
-{{- range $name, $value := dict "RUNNER" "cluster" "IMAGE" (include "seaworthy.image" .) "NAMESPACE" (include "seaworthy.workflowNamespace" .) "IMAGE_PULL_SECRETS" (join "," $pullSecrets) }}
-{{- if $value }}{{ $env = append $env (dict "name" (print "SEAWORTHY_" $name) "value" $value) }}{{ end }}
+{{- $env := include "seaworthy.imageEnv" . | fromJsonArray }}
+{{- range $name, $value := dict "RUNNER" "cluster" "NAMESPACE" (include "seaworthy.workflowNamespace" .) }}
+{{- $env = append $env (dict "name" (print "SEAWORTHY_" $name) "value" $value) }}
 {{- end }}
 {{- $service := .Values.service | default dict }}
 {{- range $option, $secret := dict "token" .Values.serve.tokenSecret "admin-token" .Values.serve.adminTokenSecret }}

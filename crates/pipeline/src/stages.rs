@@ -88,6 +88,8 @@ pub struct Needs {
     pub(crate) logs: bool,
     /// Whether it explains the problems of pods, which takes [`rules::DIAGNOSIS_READS`] if RBAC allows them.
     pub(crate) diagnoses_pods: bool,
+    /// Whether it finds the calls between workloads, which takes [`rules::CALL_READS`] if RBAC allows them.
+    pub(crate) calls: bool,
     /// Whether it builds a simulated copy, which has all built-in resources.
     pub(crate) copy: bool,
     /// Whether it checks the custom resources of well-known operators.
@@ -99,14 +101,15 @@ impl Needs {
     pub(crate) fn of_simulation(config: &Config) -> Self {
         let of_checks = rules::ALL.iter().flat_map(|check| check.reads).map(ToString::to_string);
         let resources = of_checks.chain(config.rules().reads()).collect();
-        Self { resources, secrets: true, releases: true, copy: true, operators: true, ..Self::default() }
-    }
-
-    /// Returns whether it has the objects from which the calls between workloads are found.
-    pub(crate) fn finds_calls(&self) -> bool {
-        ["services", "configmaps", "networkpolicies.networking.k8s.io"]
-            .iter()
-            .all(|resource| self.resources.contains(*resource))
+        Self {
+            resources,
+            secrets: true,
+            releases: true,
+            calls: true,
+            copy: true,
+            operators: true,
+            ..Self::default()
+        }
     }
 
     pub(crate) fn reads(&self) -> Vec<&str> {

@@ -4,6 +4,7 @@ mod active;
 mod list;
 mod watch;
 
+use super::canary;
 use crate::console::Console;
 use crate::flags::PipelineArgs;
 use crate::help::EXIT_CODES;
@@ -27,6 +28,9 @@ Examples:
 
   # During an incident, also read logs and report even the most recent problems
   seaworthy check -n shop --logs --no-grace
+
+  # Also test that every workload can use its databases and other servers
+  seaworthy check --probe --image registry.example.com/seaworthy:0.1.0
 
   # Check one Deployment, its pods, and the objects that they use
   seaworthy check deploy/cart -n shop
@@ -189,7 +193,10 @@ impl CheckArgs {
             without_secrets: self.without_secrets,
             require_secrets: self.require_secrets,
             active: self.active.wanted()?,
-            image: self.active.image.clone(),
+            probe: self.active.probe,
+            dry_run: self.active.dry_run,
+            image: canary::image(self.active.image.as_deref()),
+            pull_secrets: canary::pull_secrets(),
             step_timeout: self.active.step_timeout,
         };
 
@@ -197,6 +204,7 @@ impl CheckArgs {
             self.watch.map(|_| "--watch"),
             self.previous.as_ref().map(|_| "--previous"),
             (!checks.active.is_empty()).then_some("--active"),
+            checks.probe.map(|_| "--probe"),
             options.destinations.flag(),
         ];
         match for_one_cluster.into_iter().flatten().next().filter(|_| options.input.contexts().len() > 1) {

@@ -19,6 +19,7 @@ const CONDA_VERSIONS: &[(&str, &str)] = &[
     ("rclone", "1.73.3"),
     ("seaweedfs", "4.18"),
     ("shellcheck", "0.11.0"),
+    ("traefik", "3.7.1"),
 ];
 
 pub fn is_root() -> bool {

@@ -1,5 +1,7 @@
 //! `seaworthy check --active` on a simulated cluster.
 
+mod probes;
+
 use crate::common::cli;
 use crate::support::up;
 use testkit::Cli;

@@ -79,9 +79,9 @@ impl Client {
         Ok(String::from_utf8_lossy(&body).into_owned())
     }
 
-    /// Reads the log of a pod that has one container.
-    pub async fn log(&self, namespace: &str, pod: &str) -> Result<String, RequestError> {
-        let path = format!("/api/v1/namespaces/{}/pods/{}/log", escape(namespace), escape(pod));
+    /// Reads the whole log of a container.
+    pub async fn log(&self, container: Container<'_>) -> Result<String, RequestError> {
+        let path = container.path("log");
         match self.try_stream(&path).await? {
             Some(mut log) => Ok(String::from_utf8_lossy(&log.0.read(RESPONSE_BYTES_MAX).await?).into_owned()),
             // An ordinary request renews credentials, follows redirects and reports the server's error.

@@ -1,16 +1,19 @@
-//! The job of `check`: the health checks, and optionally the active checks.
+//! The job of `check`: the health checks, and optionally the probes and the active checks.
 
 mod logs;
 mod only;
+mod probes;
 
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::input;
 use crate::load::namespaces;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
+use active_checks::dependencies::{self, Reach};
 use object::Time;
-use report::{Chapter, Code, Draft, Gap, GapKind, Problem, ProblemKind};
+use report::{Chapter, Code, Draft, Gap, GapKind, Problem, ProblemKind, Table};
 use rules::baseline::{Baseline, FindingChange};
+use rules::calls::CallGraph;
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, FileRule, Layer, Rule, Stage};
 use source::{LoadProblem, Loaded};
@@ -18,6 +21,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 use view::View;
+
+const CALL_HEALTH: &str = "call-health";
 
 /// Which checks run. The fields are the flags of the same names.
 #[derive(Clone, Default)]
@@ -33,8 +38,21 @@ pub struct CheckOptions {
     pub without_secrets: bool,
     pub require_secrets: Option<bool>,
     pub active: Vec<&'static active_checks::Check>,
+    pub probe: Option<Reach>,
+    pub dry_run: bool,
     pub image: String,
+    pub pull_secrets: Vec<String>,
     pub step_timeout: Duration,
+}
+
+impl CheckOptions {
+    fn for_pods(&self) -> active_checks::Options<'_> {
+        active_checks::Options {
+            image: &self.image,
+            pull_secrets: &self.pull_secrets,
+            step_timeout: self.step_timeout,
+        }
+    }
 }
 
 /// The selected checks.
@@ -125,14 +143,12 @@ impl<'a> Checks<'a> {
     }
 
     fn run_active(&self, cluster: &Cluster<'_>) -> Result<Chapter, Failure> {
-        let options =
-            active_checks::Options { image: &self.options.image, step_timeout: self.options.step_timeout };
         let progress = |line: &str| cluster.frontend.log(line);
 
         let chapter = cluster.frontend.block_on(active_checks::run(
             &cluster.input.access(),
             &self.options.active,
-            options,
+            self.options.for_pods(),
             &progress,
         ));
         chapter.map_err(|error| Failure::unchecked(format!("cannot start the active checks: {error}")))
@@ -145,11 +161,19 @@ impl Job for Checks<'_> {
     }
 
     fn needs(&self, _config: &Config) -> Needs {
-        let of_checks = self.built_in.iter().flat_map(|check| check.reads).map(ToString::to_string);
+        let of_checks = self.built_in.iter().flat_map(|check| check.reads).copied();
+        let of_probes = dependencies::reads().filter(|_| self.options.probe.is_some());
+        let built_in = of_checks.chain(of_probes).map(str::to_owned);
         let of_user_rules: BTreeSet<String> = self.user_rules.iter().flat_map(|rule| rule.reads()).collect();
 
+        let mut writes =
+            if self.options.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() };
+        if self.options.probe.is_some() && !self.options.dry_run {
+            writes.extend(dependencies::rbac_rules());
+        }
+
         Needs {
-            resources: of_checks.chain(of_user_rules.iter().cloned()).collect(),
+            resources: built_in.chain(of_user_rules.iter().cloned()).collect(),
             of_user_rules,
             selected: self.named_resources(),
             secrets: !self.options.without_secrets,
@@ -161,9 +185,11 @@ impl Job for Checks<'_> {
             releases: self.names.iter().any(|name| rules::needs_releases(name)),
             logs: self.reads_logs(),
             diagnoses_pods: self.built_in.iter().any(|check| check.name == "pod-health"),
+            calls: self.options.probe.is_some()
+                || self.built_in.iter().any(|check| check.name == CALL_HEALTH),
             copy: false,
             operators: self.built_in.iter().any(|check| check.name == "operator-health"),
-            writes: if self.options.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() },
+            writes,
         }
     }
 
@@ -203,7 +229,16 @@ impl Job for Checks<'_> {
                 None => {}
             }
         }
-        draft.chapters.push(Chapter::of_checks("check", "Health checks", results));
+
+        let probed = self.options.probe.map(|reach| probes::run(cluster, reach, &self.options, &mut results));
+        let planned = probed.transpose()?.flatten();
+
+        let mut chapter = Chapter::of_checks("check", "Health checks", results);
+        if self.options.only.iter().any(|name| name == CALL_HEALTH) {
+            chapter.tables.push(calls_table(cluster));
+        }
+        draft.chapters.push(chapter);
+        draft.chapters.extend(planned);
 
         if !self.options.active.is_empty() {
             draft.chapters.push(self.run_active(cluster)?);
@@ -246,6 +281,15 @@ fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -
         rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code.as_str()).collect()
     };
     wanted.iter().flat_map(of_check).collect()
+}
+
+/// Lists the calls of the selected workloads.
+fn calls_table(cluster: &Cluster<'_>) -> Table {
+    let graph = CallGraph::of(&cluster.loaded.view);
+    let selected = graph.callers().iter().filter(|caller| cluster.scope.has_object(caller.object));
+    let selected: BTreeSet<_> = selected.map(|caller| &caller.workload).collect();
+
+    graph.table(|workload| selected.contains(workload))
 }
 
 /// Adds a note about the `--previous` input, and its read errors.

@@ -69,7 +69,7 @@ fn add_names(
         return add_mentions(object, known, named);
     }
 
-    if needs.finds_calls() {
+    if needs.calls {
         let spec = &object["spec"];
         let specs = [spec, &spec["template"]["spec"], &spec["jobTemplate"]["spec"]["template"]["spec"]];
 

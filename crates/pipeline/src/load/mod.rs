@@ -131,7 +131,7 @@ fn optional_reads(needs: &Needs) -> Vec<&'static str> {
 
     optional.extend(rules::DIAGNOSIS_READS.iter().filter(|_| needs.diagnoses_pods));
 
-    optional.extend(rules::CALL_READS.iter().copied().flatten().filter(|_| needs.finds_calls()));
+    optional.extend(rules::CALL_READS.iter().copied().flatten().filter(|_| needs.calls));
 
     // Rule files can quote any message and a log can have anything, so the values that they could repeat must be known.
     if needs.operators || needs.logs || !needs.of_user_rules.is_empty() {

@@ -46,6 +46,10 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<String, CanaryError> {
     match &args[..] {
         ["serve", name] => serve(name).map(|()| String::new()).map_err(CanaryError::Listen),
         ["ask", queries @ ..] => Ok(runtime.block_on(probe_all(queries))),
+        ["calls", request] => {
+            let request = object::json::parse(request.as_bytes()).map_err(|_| CanaryError::UnknownCommand)?;
+            Ok(runtime.block_on(crate::dependencies::agent::respond(&request)))
+        }
         ["write", directory, text] => {
             Ok(result_line(write(Path::new(directory), text).map(|()| OK.to_owned())))
         }

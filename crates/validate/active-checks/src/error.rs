@@ -50,6 +50,19 @@ pub enum ActiveCheckError {
     )]
     DeleteJob { job: String, source: Box<RequestError> },
 
+    #[error("the node rejected the probe pod: {}", status_summary(.pod))]
+    ProbePodRejected { pod: Value },
+    #[error("the probe pod did not finish within --step-timeout: {}", status_summary(.pod))]
+    ProbePodTimeout { pod: Value },
+    #[error(
+        "the nodes cannot pull image {image} or an injected one; pass the name of the Seaworthy image with --image"
+    )]
+    ProbeImagePull { image: String },
+    #[error("the probe pod printed no result; check that image {image} has this version of Seaworthy")]
+    NoProbeResult { image: String },
+    #[error("the probes were interrupted, or took longer than {} minutes", .limit.as_secs() / 60)]
+    ProbesStopped { limit: Duration },
+
     #[error("cannot set the reclaim policy of test PersistentVolume {name} to Delete: {source}")]
     VolumeRetained { name: String, source: Box<RequestError> },
     #[error("cannot list leftover test objects: {0}")]

@@ -4,17 +4,20 @@
 //! must reach each other, a volume must keep its data, and a NetworkPolicy must deny traffic. To add a check, write a module
 //! below [`checks`] and list it in [`CHECKS`], with a description of the objects that it creates.
 //!
-//! The pods run this same binary; [`canary`] is their side. [`run_remote_job`] runs any other command of the binary in a pod.
+//! The pods run this same binary; [`canary`] is their side. [`run_remote_job`] runs any other command of the binary in a pod,
+//! and [`dependencies`] probes the servers that the cluster's workloads call.
 //!
 //! # Invariants
 //!
 //! - Every created object is in the run's own namespace or has the label [`LABEL`].
 //! - [`run`] returns only after it has verified that nothing with that label remains, or reports what does. This also holds
 //!   after SIGINT or SIGTERM. The next run removes the objects of a run that was killed.
-//! - The crate never changes an object that it did not create, and does not evaluate the cluster's existing objects.
+//! - The crate never changes an object that it did not create.
+//! - A pod with a workload's labels receives none of its traffic, and its controller does not adopt it.
 
 pub mod canary;
 pub mod checks;
+pub mod dependencies;
 mod error;
 mod pod;
 mod remote_job;
@@ -39,6 +42,8 @@ use std::time::Duration;
 pub struct Options<'a> {
     /// The image that contains this binary, in a registry that the nodes can pull from.
     pub image: &'a str,
+    /// The Secrets with which it is pulled in namespaces that the run has not created.
+    pub pull_secrets: &'a [String],
     /// The timeout of one step, such as the start of a pod.
     pub step_timeout: Duration,
 }

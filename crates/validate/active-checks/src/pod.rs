@@ -6,6 +6,10 @@ use object::{ObjectExt, Value, value};
 const PROGRAM: &str = "/usr/bin/seaworthy";
 /// The image's non-root user.
 pub const USER: i64 = 65532;
+/// The name of the container that runs the binary. A webhook may inject others.
+pub(crate) const CONTAINER: &str = "canary";
+/// A readiness gate that nothing sets, so that Services never route to the pod.
+pub(crate) const NEVER_READY: &str = "canary.seaworthy.dev/never";
 
 pub(crate) struct CanaryPod<'a> {
     pub name: &'a str,
@@ -54,7 +58,7 @@ impl<'a> CanaryPod<'a> {
                     "runAsNonRoot": user != 0, "runAsUser": user, "seccompProfile": {"type": "RuntimeDefault"},
                 },
                 "containers": [{
-                    "name": "canary", "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
+                    "name": CONTAINER, "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
                     "securityContext": {
                         "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]},
                     },
@@ -105,6 +109,12 @@ fn status_reason(pod: &Value) -> Option<String> {
     };
     let reasons = [scheduled.map(of).unwrap_or_default(), of(waiting), of(status)];
     reasons.into_iter().find(|text| !text.is_empty())
+}
+
+/// Returns whether [`CONTAINER`] has exited. An injected sidecar may keep the pod running.
+pub(crate) fn has_exited(pod: &Value) -> bool {
+    let mut statuses = pod["status"]["containerStatuses"].items().iter();
+    statuses.any(|status| status["name"] == CONTAINER && status["state"].get("terminated").is_some())
 }
 
 /// Returns whether a pod's image cannot be pulled.

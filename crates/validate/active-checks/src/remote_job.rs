@@ -2,11 +2,12 @@
 
 use crate::Options;
 use crate::error::ActiveCheckError;
-use crate::pod::CanaryPod;
+use crate::pod::{CanaryPod, NEVER_READY};
 use crate::resources::{JOBS, SECRETS, TestResources};
 use base64ct::{Base64, Encoding};
 use kubeclient::{Client, ClientConfig};
 use object::{ObjectExt, Value, value};
+use rules::calls::IGNORE_CALLS;
 
 /// The mount path of the job's files.
 pub const FILES_DIRECTORY: &str = "/errand";
@@ -27,10 +28,11 @@ pub async fn run_remote_job(
     let client = Client::open(config).await?;
     let resources = TestResources::new(&client, options);
     let name = resources.namespace.as_str();
-    let job = resources.create(JOBS, namespace, job(&resources, labels, args)).await?;
+
+    // The Secret needs the UID of its owner, so it comes second. The kubelet waits for it.
+    let job = resources.create(JOBS, namespace, job(&resources, labels, options.pull_secrets, args)).await?;
     let done = async {
         resources.create(SECRETS, namespace, secret(&job, files)).await?;
-        resources.patch(JOBS, namespace, name, &value!({"spec": {"suspend": false}})).await?;
         resources.job_output(namespace).await
     };
     let done = done.await;
@@ -43,15 +45,23 @@ pub async fn run_remote_job(
     Ok(text)
 }
 
-fn job(resources: &TestResources<'_>, labels: &[(String, String)], args: &[String]) -> Value {
+fn job(
+    resources: &TestResources<'_>,
+    labels: &[(String, String)],
+    pull_secrets: &[String],
+    args: &[String],
+) -> Value {
     let mut pod = resources.template(&CanaryPod { args: args.to_vec(), ..CanaryPod::new("errand", &[]) });
     pod.set(&["spec", "restartPolicy"], "Never");
     for (key, text) in labels {
         pod.set(&["metadata", "labels", key], text.as_str());
     }
     pod.set(&["metadata", "labels", crate::LABEL], resources.run_id());
-    // This condition is never set, so Services never route to the pod.
-    pod.set(&["spec", "readinessGates"], value!([{"conditionType": "canary.seaworthy.dev/never"}]));
+    pod.set(&["spec", "readinessGates"], value!([{"conditionType": NEVER_READY}]));
+    for name in pull_secrets {
+        pod.push(&["spec", "imagePullSecrets"], value!({"name": name.as_str()}));
+    }
+
     let name = resources.namespace.as_str();
     pod.set(&["spec", "volumes"], value!([{"name": "files", "secret": {"secretName": name}}]));
     let mounts = value!([{"name": "files", "mountPath": FILES_DIRECTORY, "readOnly": true}]);
@@ -59,9 +69,9 @@ fn job(resources: &TestResources<'_>, labels: &[(String, String)], args: &[Strin
         container.set(&["volumeMounts"], mounts);
     }
     value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name},
+        "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name, "annotations": {IGNORE_CALLS: "*"}},
         "spec": {
-            "suspend": true, "backoffLimit": 0, "ttlSecondsAfterFinished": 60,
+            "backoffLimit": 0, "ttlSecondsAfterFinished": 60,
             "activeDeadlineSeconds": resources.deadline_seconds(), "template": pod,
         },
     })

@@ -1,10 +1,10 @@
 //! Creates the objects of one run, waits for them, and removes them.
 
 use crate::error::ActiveCheckError;
-use crate::pod::{CanaryPod, lacks_image};
+use crate::pod::{CONTAINER, CanaryPod, has_exited, lacks_image};
 use crate::{Options, Progress};
 use host::clock;
-use kubeclient::{Client, MERGE_PATCH, RequestError, escape, path_of, wait};
+use kubeclient::{Client, Container, MERGE_PATCH, RequestError, escape, path_of, wait};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::cell::{Cell, OnceCell};
@@ -15,6 +15,8 @@ use tokio::time::sleep;
 
 /// The label on every created object. Its value is the id of the run.
 pub const LABEL: &str = "canary.seaworthy.dev/run";
+/// The further label of the pods of `check --probe`, by which `source` leaves them out when it reads a cluster.
+pub(crate) const PROBE_POD_LABEL: &str = "canary.seaworthy.dev/probe";
 /// The annotation on the namespace that a live run keeps updating.
 const HEARTBEAT: &str = "canary.seaworthy.dev/alive";
 
@@ -204,7 +206,7 @@ impl<'a> TestResources<'a> {
         self.log(namespace, pod.name).await
     }
 
-    /// Waits until the pod of this run's Job has finished, and returns its log.
+    /// Waits until the binary in the pod of this run's Job has exited, and returns its log.
     pub(crate) async fn job_output(&self, namespace: &str) -> Result<String, ActiveCheckError> {
         let stuck = |pod: Option<Value>| match pod {
             Some(pod) => ActiveCheckError::JobPodStuck { namespace: namespace.to_owned(), pod },
@@ -216,7 +218,7 @@ impl<'a> TestResources<'a> {
                 Err(error) => return Break(Err(error)),
             };
             match pods.into_iter().find(|pod| pod.label(LABEL) == Some(self.run_id.as_str())) {
-                Some(pod) if pod.is_finished() => Break(Ok(pod)),
+                Some(pod) if has_exited(&pod) || pod.is_finished() => Break(Ok(pod)),
                 Some(pod) if lacks_image(&pod) => Break(Err(stuck(Some(pod)))),
                 pod => Continue(pod),
             }
@@ -225,8 +227,9 @@ impl<'a> TestResources<'a> {
         self.log(namespace, pod.name()).await
     }
 
-    async fn log(&self, namespace: &str, pod: &str) -> Result<String, ActiveCheckError> {
-        self.client.log(namespace, pod).await.map_err(|error| ActiveCheckError::ReadLog(error.into()))
+    pub(crate) async fn log(&self, namespace: &str, pod: &str) -> Result<String, ActiveCheckError> {
+        let container = Container { namespace, pod, name: CONTAINER };
+        self.client.log(container).await.map_err(|error| ActiveCheckError::ReadLog(error.into()))
     }
 
     // ----- setup and cleanup -----
@@ -272,13 +275,15 @@ impl<'a> TestResources<'a> {
     pub(crate) async fn remove_abandoned_runs(&self, progress: Progress<'_>) -> Result<(), ActiveCheckError> {
         let run_id = |object: &Value| object.label(LABEL).unwrap_or_default().to_owned();
         let heartbeat = |namespace: &Value| namespace["metadata"]["annotations"][HEARTBEAT].str().to_owned();
-        let namespaces = self.list_labelled(NAMESPACES, LABEL).await?;
+        let namespaces = self.list_labelled(NAMESPACES, "", LABEL).await?;
         let mut earlier: BTreeMap<String, String> =
             namespaces.iter().map(|namespace| (run_id(namespace), heartbeat(namespace))).collect();
         // Pods in other namespaces may outlive the run's namespace. Pods with an owner belong to a remote job, which
-        // deletes itself.
-        let pods = self.list_labelled(PODS, LABEL).await?;
-        for pod in pods.iter().filter(|pod| pod["metadata"]["ownerReferences"].items().is_empty()) {
+        // deletes itself, and `check --probe` looks after its own pods.
+        let pods = self.list_labelled(PODS, "", LABEL).await?;
+        for pod in
+            pods.iter().filter(|pod| pod.owners().next().is_none() && pod.label(PROBE_POD_LABEL).is_none())
+        {
             earlier.entry(run_id(pod)).or_default();
         }
         let is_recent =
@@ -359,7 +364,7 @@ impl<'a> TestResources<'a> {
     ) -> Result<Vec<(Resource, Value)>, ActiveCheckError> {
         let mut remaining = Vec::new();
         for resource in [NAMESPACES, PODS] {
-            let labelled = self.list_labelled(resource, &format!("{LABEL}={run_id}")).await?;
+            let labelled = self.list_labelled(resource, "", &format!("{LABEL}={run_id}")).await?;
             let own = labelled.into_iter().filter(|object| object.label(LABEL) == Some(run_id));
             remaining.extend(own.map(|object| (resource, object)));
         }
@@ -369,15 +374,16 @@ impl<'a> TestResources<'a> {
         Ok(remaining)
     }
 
-    /// Lists the objects in all namespaces that match a selector on [`LABEL`].
-    async fn list_labelled(
+    /// Lists the objects with [`LABEL`] that match a selector. An empty `namespace` means all namespaces.
+    pub(crate) async fn list_labelled(
         &self,
         resource: Resource,
+        namespace: &str,
         selector: &str,
     ) -> Result<Vec<Value>, ActiveCheckError> {
         let listed = self
             .client
-            .list(&format!("{}?labelSelector={}", path(resource, "", None), escape(selector)))
+            .list(&format!("{}?labelSelector={}", path(resource, namespace, None), escape(selector)))
             .await;
         let mut objects = listed.map_err(|error| ActiveCheckError::ListLeftovers(error.into()))?;
         // A server that ignores selectors would otherwise get all of its objects deleted.

@@ -1,8 +1,10 @@
-//! `seaworthy check --active`: checks that create test resources in a live cluster.
+//! `seaworthy check --active` and `--probe`: checks that create test resources in a live cluster.
 
 use crate::sources::parse_duration;
+use active_checks::dependencies::Reach;
 use active_checks::{CHECKS, Check};
 use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use pipeline::failure::Failure;
 use std::time::Duration;
 
@@ -22,12 +24,30 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// The Seaworthy container image for the test pods that --active creates. The cluster's nodes must be able to pull
-    /// the image
-    #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
-    pub image: String,
+    /// Also probe every route, and every server that a workload is configured to call. Each workload gets a temporary pod
+    /// with its labels and credentials. With --probe=external, addresses outside the cluster are probed too
+    #[arg(
+        long,
+        value_name = "REACH",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "cluster",
+        value_parser = PossibleValuesParser::new(["cluster", "external"])
+            .map(|reach| if reach == "external" { Reach::External } else { Reach::Cluster }),
+        conflicts_with_all = ["watch", "list"]
+    )]
+    pub probe: Option<Reach>,
 
-    /// Timeout for each step of an active check, such as starting a pod
+    /// List the probes of --probe instead of running them
+    #[arg(long, requires = "probe", conflicts_with = "active")]
+    pub dry_run: bool,
+
+    /// The Seaworthy container image for the pods that --active and --probe create. The cluster's nodes must be able to
+    /// pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    #[arg(long, value_name = "NAME")]
+    pub image: Option<String>,
+
+    /// Timeout for each step of an active check, such as starting a pod, and for each pod of --probe
     #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = parse_duration)]
     pub step_timeout: Duration,
 }

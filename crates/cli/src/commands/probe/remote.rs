@@ -1,5 +1,6 @@
 //! `seaworthy probe --from`: runs the probes from a pod in the cluster.
 
+use crate::commands::canary;
 use crate::runtime::block_on;
 use crate::sources::SourceArgs;
 use active_checks::{FILES_DIRECTORY, Options};
@@ -24,9 +25,9 @@ pub(super) struct RemoteArgs {
     labels: Vec<(String, String)>,
 
     /// The Seaworthy container image for the temporary pod that the option --from creates. The cluster's nodes must be
-    /// able to pull the image
-    #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
-    image: String,
+    /// able to pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    #[arg(long, value_name = "NAME")]
+    image: Option<String>,
 }
 
 fn parse_label(text: &str) -> Result<(String, String), String> {
@@ -52,7 +53,14 @@ impl RemoteArgs {
         let probes = format!("{FILES_DIRECTORY}/{EXPORT_FILE}");
         let arguments = ["probe", "--format", "json", "--targets-from", &probes].map(str::to_owned);
         let arguments = [&arguments[..], &options].concat();
-        let options = Options { image: &self.image, step_timeout: START_MAX.saturating_add(lasts) };
+
+        let image = canary::image(self.image.as_deref());
+        let pull_secrets = canary::pull_secrets();
+        let options = Options {
+            image: &image,
+            pull_secrets: &pull_secrets,
+            step_timeout: START_MAX.saturating_add(lasts),
+        };
         let could_not =
             |reason: String| Failure { kind: ProblemKind::CouldNotLook, ..Failure::usage(reason) };
         let config = source.input().access();

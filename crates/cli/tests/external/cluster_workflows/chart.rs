@@ -6,10 +6,10 @@ use crate::tools::conda_program;
 use serde_json::json;
 use testkit::{Cli, poll, with_tools};
 
-const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
+pub(super) const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
 /// The files of the chart of version 0.1.0 that `mode=serve` uses.
 const RELEASED_CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/chart-0.1.0");
-const TOKEN: &str = "the-token-of-a-reader";
+pub(super) const TOKEN: &str = "the-token-of-a-reader";
 const CAUSE: &str = "the cart has 0 of 3 items";
 
 /// Serves a repository that needs a password, and a CGI script that stands in for Slack.
@@ -28,6 +28,7 @@ networkPolicy: {enabled: true}
 ingress: {enabled: true, hosts: [{host: seaworthy.example}]}
 serve:
   tokenSecret: login
+  keepFiringFor: 0s
   check: {schedule: "0 0 29 2 *", triggers: []}
   tasks: [{name: smoke, run: [workflow, run, smoke.yaml], schedule: "@every 20s"}]
   notifications: [{slack: "env:SLACK_URL"}]
@@ -67,7 +68,7 @@ fn start_git_server(cluster: &RealCluster) {
 }
 
 /// Returns a page of the chart's server, or nothing if the server does not respond.
-fn get_page(cluster: &RealCluster, address: &str, path: &str) -> String {
+pub(super) fn get_page(cluster: &RealCluster, address: &str, path: &str) -> String {
     let mut curl = cluster.on_node("node1", &["curl", "--silent", "--noproxy", "*", "--max-time", "20"]);
     curl.args(["--oauth2-bearer", TOKEN, &format!("http://{address}:8080{path}")]);
     String::from_utf8_lossy(&curl.output().expect("curl starts").stdout).into_owned()

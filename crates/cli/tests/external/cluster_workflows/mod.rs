@@ -3,6 +3,7 @@
 //! Each test starts its own cluster and needs root, so only `cargo xtask workflows` runs them.
 
 mod chart;
+mod dependencies;
 mod recovery;
 mod runner;
 

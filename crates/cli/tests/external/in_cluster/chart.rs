@@ -56,6 +56,11 @@ fn the_roles_match_the_rbac_output_of_the_commands() {
         assert_eq!(rules, required_rules(&arguments(of_kind(&objects, "CronJob"))), "{hint}");
         assert!(rules.iter().all(|rule| !rule["resources"].items().contains(&Value::from("secrets"))));
 
+        let objects = render(&cli, "check.probe=external,check.reports=false")?;
+        let job = of_kind(&objects, "CronJob");
+        assert!(arguments(job).contains(&"--probe=external") && job.to_string().contains("SEAWORTHY_IMAGE"));
+        assert_eq!(of_kind(&objects, "ClusterRole")["rules"].items(), required_rules(&arguments(job)));
+
         let objects = render(&cli, "mode=serve,serve.testkubeNamespaces={tests}")?;
         assert!(
             of_kind(&objects, "Role")["rules"]
@@ -148,6 +153,7 @@ fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
             ("drift,.", &[][..]),
             ("workflow,run,a.yaml,--runner=process", &[]),
             ("workflow,run,a.yaml", &["seaworthy"]),
+            ("probe,redis://cache,--from,shop", &["shop"]),
             ("catalog,run,pod-health,-n,shop", &["shop"]),
             ("workflow,run,a.yaml,--namespace=shop", &["shop"]),
             ("workflow,run,a.yaml,--namespace=$(NAMESPACE)", &[]),

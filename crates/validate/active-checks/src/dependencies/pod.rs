@@ -1,0 +1,264 @@
+//! The pod that stands in for a caller. The network treats it as one of the caller's pods, but Services and controllers do not.
+
+use crate::pod::{CanaryPod, NEVER_READY};
+use object::{ObjectExt, Quantity, Selector, Value, value};
+use rules::calls::Caller;
+use view::View;
+
+/// The labels with which controllers tell their own pods.
+const CONTROLLER_LABELS: [&str; 10] = [
+    "apps.kubernetes.io/pod-index",
+    "batch.kubernetes.io/controller-uid",
+    "batch.kubernetes.io/job-name",
+    "controller-revision-hash",
+    "controller-uid",
+    "job-name",
+    "pod-template-generation",
+    "pod-template-hash",
+    "rollouts-pod-template-hash",
+    "statefulset.kubernetes.io/pod-name",
+];
+
+/// These kinds adopt no pod that lacks [`CONTROLLER_LABELS`] and has another name than their own pods.
+const NEVER_ADOPTING: [&str; 5] = ["CronJob", "Deployment", "Job", "Pod", "StatefulSet"];
+
+/// The domains of the labels and annotations that configure a service mesh.
+const MESHES: [&str; 3] = ["istio.io", "kuma.io", "linkerd.io"];
+/// With these annotations, a mesh records that it has injected its sidecar, so it would skip a pod that has them.
+const INJECTED: [&str; 3] =
+    ["kuma.io/sidecar-injected", "linkerd.io/proxy-version", "sidecar.istio.io/status"];
+
+const COPIED_FIELDS: [&str; 6] =
+    ["dnsConfig", "dnsPolicy", "hostAliases", "imagePullSecrets", "serviceAccountName", "tolerations"];
+
+/// Why no pod can stand in for a caller.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Obstacle {
+    #[error("it uses the host's network, which a probe pod may not")]
+    HostNetwork,
+    #[error(
+        "Service {service} has publishNotReadyAddresses, so a pod with the same labels would receive traffic"
+    )]
+    Traffic { service: String },
+    #[error("its controller would adopt a pod with the same labels")]
+    Adoption,
+}
+
+/// A probe pod without its name, image, arguments and variables.
+pub(super) struct Template {
+    pod: Value,
+    /// The node of one of the caller's pods.
+    pub node: Option<String>,
+}
+
+impl Template {
+    /// `running` is one of the caller's pods.
+    pub(super) fn new(view: &View, caller: &Caller<'_>, running: Option<&Value>) -> Result<Self, Obstacle> {
+        if caller.spec["hostNetwork"].bool() {
+            return Err(Obstacle::HostNetwork);
+        }
+
+        let namespace = caller.namespace();
+        let mut labels = Labels::new(view, caller);
+        let owner = labels.avoid_budgets(namespace).then_some(running).flatten();
+        if owner.is_none() && !NEVER_ADOPTING.contains(&caller.workload.kind.as_str()) {
+            return Err(Obstacle::Adoption);
+        }
+
+        for service in view.list_in("services", namespace) {
+            let spec = &service["spec"];
+            let ignores_readiness = spec["publishNotReadyAddresses"].bool() && !spec["selector"].is_empty();
+            if ignores_readiness && !labels.avoid(&Selector::from_map(&spec["selector"])) {
+                return Err(Obstacle::Traffic { service: service.name().to_owned() });
+            }
+        }
+
+        let mut pod = CanaryPod::new("", &[]).object("");
+        pod.set(&["metadata"], value!({"namespace": namespace, "labels": labels.labels}));
+        for (key, text) in caller.metadata["annotations"].entries() {
+            if is_of_mesh(key.as_str()) && !INJECTED.contains(&key.as_str()) {
+                pod.set(&["metadata", "annotations", key.as_str()], text.clone());
+            }
+        }
+
+        // No controller adopts a pod that has one, and `kubectl drain` stops at a pod that has none.
+        if let Some(owner) = owner {
+            let reference = value!({"apiVersion": "v1", "kind": "Pod", "name": owner.name(), "uid": owner.uid(), "controller": true});
+            pod.push(&["metadata", "ownerReferences"], reference);
+        }
+
+        for field in COPIED_FIELDS {
+            pod.set_or_omit(&["spec", field], caller.spec[field].clone());
+        }
+        pod.set(&["spec", "nodeSelector", "kubernetes.io/os"], "linux");
+        pod.set(&["spec", "readinessGates"], value!([{"conditionType": NEVER_READY}]));
+        for range in view.list_in("limitranges", namespace) {
+            fit(container(&mut pod).slot(&["resources"]), range);
+        }
+
+        let node = running.filter(|pod| pod.is_ready()).map(|pod| pod.node_name().to_owned());
+        Ok(Self { pod, node })
+    }
+
+    /// Returns the pod for a request of the agent. It gets the variables of `sources`, each of which has its prefix.
+    pub(super) fn pod(&self, image: &str, request: &str, sources: &[(String, &Value)]) -> Value {
+        let mut pod = self.pod.clone();
+
+        let own = container(&mut pod);
+        own.set(&["image"], image);
+        // The kubelet would expand `$(NAME)`.
+        own.set(&["args"], value!(["calls", request.replace('$', "$$")]));
+
+        for (prefix, source) in sources {
+            for import in source["envFrom"].items() {
+                let prefix = format!("{prefix}{}", import["prefix"].str());
+                own.push(&["envFrom"], optional(import.clone()).with(&["prefix"], prefix));
+            }
+            for variable in source["env"].items().iter().filter_map(|variable| prefixed(variable, prefix)) {
+                own.push(&["env"], variable);
+            }
+        }
+        pod
+    }
+}
+
+/// The labels of a probe pod. One is removed only if no NetworkPolicy then treats the pod differently.
+struct Labels<'a> {
+    view: &'a View,
+    labels: Value,
+}
+
+impl<'a> Labels<'a> {
+    fn new(view: &'a View, caller: &Caller<'_>) -> Self {
+        let mut labels = Self { view, labels: Value::map() };
+        for (key, text) in
+            caller.labels().entries().filter(|(key, _)| !CONTROLLER_LABELS.contains(&key.as_str()))
+        {
+            labels.labels.set(&[key.as_str()], text.clone());
+        }
+
+        // An operator may take any pod with its labels for a member of its database or cluster.
+        if caller.object.controller_of().is_some() {
+            for (key, _) in caller.labels().entries() {
+                labels.try_remove(key.as_str());
+            }
+        }
+        labels
+    }
+
+    /// Returns whether the labels can avoid the PDBs that count the replicas of each pod's controller. Such a PDB allows no
+    /// eviction while it selects a pod whose controller has no replicas (pkg/controller/disruption, `getExpectedScale`).
+    fn avoid_budgets(&mut self, namespace: &str) -> bool {
+        let view = self.view;
+        let budgets = view.list_in("poddisruptionbudgets.policy", namespace).map(|budget| &budget["spec"]);
+        let counting = budgets
+            .filter(|spec| !spec["maxUnavailable"].is_null() || spec["minAvailable"].as_str().is_some());
+
+        counting
+            .filter_map(|spec| Selector::from_label_selector(&spec["selector"]).ok())
+            .all(|selector| self.avoid(&selector))
+    }
+
+    /// Returns whether a selector does not match the labels, if necessary after one was removed.
+    fn avoid(&mut self, selector: &Selector) -> bool {
+        let mut keys = selector.requirements().iter().map(object::Requirement::key);
+
+        !selector.matches(&self.labels)
+            || keys.any(|key| self.try_remove(key) && !selector.matches(&self.labels))
+    }
+
+    fn try_remove(&mut self, key: &str) -> bool {
+        let mut fewer = self.labels.clone();
+        fewer.remove(&[key]);
+
+        let is_unaffected = |selector: &Value| {
+            Selector::from_label_selector(selector)
+                .is_ok_and(|own| own.matches(&fewer) == own.matches(&self.labels))
+        };
+        let mut selectors = self.view.list("networkpolicies.networking.k8s.io").flat_map(pod_selectors);
+        let is_removable = !is_of_mesh(key) && !has_other_policies(self.view) && selectors.all(is_unaffected);
+
+        if is_removable {
+            self.labels = fewer;
+        }
+        is_removable
+    }
+}
+
+/// Returns the selectors of a NetworkPolicy that can match the source of a connection.
+fn pod_selectors(policy: &Value) -> impl Iterator<Item = &Value> {
+    let peers = policy["spec"]["ingress"].items().iter().flat_map(|rule| rule["from"].items());
+
+    peers.chain([&policy["spec"]]).filter_map(|peer| peer.get("podSelector"))
+}
+
+/// Returns whether there are policies of Cilium, Calico or the like, which may depend on any label.
+fn has_other_policies(view: &View) -> bool {
+    view.resources().any(|resource| {
+        resource.resource.ends_with("networkpolicies")
+            && &*resource.group != "networking.k8s.io"
+            && view.count(resource) > 0
+    })
+}
+
+fn is_of_mesh(key: &str) -> bool {
+    key.split_once('/').is_some_and(|(domain, _)| MESHES.iter().any(|mesh| domain.ends_with(mesh)))
+}
+
+fn container(pod: &mut Value) -> &mut Value {
+    &mut pod.slot(&["spec", "containers"]).items_mut().expect("a pod has containers")[0]
+}
+
+/// Moves requests and limits into the bounds of a LimitRange.
+fn fit(resources: &mut Value, range: &Value) {
+    let amount = |quantity: &Value| Quantity::of(quantity).unwrap_or_default().nano_value();
+
+    for bounds in range["spec"]["limits"].items() {
+        for resource in ["cpu", "memory"] {
+            let [min, max] = ["min", "max"].map(|bound| bounds[bound].get(resource));
+
+            for field in ["requests", "limits"] {
+                let own = amount(&resources[field][resource]);
+                if let Some(bound) =
+                    min.filter(|min| own < amount(min)).or(max.filter(|max| own > amount(max)))
+                {
+                    resources.set(&[field, resource], bound.clone());
+                }
+            }
+
+            if bounds["maxLimitRequestRatio"].get(resource).is_some() {
+                resources.set(&["requests", resource], resources["limits"][resource].clone());
+            }
+        }
+    }
+}
+
+/// Returns a variable under a prefix, or `None` if its value depends on the caller's containers or volumes.
+fn prefixed(variable: &Value, prefix: &str) -> Option<Value> {
+    let name = format!("{prefix}{}", variable["name"].str());
+    let from = &variable["valueFrom"];
+
+    if from.is_null() {
+        // `$$` is an escaped dollar sign, so the parenthesis after it starts no reference.
+        let parts =
+            variable["value"].str().split("$$").map(|part| part.replace("$(", &format!("$({prefix}")));
+        return Some(value!({"name": name, "value": parts.collect::<Vec<_>>().join("$$")}));
+    }
+
+    let is_available =
+        ["configMapKeyRef", "fieldRef", "secretKeyRef"].iter().any(|kind| from.get(kind).is_some());
+    is_available.then(|| value!({"name": name, "valueFrom": optional(from.clone())}))
+}
+
+/// Makes a reference optional, so that the other calls are probed even if its Secret or ConfigMap is missing.
+fn optional(mut source: Value) -> Value {
+    for kind in ["configMapKeyRef", "configMapRef", "secretKeyRef", "secretRef"] {
+        if source.get(kind).is_some() {
+            source.set(&[kind, "optional"], true);
+        }
+    }
+    source
+}
+
+#[cfg(test)]
+mod tests;

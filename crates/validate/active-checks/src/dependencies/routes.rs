@@ -1,0 +1,68 @@
+//! The check `route-probes`.
+
+use super::LAYER;
+use object::Value;
+use probe::{RouteAddress, Routes, UnverifiedRoute};
+use report::{CheckResult, Gap, GapKind, ObjectRef, ResourceCount, plural};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use view::View;
+
+pub(super) const NAME: &str = "route-probes";
+
+const ROUTES_MAX: usize = 1500;
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) fn find(view: &View, is_covered: &dyn Fn(&Value) -> bool) -> Routes {
+    let objects = Routes::RESOURCES.into_iter().flat_map(|resource| view.list(resource));
+    let uncovered: BTreeSet<String> = objects
+        .filter(|object| !is_covered(object))
+        .map(|object| ObjectRef::of(object).to_string())
+        .collect();
+
+    let mut routes = Routes::find(view, view, RouteAddress::Status);
+    routes.probes.retain(|route| !uncovered.contains(&route.object.to_string()));
+    routes.unverified.retain(|route| !uncovered.contains(&route.name));
+
+    if routes.probes.len() > ROUTES_MAX {
+        let name = plural(routes.probes.split_off(ROUTES_MAX).len(), "route");
+        let reason = format!("a run probes at most {ROUTES_MAX} routes; select fewer with --namespace");
+        routes.unverified.push(UnverifiedRoute { name, reason, is_error: true });
+    }
+
+    // The CA may be a private one, and the requests have no credentials. An expired certificate is still a warning.
+    routes.probes.iter_mut().for_each(|route| route.spec.insecure = true);
+    routes
+}
+
+pub(super) fn gaps(routes: &Routes) -> impl Iterator<Item = Gap> {
+    routes.unverified.iter().map(|route| {
+        let kind = if route.is_error { GapKind::Unreadable } else { GapKind::Excluded };
+        Gap::new(kind, format!("probes of {}", route.name), &route.reason)
+    })
+}
+
+pub(super) async fn check(routes: &Routes) -> CheckResult {
+    let mut check = CheckResult::new(NAME, LAYER, "every route responds through its ingress controller");
+    check.gaps.extend(gaps(routes));
+
+    for (resource, kind) in Routes::RESOURCES.into_iter().zip(["Ingress", "HTTPRoute"]) {
+        let objects = routes.probes.iter().map(|route| &route.object).filter(|object| object.kind == kind);
+        check.looked_at.push(ResourceCount::new(resource, objects.collect::<BTreeSet<_>>().len()).judged());
+    }
+
+    let probed = match routes.probe(TIMEOUT).await {
+        Ok(chapter) => chapter.checks,
+        Err(error) => return check.with_errors([error.to_string()]),
+    };
+    for CheckResult { name, findings, errors, .. } in probed {
+        check.findings.extend(findings);
+        check.errors.extend(errors.iter().map(|error| format!("{name}: {error}")));
+    }
+
+    if routes.probes.is_empty() && check.errors.is_empty() {
+        check.skipped = Some("no route can be probed".to_owned());
+    }
+    check.judge();
+    check
+}
