@@ -22,12 +22,15 @@ pub(super) fn judge(
     let view = context.view();
     let call = edge.call;
 
+    // Files may omit Services, but those that have some of a namespace usually have all that belong to its workloads.
+    let has_others = view.list_in("services", namespace).next().is_some();
     let consequence = || format!("cannot check the Services that {} calls", call.caller.workload);
-    if view.namespace().is_some_and(|only| only != namespace)
-        || !context.knows("services", namespace, consequence)
-    {
+    let is_complete = view.namespace().is_none_or(|only| only == namespace)
+        && context.knows("services", namespace, consequence);
+    if !is_complete && !has_others {
         return Judgement::NotVerified("the Services of the server's namespace were not read".to_owned());
     }
+
     if context.age(call.caller.object).is_within(context.duration(&GRACE)) {
         return Judgement::NotVerified(
             "the workload is new, and its Service may still be created".to_owned(),
@@ -35,11 +38,11 @@ pub(super) fn judge(
     }
 
     // A full name in a cluster was meant for that cluster, if its namespace is in use there.
-    let is_in_cluster = !call.caller.object.uid().is_empty();
+    let is_in_cluster = is_complete && !call.caller.object.uid().is_empty();
     let is_meant = is_in_cluster
+        && has_others
         && call.address.host.contains('.')
-        && !matches!(call.origin, Origin::File { .. })
-        && view.list_in("services", namespace).next().is_some();
+        && !matches!(call.origin, Origin::File { .. });
 
     let cause = likely_cause(context, edge, namespace, name);
     if cause.is_none() && !is_meant && usage::proof(context, edge).is_none() {
@@ -48,7 +51,8 @@ pub(super) fn judge(
         );
     }
 
-    let title = format!("calls {}, which does not exist", call.service().unwrap_or_default());
+    let absent = if is_complete { "does not exist" } else { "is not in the input" };
+    let title = format!("calls {}, which {absent}", call.service().unwrap_or_default());
     let steps = vec![
         format!("create the Service, or correct the address in {}", call.origin),
         format!("if the address is unused, list it in the annotation {IGNORE_CALLS}"),
@@ -109,9 +113,16 @@ fn likely_cause(
 
     // A name that several namespaces have is a common one, such as `redis`.
     match context.indexes().calls().resolver().namespaces_with(name) {
-        [other] if !call.address.host.contains('.') => Some(format!(
-            "a short name resolves only in the caller's namespace, and the Service is {name}.{other}"
-        )),
+        [other]
+            if !call.address.host.contains('.')
+                && !view
+                    .get("services", other, name)
+                    .is_some_and(|service| edge.may_share_namespace(service)) =>
+        {
+            Some(format!(
+                "a short name resolves only in the caller's namespace, and the Service is {name}.{other}"
+            ))
+        }
         _ => None,
     }
 }

@@ -9,7 +9,7 @@ mod usage;
 
 use std::collections::BTreeMap;
 
-use object::{Selector, Value};
+use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Rule, plural};
 
 use crate::calls::{CALLS, Call, Caller, Server};
@@ -121,7 +121,13 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     network::excuse_shared(&mut judged);
 
+    report(context, judged);
+}
+
+fn report(context: &mut CheckContext<'_>, judged: Vec<(&Call<'_>, Judgement)>) {
+    let mut checked = judged.len();
     let mut not_verified: BTreeMap<String, Vec<&Call<'_>>> = BTreeMap::new();
+
     for (call, judgement) in judged {
         match judgement {
             Judgement::Possible => {}
@@ -131,12 +137,19 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
 
     for (reason, calls) in not_verified {
-        let first = format!("{} → {}", calls[0].caller.workload.full_name(), calls[0].server_name());
+        checked -= calls.len();
+
+        let first = format!("from {} to {}", calls[0].caller.workload.full_name(), calls[0].server_name());
         let subject = match calls.len() {
-            1 => format!("call {first}"),
-            count => format!("{}, such as {first}", plural(count, "call")),
+            1 => format!("the call {first}"),
+            count => format!("{} (one is {first})", plural(count, "call")),
         };
         context.not_covered(Gap::new(GapKind::NotVerified, subject, reason));
+    }
+
+    match checked {
+        0 => context.skip("no call could be verified"),
+        count => context.note(format!("{} checked without connecting", plural(count, "call"))),
     }
 }
 
@@ -154,18 +167,13 @@ fn judge<'a>(context: &mut CheckContext<'a>, policies: &Policies<'a>, edge: Edge
     };
 
     let address = &edge.call.address;
-    let all: Vec<&Value> = service["spec"]["ports"].items().iter().collect();
     let is_called =
         |port: &&Value| address.effective_port().is_none_or(|number| port["port"].int() == i64::from(number));
-    let mut ports: Vec<&Value> = all.iter().copied().filter(is_called).collect();
+    let ports: Vec<&Value> = service["spec"]["ports"].items().iter().filter(is_called).collect();
 
     // The name of a headless Service leads to its pods, on any port.
-    if ports.is_empty() && service["spec"]["clusterIP"] != "None" {
-        // A URL without a port in a shared file or ConfigMap is often only the start of an address.
-        if address.port.is_some() || edge.call.origin.imported_from().is_none() {
-            return missing_port(context, edge, service);
-        }
-        ports = all;
+    if ports.is_empty() && address.effective_port().is_some() && service["spec"]["clusterIP"] != "None" {
+        return missing_port(context, edge, service);
     }
 
     match endpoints::judge(context, edge, service, &ports) {
@@ -188,6 +196,17 @@ fn missing_port(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value)
 }
 
 impl Edge<'_, '_> {
+    /// Returns whether manifests of one release are in different namespaces only because some of them name none.
+    fn may_share_namespace(self, service: &Value) -> bool {
+        let caller = self.call.caller.object;
+        let release = |object: &Value| object.label("app.kubernetes.io/instance").map(str::to_owned);
+
+        caller.uid().is_empty()
+            && (caller.namespace() == "default") != (service.namespace() == "default")
+            && release(caller).is_some()
+            && release(caller) == release(service)
+    }
+
     /// Creates the finding. Its object is the caller, and it affects the Service.
     fn broken(self, context: &CheckContext<'_>, code: Code, title: String, steps: Vec<String>) -> Judgement {
         let Call { caller, address, origin, .. } = self.call;

@@ -44,6 +44,11 @@ pub(super) fn judge<'a>(
         if let Some(reason) = doubt {
             judgement = Judgement::NotVerified(reason.clone());
         } else if let Some((port, Verdict::Blocked(blocks))) = verdicts.first() {
+            if edge.may_share_namespace(service) {
+                return Judgement::NotVerified(
+                    "some manifests of the release have no namespace; pass it with -n".to_owned(),
+                );
+            }
             return blocked(context, edge, service, *port, blocks);
         }
     }

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::rc::Rc;
 
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value};
 use view::View;
 
 use super::address::{Address, UNKNOWN};
+use super::resolve::Resolver;
 use super::settings::{Found, holds_host, in_text, in_variables};
 
 /// A longer file or variable is data, such as a dashboard, rather than configuration.
@@ -110,12 +112,13 @@ struct Environment<'a> {
 /// Reads containers. It remembers the files, because many workloads may mount the same ones.
 pub(super) struct Reader<'a> {
     view: &'a View,
+    resolver: Rc<Resolver<'a>>,
     files: BTreeMap<(&'a str, Holder<'a>, &'a str), Vec<Found>>,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(view: &'a View) -> Self {
-        Self { view, files: BTreeMap::new() }
+    pub(super) fn new(view: &'a View, resolver: Rc<Resolver<'a>>) -> Self {
+        Self { view, resolver, files: BTreeMap::new() }
     }
 
     pub(super) fn read(
@@ -147,25 +150,14 @@ impl<'a> Reader<'a> {
         for (holder, key) in self.mounted_files(namespace, spec, container) {
             for Found { mut address, key: setting, port_key } in self.file(namespace, holder, key, &values) {
                 // Without the structure of the file, a port beside a host may belong to something else.
-                if port_key.is_some() {
-                    address.port =
-                        address.port.filter(|port| self.may_have_port(namespace, &address.host, *port));
+                if port_key.is_some() && self.resolver.lacks_port(namespace, spec, &address) {
+                    address.port = None;
                 }
                 addresses.push((address, Origin::File { holder, key }, setting));
             }
         }
 
         Configuration { addresses, unread }
-    }
-
-    fn may_have_port(&self, namespace: &str, host: &str, port: u16) -> bool {
-        let mut labels = host.split('.');
-        let name = labels.next().unwrap_or_default();
-        let service = self.view.get("services", labels.next().unwrap_or(namespace), name);
-
-        service.is_none_or(|service| {
-            service["spec"]["ports"].items().iter().any(|of| of["port"].int() == i64::from(port))
-        })
     }
 
     /// Resolves the variables in the kubelet's order: `envFrom` first, and then `env`, where each can use the earlier ones.

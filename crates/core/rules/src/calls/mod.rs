@@ -12,6 +12,7 @@ mod table;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use object::{ObjectExt, Value};
 use report::ObjectRef;
@@ -152,7 +153,7 @@ pub struct UnreadVariables<'a> {
 /// The calls of all workloads in a view.
 pub struct CallGraph<'a> {
     view: &'a View,
-    resolver: Resolver<'a>,
+    resolver: Rc<Resolver<'a>>,
     callers: Vec<Caller<'a>>,
     /// The index of each caller.
     by_workload: BTreeMap<ObjectRef, usize>,
@@ -166,7 +167,7 @@ impl<'a> CallGraph<'a> {
     pub fn of(view: &'a View) -> Self {
         let mut graph = Self {
             view,
-            resolver: Resolver::of(view),
+            resolver: Rc::new(Resolver::of(view)),
             callers: Vec::new(),
             by_workload: BTreeMap::new(),
             calls: Vec::new(),
@@ -175,7 +176,7 @@ impl<'a> CallGraph<'a> {
             reverse: OnceCell::new(),
         };
 
-        let mut reader = Reader::new(view);
+        let mut reader = Reader::new(view, graph.resolver.clone());
         for caller in callers(view) {
             graph.add(&mut reader, &caller);
             graph.by_workload.insert(caller.workload.clone(), graph.callers.len());
@@ -223,10 +224,16 @@ impl<'a> CallGraph<'a> {
         &self,
         caller: &Caller<'a>,
         container: &'a Value,
-        address: Address,
+        mut address: Address,
         origin: Origin<'a>,
         key: &str,
     ) -> Option<Call<'a>> {
+        // A URL without a port in a file or an imported object is often only the start of an address.
+        let may_be_start = address.port.is_none() && origin.imported_from().is_some();
+        if may_be_start && self.resolver.lacks_port(caller.namespace(), caller.spec, &address) {
+            address.scheme = None;
+        }
+
         let is_init =
             caller.spec["initContainers"].items().iter().any(|init| init["name"] == container["name"]);
         let letters = settings::letters(key);

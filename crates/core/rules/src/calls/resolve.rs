@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, Value};
 use view::View;
 
+use super::address::Address;
+
 /// What an address leads to.
 #[derive(Clone, Debug)]
 pub enum Server<'a> {
@@ -66,6 +68,14 @@ impl<'a> Resolver<'a> {
             }
             server => server,
         }
+    }
+
+    /// Returns whether an address leads to a Service that does not list its port.
+    pub(super) fn lacks_port(&self, namespace: &str, spec: &Value, address: &Address) -> bool {
+        let Some(port) = address.effective_port() else { return false };
+        let Server::Service(service) = self.resolve(namespace, spec, &address.host) else { return false };
+
+        service["spec"]["ports"].items().iter().all(|listed| listed["port"].int() != i64::from(port))
     }
 
     fn look_up(&self, namespace: &str, spec: &Value, host: &str) -> Server<'a> {

@@ -54,6 +54,11 @@ pub fn whole() -> Report {
     crashing.diagnosis = vec![report::Observation::new(report::ObservationKind::Log, "panic: no index")];
     crashing.consequences =
         vec!["Deployment shop/search has no ready pods, so shop.example.com/search is down".to_owned()];
+    crashing.paths = vec![
+        ["shop.example.com/search", "Service shop/search", "Deployment shop/search"]
+            .map(str::to_owned)
+            .to_vec(),
+    ];
     crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });
     let service = ObjectRef::new("v1", "Service", "shop", "search");
     let mut symptom = Finding::unregistered("NO_ENDPOINTS", Outcome::Fail, service, "has no ready endpoints");

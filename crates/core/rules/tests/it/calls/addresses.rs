@@ -118,6 +118,11 @@ fn command_lines_and_mounted_files_are_read() {
         of_file("nginx.conf", "upstream app {\n server web:80;\n}\nproxy_pass http://app;"),
         "shop/web:80"
     );
+    assert_eq!(
+        of_file("nginx.conf", "set $db http://db;\nproxy_pass $db:5432;"),
+        "shop/db:",
+        "the start of a URL"
+    );
     assert_eq!(of_file("index.html", "<a href='http://web'>"), "");
 }
 

@@ -124,6 +124,27 @@ fn a_blocked_address_in_shared_configuration_may_be_unused() {
 }
 
 #[test]
+fn a_release_with_and_without_namespaces_is_not_judged_as_two() {
+    let release = |object: &Value, namespace, name: &str| {
+        let mut object = in_namespace(object, namespace);
+        object.set(&["metadata", "labels", "app.kubernetes.io/instance"], name);
+        object
+    };
+    let called_by = |name| {
+        let shop = Shop::new();
+        let service = release(shop.get("Service"), "shop", "store");
+        let shop = shop
+            .without("Service")
+            .and(service)
+            .and(policy("{podSelector: {}, ingress: [{from: [{podSelector: {}}]}]}"));
+        shop.and(release(&caller("orders", "http://web.shop"), "default", name))
+    };
+
+    called_by("store").is_quiet();
+    assert_eq!(called_by("other").codes(), ["warn CALL_BLOCKED"]);
+}
+
+#[test]
 fn evidence_of_use_makes_a_broken_call_a_failure() {
     let logging = |line| calling("http://web:81").and(caller_pod(&[])).log("orders-a", false, line);
     let declared = with(
