@@ -13,7 +13,9 @@ pub(super) fn run(
     options: &CheckOptions,
     health: &mut Vec<CheckResult>,
 ) -> Result<Option<Chapter>, Failure> {
-    let probes = Probes::plan(&cluster.loaded.view, reach, &|object| cluster.scope.has_object(object));
+    let is_partial = !cluster.input.namespaces().is_empty();
+    let probes =
+        Probes::plan(&cluster.loaded.view, reach, is_partial, &|object| cluster.scope.has_object(object));
     if options.dry_run {
         return Ok(Some(probes.describe()));
     }

@@ -39,14 +39,14 @@ spec:
 ";
 
 /// The cluster enforces no NetworkPolicy. This does the same for the pods of node2, which are those of the namespace `billing`.
-const FILTER: &str = "table ip policy { chain forward { type filter hook forward priority 0; ip saddr 10.244.2.0/24 tcp dport 6379 drop; }; }";
+const FILTER: &str = "table ip blocked { chain forward { type filter hook forward priority 0; ip saddr 10.244.2.0/24 tcp dport 6379 drop; }; }";
 
 const PSQL: &str = "/usr/lib/postgresql/*/bin/psql -h /tmp -U admin postgres";
 
 /// The code of each fault, and the workloads that its notification must name.
 const FAULTS: [(&str, &[&str]); 3] = [
     ("CALL_BLOCKED", &["billing/invoices", "data/cache"]),
-    ("SERVER_ANSWER", &["shop.example.com", "shop/storefront"]),
+    ("SERVER_ANSWER", &["shop.example.com", "Deployment shop/storefront"]),
     ("SERVER_CONNECTIONS", &["data/db", "shop/orders", "shop/reports"]),
 ];
 
@@ -141,7 +141,7 @@ fn the_chart_notifies_once_of_a_full_database_a_blocked_cache_and_a_bad_gateway(
         }
         assert_eq!(notified(&cluster, "resolved"), [] as [Value; 0]);
 
-        nft("delete table ip policy");
+        nft("delete table ip blocked");
         cluster.kubectl("-n data delete networkpolicy cache-clients");
         in_database("killall -INT psql");
         cluster.kubectl("-n shop exec deploy/storefront -- rm /tmp/broken");

@@ -26,7 +26,8 @@ pub(super) fn request(callees: &[(&Callee, String)], searched: &[String]) -> Str
     let call = |(callee, prefix): &(&Callee, String)| {
         value!({
             "scheme": callee.scheme.as_str(), "guess": callee.is_guess, "host": callee.host.as_str(),
-            "port": i64::from(callee.port), "variable": callee.variable.as_str(), "prefix": prefix.as_str(),
+            "port": i64::from(callee.port), "via": callee.via.as_str(),
+            "variable": callee.variable.as_str(), "prefix": prefix.as_str(),
         })
     };
     let calls: Value = callees.iter().map(call).collect();
@@ -44,6 +45,7 @@ pub(crate) async fn respond(request: &Value) -> String {
             is_guess: call["guess"].bool(),
             host: call["host"].str().to_owned(),
             port: port(call).unwrap_or_default(),
+            via: call["via"].str().to_owned(),
             variable: call["variable"].str().to_owned(),
         };
         write_result(&probe::caller::probe(&callee, &variables(call["prefix"].str()), patience).await)

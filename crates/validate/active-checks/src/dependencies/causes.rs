@@ -1,4 +1,5 @@
-//! Lists a failed probe under the failure that explains it, so that one dead server is one entry.
+//! Lists a failed probe under the failure that explains it, so that one dead server is one entry, and names the
+//! workloads behind a failed route.
 
 use super::{findings, routes};
 use object::ObjectExt;
@@ -32,6 +33,12 @@ pub(super) fn link(view: &View, graph: &CallGraph<'_>, checks: &mut [CheckResult
         outages.extend(failures.map(|finding| Outage::new(view, name, finding)));
     }
 
+    // A confirmed finding may still be listed under the warning of another caller.
+    let failures: BTreeSet<String> = outages.iter().map(|outage| outage.finding.identity.clone()).collect();
+    for outage in outages.iter_mut().filter(|outage| outage.is_probed) {
+        outage.finding.caused_by.take_if(|cause| !failures.contains(cause));
+    }
+
     for at in 0..outages.len() {
         let symptom = &outages[at];
         if !symptom.is_probed || symptom.finding.caused_by.is_some() {
@@ -48,6 +55,12 @@ pub(super) fn link(view: &View, graph: &CallGraph<'_>, checks: &mut [CheckResult
         };
         let cause =
             outages.iter().enumerate().find(explains).map(|(_, cause)| cause.finding.identity.clone());
+
+        if symptom.is_of_route {
+            let sentences =
+                backends.iter().map(|backend| format!("users cannot reach {backend} through this route"));
+            outages[at].finding.consequences.extend(sentences);
+        }
         outages[at].finding.caused_by = cause;
     }
 }

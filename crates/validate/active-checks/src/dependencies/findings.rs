@@ -66,12 +66,12 @@ pub(super) fn check(plan: &Plan<'_>, visited: Visited<'_>, health: &mut [CheckRe
             match predicted {
                 Some(finding) => confirm(plan, finding, &sighting),
                 // `check` has not seen an address in a Secret, so that one is still worth a warning.
-                None if is_absent && probe.shown_host() != redact::MASK => {
+                None if is_absent && (plan.is_partial || probe.shown_host() != redact::MASK) => {
                     let subject = format!("probe of {}", server_name(&probe.call));
                     check.gaps.push(Gap::new(
                         GapKind::NotVerified,
                         subject,
-                        "there is no such Service, and it may be optional",
+                        "the cluster has no such Service, which may be optional",
                     ));
                 }
                 None => problems

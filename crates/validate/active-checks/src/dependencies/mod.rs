@@ -70,10 +70,10 @@ pub struct Probes<'a> {
 }
 
 impl<'a> Probes<'a> {
-    /// Plans the probes of the workloads and routes that `is_covered` accepts.
-    pub fn plan(view: &'a View, reach: Reach, is_covered: &dyn Fn(&Value) -> bool) -> Self {
+    /// Plans the probes of the workloads and routes that `is_covered` accepts. A partial view has only some namespaces.
+    pub fn plan(view: &'a View, reach: Reach, is_partial: bool, is_covered: &dyn Fn(&Value) -> bool) -> Self {
         Self {
-            plan: Plan::new(view, CallGraph::of(view), reach, is_covered),
+            plan: Plan::new(view, CallGraph::of(view), reach, is_partial, is_covered),
             routes: routes::find(view, is_covered),
         }
     }

@@ -60,6 +60,8 @@ pub(super) struct Plan<'a> {
     pub view: &'a View,
     pub graph: CallGraph<'a>,
     reach: Reach,
+    /// Whether the view has only some namespaces.
+    pub is_partial: bool,
     pub visits: Vec<Visit<'a>>,
     pub gaps: Vec<Gap>,
     pub errors: Vec<String>,
@@ -70,11 +72,12 @@ impl<'a> Plan<'a> {
         view: &'a View,
         graph: CallGraph<'a>,
         reach: Reach,
+        is_partial: bool,
         is_covered: &dyn Fn(&Value) -> bool,
     ) -> Self {
         let unread = super::READS.into_iter().filter_map(|resource| view.readable(resource).err());
         let errors = unread.filter(|unread| !unread.is_not_given).map(ToString::to_string).collect();
-        let mut plan = Self { view, graph, reach, visits: Vec::new(), gaps: Vec::new(), errors };
+        let mut plan = Self { view, graph, reach, is_partial, visits: Vec::new(), gaps: Vec::new(), errors };
 
         // Without all Services, a probe pod might receive the traffic of one.
         if plan.errors.is_empty() {
@@ -128,7 +131,16 @@ impl<'a> Plan<'a> {
     ) -> Vec<Probe<'a>> {
         let mut probes: Vec<Probe<'a>> = Vec::new();
 
-        for call in calls {
+        for mut call in calls {
+            // `db.data` may be a Service in a namespace that was not read, so it is probed as one.
+            if let [name, namespace] = call.address.host.split('.').collect::<Vec<_>>()[..]
+                && matches!(call.server, Server::External)
+                && self.is_partial
+                && self.reach == Reach::Cluster
+            {
+                call.server = Server::Missing { namespace: namespace.to_owned(), name: name.to_owned() };
+            }
+
             let subject = format!("probe of {}", server_name(&call));
             let callee = match callee(&call) {
                 _ if matches!(call.server, Server::External) && self.reach == Reach::Cluster => {
@@ -191,14 +203,15 @@ fn callee(call: &Call<'_>) -> Result<Callee, &'static str> {
         Origin::Variable { name, .. } => name.clone(),
         _ => String::new(),
     };
-    let host = match &call.server {
+    let via = match &call.server {
         // The search domains of the node could lead a short name out of the cluster.
         Server::Missing { namespace, name } if !call.address.names_service() => {
             format!("{name}.{namespace}.svc")
         }
-        _ => call.address.host.clone(),
+        _ => String::new(),
     };
-    Ok(Callee { scheme: scheme.to_owned(), is_guess, host, port, variable })
+
+    Ok(Callee { scheme: scheme.to_owned(), is_guess, host: call.address.host.clone(), via, port, variable })
 }
 
 /// Returns one running pod of each workload, a ready one if there is any.

@@ -27,7 +27,7 @@ fn check(failing: &[(&str, Code)], earlier: (&str, Vec<Finding>)) -> Vec<Finding
     ];
     let text: String = calls.iter().map(|(name, address)| workload(name, address)).collect();
     let view = View::from_objects(yaml::parse_all(&text).unwrap(), Time::from_unix_seconds(0));
-    let plan = Probes::plan(&view, Reach::Cluster, &|_| true).plan;
+    let plan = Probes::plan(&view, Reach::Cluster, false, &|_| true).plan;
 
     let mut visited = Visited::default();
     for probe in plan.visits.iter().flat_map(|visit| &visit.probes) {

@@ -156,6 +156,7 @@ mod tests {
             is_guess: false,
             host: "db".to_owned(),
             port: 5432,
+            via: String::new(),
             variable,
         };
         let variables =

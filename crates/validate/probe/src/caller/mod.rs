@@ -45,6 +45,8 @@ pub struct Callee {
     pub is_guess: bool,
     pub host: String,
     pub port: u16,
+    /// The name that is looked up instead of the host, or an empty string.
+    pub via: String,
     /// The environment variable that has the address, or an empty string. The credentials are in it or beside it.
     pub variable: String,
 }
@@ -94,7 +96,11 @@ async fn probe_once(
     callee: &Callee,
     variables: &BTreeMap<String, String>,
 ) -> Result<CallResult, TargetError> {
-    let target = login::target(callee, variables)?;
+    let mut target = login::target(callee, variables)?;
+    if !callee.via.is_empty() {
+        target.connect_to(&callee.via)?;
+    }
+
     // Unlike a clone, the result of `at` does not share the TLS configuration, which is built on first use.
     let anonymous = login::without_credentials(target.at(target.clone()));
     if target.password.is_none() {
