@@ -44,10 +44,12 @@ fn level_of(command: &str, outcome: &str, impact: Option<Impact>) -> Level {
 
 /// Returns the finding that explains why a workflow's step failed, if the step ran a command that reports findings.
 fn cause_of_step<'a>(check: &'a CheckResult, finding: &Finding) -> Option<&'a Finding> {
-    let causes = check.findings.iter().filter(|_| finding.code == Code::STEP_FAILED);
-    causes
-        .filter(|cause| cause.counts())
-        .find(|cause| cause.code != finding.code && cause.outcome == finding.outcome)
+    if finding.code != Code::STEP_FAILED {
+        return None;
+    }
+
+    let mut causes = check.findings.iter().filter(|cause| cause.counts());
+    causes.find(|cause| cause.code != finding.code && cause.outcome == finding.outcome)
 }
 
 /// Returns whether a finding is about the Job of one of the server's workflows, whose run reports the same problem.
