@@ -6,6 +6,7 @@
 mod common;
 
 mod active;
+mod calls;
 mod catalog;
 mod check;
 mod codes;

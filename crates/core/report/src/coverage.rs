@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::phrase::plural;
-use crate::{Chapter, Finding, Outcome, Problem, Standing, Unread};
+use crate::{Chapter, Finding, ObjectRef, Outcome, Problem, Standing, Unread};
 
 /// The number of subjects that the summary names for each kind. The others are counted.
 const NAMED_MAX: usize = 3;
@@ -92,6 +92,9 @@ pub struct Gap {
     /// Whether the decision on an upgrade cannot be "Go" with this gap.
     #[serde(default)]
     pub prevents_go: bool,
+    /// The one object that the gap concerns. A selection without that object drops the gap.
+    #[serde(skip)]
+    pub object: Option<ObjectRef>,
 }
 
 impl Gap {
@@ -103,7 +106,14 @@ impl Gap {
             failures: 0,
             warnings: 0,
             prevents_go: false,
+            object: None,
         }
+    }
+
+    #[must_use]
+    pub fn about(mut self, object: ObjectRef) -> Self {
+        self.object = Some(object);
+        self
     }
 
     #[must_use]

@@ -54,3 +54,6 @@ pub fn is_per_node_pod(pod: &Value) -> bool {
         && !is_built_in
         && (has_suffix || pod.labels().entries().any(|(_, value)| *value == node))
 }
+
+/// The label of the pods that `check --probe` creates. They are left out when a cluster is read.
+pub const PROBE_POD_LABEL: &str = "canary.seaworthy.dev/probe";

@@ -139,6 +139,9 @@ impl<'a> Scope<'a> {
                 read.count = read.count.min(counts.get(&read.resource).copied().unwrap_or_default());
             }
             result.notes.retain(|note| self.covers_note(note));
+            result.gaps.retain(|gap| {
+                gap.object.as_ref().is_none_or(|object| self.contains(&key_of_reference(object)))
+            });
             if self.objects.is_some() && !applies(result, &counts) {
                 result.skipped = Some("this check does not apply to the selected objects".to_owned());
             }

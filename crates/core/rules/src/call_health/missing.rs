@@ -3,8 +3,12 @@
 //! Many charts configure optional components that are not installed, and manifests call what other manifests create. The name
 //! alone therefore proves nothing.
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
 use object::ObjectExt;
 use report::{Code, Observation, ObservationKind};
+use view::View;
 
 use super::{Edge, GRACE, Judgement, usage};
 use crate::calls::{IGNORE_CALLS, Origin};
@@ -13,8 +17,50 @@ use crate::context::CheckContext;
 /// Shorter names differ by one letter too often.
 const TYPO_LENGTH_MIN: usize = 5;
 
+/// Finds the Service whose name differs from a given one by one letter, without comparing it with all of them.
+pub(super) struct Typos<'a> {
+    view: &'a View,
+    /// The names of Services, by namespace and by each of their [`variants`].
+    index: OnceCell<BTreeMap<(&'a str, String), Vec<&'a str>>>,
+}
+
+impl<'a> Typos<'a> {
+    pub(super) fn of(view: &'a View) -> Self {
+        Self { view, index: OnceCell::new() }
+    }
+
+    fn intended(&self, namespace: &str, name: &str) -> Option<&'a str> {
+        let index = self.index.get_or_init(|| {
+            let mut index: BTreeMap<_, Vec<_>> = BTreeMap::new();
+            for service in self.view.list("services") {
+                for variant in variants(service.name()) {
+                    index.entry((service.namespace(), variant)).or_default().push(service.name());
+                }
+            }
+            index
+        });
+
+        // Names that differ only in a number belong to different servers.
+        let letters = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
+        let is_typo =
+            |other: &&str| strsim::osa_distance(name, other) == 1 && letters(name) != letters(other);
+
+        let candidates = variants(name).filter_map(|variant| index.get(&(namespace, variant)));
+        candidates.flatten().copied().find(is_typo).filter(|_| name.len() >= TYPO_LENGTH_MIN)
+    }
+}
+
+/// Returns a name, and the name without each of its letters. Two names that differ by one typo share one of these.
+fn variants(name: &str) -> impl Iterator<Item = String> {
+    let without = move |skipped| {
+        name.chars().enumerate().filter(|(at, _)| *at != skipped).map(|(_, letter)| letter).collect()
+    };
+    (0..=name.len()).map(without)
+}
+
 pub(super) fn judge(
     context: &mut CheckContext<'_>,
+    typos: &Typos<'_>,
     edge: Edge<'_, '_>,
     namespace: &str,
     name: &str,
@@ -44,7 +90,7 @@ pub(super) fn judge(
         && call.address.host.contains('.')
         && !matches!(call.origin, Origin::File { .. });
 
-    let cause = likely_cause(context, edge, namespace, name);
+    let cause = likely_cause(context, typos, edge, namespace, name);
     if cause.is_none() && !is_meant && usage::proof(context, edge).is_none() {
         return Judgement::NotVerified(
             "no Service has the name, but the address may be unused or outside the input".to_owned(),
@@ -68,6 +114,7 @@ pub(super) fn judge(
 /// Returns what suggests that the address was meant to work.
 fn likely_cause(
     context: &CheckContext<'_>,
+    typos: &Typos<'_>,
     edge: Edge<'_, '_>,
     namespace: &str,
     name: &str,
@@ -99,16 +146,8 @@ fn likely_cause(
         return None;
     }
 
-    // Names that differ only in a number belong to different servers.
-    let letters = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
-    let is_typo = |other: &str| {
-        name.len() >= TYPO_LENGTH_MIN
-            && name.len().abs_diff(other.len()) <= 1
-            && strsim::osa_distance(name, other) == 1
-            && letters(name) != letters(other)
-    };
-    if let Some(similar) = view.list_in("services", namespace).find(|service| is_typo(service.name())) {
-        return Some(format!("the namespace has a Service {:?}", similar.name()));
+    if let Some(similar) = typos.intended(namespace, name) {
+        return Some(format!("the namespace has a Service {similar:?}"));
     }
 
     // A name that several namespaces have is a common one, such as `redis`.

@@ -7,7 +7,7 @@ mod missing;
 mod network;
 mod usage;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Rule, plural};
@@ -18,7 +18,8 @@ use crate::context::CheckContext;
 use crate::format::{agreeing, listed};
 use crate::parameters::Parameter;
 use crate::policies::{self, Policies};
-use crate::workload::{self, is_live, with_templates};
+use crate::workload::{self, WITH_TEMPLATES, is_live, with_templates};
+use missing::Typos;
 
 /// The resources without which the check verifies less, and names fewer routes.
 pub const CALL_READS: [&[&str]; 2] =
@@ -88,7 +89,13 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
     for unread in graph.unread() {
         let caller = &unread.caller;
-        for holder in &unread.holders {
+
+        // In a cluster, the coverage already says that Secrets were left out.
+        let is_left_out =
+            |resource| context.view().readable(resource).is_err_and(|unread| unread.is_not_given);
+        let omits_secrets = is_left_out("secrets") && !caller.object.uid().is_empty();
+
+        for holder in unread.holders.iter().filter(|holder| !(holder.is_secret && omits_secrets)) {
             let consequence = || format!("cannot find the addresses that {} calls", caller.workload);
             context.get(holder.resource(), caller.namespace(), holder.name, consequence);
         }
@@ -96,27 +103,25 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
     for workload in graph.with_invalid_annotation() {
         let reason = "each entry must be a URL, HOST:PORT or a host in lowercase";
-        context.not_covered(Gap::new(
-            GapKind::NotVerified,
-            format!("annotation {CALLS} of {workload}"),
-            reason,
-        ));
+        let gap = Gap::new(GapKind::NotVerified, format!("annotation {CALLS} of {workload}"), reason);
+        context.not_covered(gap.about(workload.clone()));
     }
 
     let calls: Vec<&Call<'_>> =
         graph.calls().iter().filter(|call| !matches!(call.server, Server::External)).collect();
-    context.subjects("services");
+    count_callers(context, &calls);
     if calls.is_empty() {
         return context.skip("no workload has the address of a Service");
     }
 
     let policies = Policies::of(context.view());
+    let typos = Typos::of(context.view());
     let mut judged = Vec::new();
     for of_caller in calls.chunk_by(|one, next| one.caller.workload == next.caller.workload) {
         let pods = pods_of(context, &of_caller[0].caller);
 
         for call in of_caller {
-            judged.push((*call, judge(context, &policies, Edge { call, pods: &pods })));
+            judged.push((*call, judge(context, &policies, &typos, Edge { call, pods: &pods })));
         }
     }
     network::excuse_shared(&mut judged);
@@ -124,27 +129,37 @@ fn evaluate(context: &mut CheckContext<'_>) {
     report(context, judged);
 }
 
+/// Records the workloads that have calls as the subjects of the check.
+fn count_callers(context: &mut CheckContext<'_>, calls: &[&Call<'_>]) {
+    let callers: BTreeSet<(&str, &ObjectRef)> = calls
+        .iter()
+        .map(|call| {
+            (workload::resource_of(call.caller.object.kind()).unwrap_or("pods"), &call.caller.workload)
+        })
+        .collect();
+
+    for resource in WITH_TEMPLATES.into_iter().chain(["pods"]) {
+        // This records an error if some of them could not be read.
+        context.subjects(resource);
+        context.count_checked(resource, callers.iter().filter(|(own, _)| *own == resource).count());
+    }
+}
+
 fn report(context: &mut CheckContext<'_>, judged: Vec<(&Call<'_>, Judgement)>) {
     let mut checked = judged.len();
-    let mut not_verified: BTreeMap<String, Vec<&Call<'_>>> = BTreeMap::new();
 
     for (call, judgement) in judged {
         match judgement {
             Judgement::Possible => {}
             Judgement::Broken(finding) => context.report(*finding),
-            Judgement::NotVerified(reason) => not_verified.entry(reason).or_default().push(call),
+            Judgement::NotVerified(reason) => {
+                let caller = &call.caller.workload;
+                let subject = format!("call from {} to {}", caller.full_name(), call.server_name());
+
+                context.not_covered(Gap::new(GapKind::NotVerified, subject, reason).about(caller.clone()));
+                checked -= 1;
+            }
         }
-    }
-
-    for (reason, calls) in not_verified {
-        checked -= calls.len();
-
-        let first = format!("from {} to {}", calls[0].caller.workload.full_name(), calls[0].server_name());
-        let subject = match calls.len() {
-            1 => format!("the call {first}"),
-            count => format!("{} (one is {first})", plural(count, "call")),
-        };
-        context.not_covered(Gap::new(GapKind::NotVerified, subject, reason));
     }
 
     match checked {
@@ -159,10 +174,15 @@ fn pods_of<'a>(context: &CheckContext<'a>, caller: &Caller<'a>) -> Vec<&'a Value
     pods
 }
 
-fn judge<'a>(context: &mut CheckContext<'a>, policies: &Policies<'a>, edge: Edge<'a, '_>) -> Judgement {
+fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    policies: &Policies<'a>,
+    typos: &Typos<'a>,
+    edge: Edge<'a, '_>,
+) -> Judgement {
     let service = match &edge.call.server {
         Server::Service(service) => *service,
-        Server::Missing { namespace, name } => return missing::judge(context, edge, namespace, name),
+        Server::Missing { namespace, name } => return missing::judge(context, typos, edge, namespace, name),
         Server::External => return Judgement::Possible,
     };
 

@@ -26,7 +26,7 @@ pub(super) fn judge<'a>(
     let from = edge.pods.iter().find_map(|pod| of_pod(pod)).unwrap_or(template);
 
     let mut judgement = Judgement::Possible;
-    for to in servers(context, service) {
+    for to in servers(context, edge.call, service) {
         let targets = pod_ports(edge.call, service, ports, to.spec);
         let verdicts: Vec<(i64, Verdict<'a>)> = targets
             .into_iter()
@@ -61,10 +61,16 @@ fn of_pod(pod: &Value) -> Option<Peer<'_>> {
 }
 
 /// Returns one Ready pod of each controller behind a Service, or else the templates that it selects.
-fn servers<'a>(context: &CheckContext<'a>, service: &'a Value) -> Vec<Peer<'a>> {
+fn servers<'a>(context: &CheckContext<'a>, call: &Call<'_>, service: &'a Value) -> Vec<Peer<'a>> {
     let namespace = service.namespace();
     if service["spec"]["selector"].is_empty() {
         return Vec::new();
+    }
+
+    // The address may name one pod of a headless Service, which a policy can treat differently from its siblings.
+    let first = call.address.host.split('.').next().filter(|label| *label != service.name());
+    if let Some(pod) = first.and_then(|name| context.view().get("pods", namespace, name)).and_then(of_pod) {
+        return vec![pod];
     }
 
     let selector = Selector::from_map(&service["spec"]["selector"]);

@@ -11,7 +11,7 @@ mod suggestion;
 
 use std::collections::BTreeMap;
 
-use object::Value;
+use object::{ObjectExt, Value};
 use view::View;
 
 use labels::Endpoint;
@@ -109,24 +109,49 @@ impl Direction {
 /// The policies of a view.
 pub(crate) struct Policies<'a> {
     view: &'a View,
-    /// The policies by resource and by the namespace whose pods they can select, which is "" for all.
+    /// The policies of other kinds, by resource and by the namespace whose pods they can select, which is "" for all.
     by_scope: BTreeMap<(&'a str, &'a str), Vec<&'a Value>>,
+    /// NetworkPolicies by their namespace and one label that they require, or two empty strings if there is none.
+    by_label: BTreeMap<(&'a str, &'a str, &'a str), Vec<&'a Value>>,
     is_dual_stack: bool,
 }
 
 impl<'a> Policies<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
         let mut by_scope: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for resource in RESOURCES.into_iter().chain(CALICO_IN_FILES) {
+        for resource in
+            RESOURCES.into_iter().chain(CALICO_IN_FILES).filter(|resource| *resource != NETWORK_POLICIES)
+        {
             for policy in view.list(resource) {
                 by_scope.entry((resource, other_kinds::scope(policy))).or_default().push(policy);
             }
         }
 
-        let is_dual_stack =
-            !by_scope.is_empty() && view.list("pods").any(|pod| pod["status"]["podIPs"].items().len() > 1);
+        // The policies of a release share some labels, so each is filed under the one that is least used so far.
+        let mut by_label: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for policy in view.list(NETWORK_POLICIES) {
+            let required = policy["spec"]["podSelector"]["matchLabels"].entries();
+            let of_templates = required.filter(|(key, _)| !labels::is_added(key.as_str()));
+            let keys = of_templates.map(|(key, value)| (policy.namespace(), key.as_str(), value.str()));
 
-        Self { view, by_scope, is_dual_stack }
+            let key = keys.min_by_key(|key| by_label.get(key).map_or(0, Vec::len));
+            by_label.entry(key.unwrap_or((policy.namespace(), "", ""))).or_default().push(policy);
+        }
+
+        let is_dual_stack =
+            !by_label.is_empty() && view.list("pods").any(|pod| pod["status"]["podIPs"].items().len() > 1);
+
+        Self { view, by_scope, by_label, is_dual_stack }
+    }
+
+    /// Returns the NetworkPolicies that may select a pod, by name.
+    fn candidates(&self, pod: &Peer<'a>) -> Vec<&'a Value> {
+        let labels = pod.labels.entries().map(|(key, value)| (key.as_str(), value.str())).chain([("", "")]);
+        let filed = labels.filter_map(|(key, value)| self.by_label.get(&(pod.namespace, key, value)));
+
+        let mut policies: Vec<&Value> = filed.flatten().copied().collect();
+        policies.sort_by_key(|policy| policy.name());
+        policies
     }
 
     /// Judges a connection to a port of the pod `to`. Policies apply after a Service has translated the port.
@@ -159,7 +184,7 @@ impl<'a> Policies<'a> {
                 protocol,
                 is_dual_stack: self.is_dual_stack,
             };
-            let policies = self.in_scope(NETWORK_POLICIES, subject.namespace);
+            let policies = &self.candidates(subject);
 
             let answer = match self.unread(NETWORK_POLICIES, subject.namespace) {
                 Some(reason) => Answer::Unknown(reason),

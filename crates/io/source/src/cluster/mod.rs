@@ -62,9 +62,6 @@ pub async fn apply_dry(
     stream::iter(objects).map(apply).buffered(LISTS_AT_ONCE).collect().await
 }
 
-/// The label of the pods that `check --probe` creates. They are left out when a cluster is read.
-pub const PROBE_POD_LABEL: &str = "canary.seaworthy.dev/probe";
-
 /// Why the data of a Secret or ConfigMap could not be read. `object` is `RESOURCE NAMESPACE/NAME`. No variant contains a value.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
@@ -188,7 +185,9 @@ async fn read_objects(lister: Lister<'_>, overview: &Overview) -> Result<Loaded,
     );
 
     // These pods live for seconds and are never Ready, so every check would take them for a problem of their workload.
-    listed.objects.retain(|object| object.kind() != "Pod" || object.label(PROBE_POD_LABEL).is_none());
+    listed.objects.retain(|object| {
+        object.kind() != "Pod" || object.label(view::externally_managed::PROBE_POD_LABEL).is_none()
+    });
 
     let mut unread_lists = std::mem::take(&mut listed.unread);
     let mut lists = std::mem::take(&mut listed.lists);
