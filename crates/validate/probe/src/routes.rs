@@ -90,7 +90,9 @@ impl Routes {
         for unread in view.unread().iter().filter(|unread| !unread.is_not_given) {
             let name = unread.resource.to_string();
             if Self::RESOURCES.contains(&name.as_str()) {
-                routes.unverified.push(UnverifiedRoute { name, reason: unread.to_string(), is_error: true });
+                // A role that was written for Ingresses alone keeps working, and the report says what it lacks.
+                let is_error = !(unread.is_forbidden() && name.ends_with(".gateway.networking.k8s.io"));
+                routes.unverified.push(UnverifiedRoute { name, reason: unread.to_string(), is_error });
             }
         }
         routes
