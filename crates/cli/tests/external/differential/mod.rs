@@ -72,6 +72,7 @@ impl Comparison {
         let manual = [
             include_str!("../../../../../docs/reference/probe-protocols.md"),
             include_str!("../../../../../docs/guides/probes.md"),
+            include_str!("../../../../../docs/reference/probe-clients.md"),
         ];
         if !manual.iter().any(|page| page.contains(reason)) {
             self.problems.push(format!("{}: the manual does not have the exception {reason:?}", case.name));
