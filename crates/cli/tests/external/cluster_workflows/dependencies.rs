@@ -11,13 +11,14 @@ const VERSION: &str = "1.34.3";
 const SERVERS: &str = include_str!("../../fixtures/dependencies/servers.yaml");
 const APPLICATIONS: &str = include_str!("../../fixtures/dependencies/applications.yaml");
 
-/// Apart from `check.probe`, these values only set up the receiver and shorten the test.
+/// Apart from `check.probe`, these values only set up the receiver and shorten the test. `keepFiringFor` outlasts one run, because
+/// a run during the repair can see the policy but no longer its effect.
 const VALUES: &str = r#"
 mode: serve
 check: {probe: true}
 serve:
   check: {schedule: "@every 20s", triggers: []}
-  keepFiringFor: 0s
+  keepFiringFor: 35s
   notifications: [{webhook: "env:RECEIVER"}]
   persistence: {enabled: false}
   tokenSecret: login
@@ -147,7 +148,7 @@ fn the_chart_notifies_once_of_a_full_database_a_blocked_cache_and_a_bad_gateway(
         cluster.kubectl("-n shop exec deploy/storefront -- rm /tmp/broken");
 
         wait_for_runs(&cluster, 3);
-        let resolved = notified(&cluster, "resolved");
+        let resolved = poll(|| notified(&cluster, "resolved"), |resolved| resolved.len() >= FAULTS.len());
         assert_eq!(
             resolved.iter().map(|change| change["code"].clone()).collect::<Vec<_>>(),
             FAULTS.map(|(code, _)| code)
