@@ -21,6 +21,16 @@ fn an_address_in_a_secret_is_checked_and_its_password_stays_hidden() {
 }
 
 #[test]
+fn a_selector_that_misses_the_server_is_found_in_manifests() {
+    let cli = cli();
+    cli.write("shop.yaml", SHOP.replace("spec: {selector: {app: db}", "spec: {selector: {app: bd}"));
+
+    let output = cli.run(["check", "-f", "shop.yaml", "--strict", "--format", "json"]);
+
+    assert!(output.exits(1).contains("selector app=bd does not match the pods of StatefulSet shop/db"));
+}
+
+#[test]
 fn a_selection_has_only_the_unverified_calls_of_its_workloads() {
     let cli = cli();
     cli.write("shop.yaml", SHOP.replace("@db/", "@ledger/"));

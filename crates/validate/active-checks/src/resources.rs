@@ -12,11 +12,10 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 use tokio::time::sleep;
+use view::externally_managed::PROBE_POD_LABEL;
 
 /// The label on every created object. Its value is the id of the run.
 pub const LABEL: &str = "canary.seaworthy.dev/run";
-/// The further label of the pods of `check --probe`, by which `source` leaves them out when it reads a cluster.
-pub(crate) const PROBE_POD_LABEL: &str = "canary.seaworthy.dev/probe";
 /// The annotation on the namespace that a live run keeps updating.
 const HEARTBEAT: &str = "canary.seaworthy.dev/alive";
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use object::{ObjectExt, Selector, Value};
 use report::{Code, ObjectRef};
 
-use super::{Edge, GRACE, Judgement};
+use super::{Edge, GRACE, Judgement, manifests};
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::{agreeing, kubectl, listed};
@@ -21,11 +21,11 @@ pub(super) fn judge(
 ) -> Judgement {
     let grace = context.duration(&GRACE);
 
-    // A manifest has no endpoints yet.
-    if service.uid().is_empty() && endpoints::slices(context.view(), service).is_empty()
-        || context.age(service).is_within(grace)
-    {
-        return Judgement::Possible;
+    let view = context.view();
+    let has_endpoints = !endpoints::slices(view, service).is_empty()
+        || view.get("endpoints", service.namespace(), service.name()).is_some();
+    if service.uid().is_empty() && !has_endpoints {
+        return manifests::judge(context, edge, service, ports);
     }
 
     // A headless Service may have no ports at all.
@@ -41,6 +41,9 @@ pub(super) fn judge(
         _ => false,
     };
     if states.iter().all(is_down) {
+        if context.age(service).is_within(grace) {
+            return Judgement::NotVerified("the Service is new, and has no endpoints yet".to_owned());
+        }
         return without_endpoints(context, edge, service);
     }
 

@@ -150,16 +150,21 @@ fn likely_cause(
         return Some(format!("the namespace has a Service {similar:?}"));
     }
 
+    // Manifests may call a namesake that other manifests create.
+    let is_in_cluster = !call.caller.object.uid().is_empty();
+    if call.address.host.contains('.') && !is_in_cluster && namespace != call.caller.namespace() {
+        return None;
+    }
+
     // A name that several namespaces have is a common one, such as `redis`.
     match context.indexes().calls().resolver().namespaces_with(name) {
         [other]
-            if !call.address.host.contains('.')
-                && !view
-                    .get("services", other, name)
-                    .is_some_and(|service| edge.may_share_namespace(service)) =>
+            if !view
+                .get("services", other, name)
+                .is_some_and(|service| edge.may_share_namespace(service)) =>
         {
             Some(format!(
-                "a short name resolves only in the caller's namespace, and the Service is {name}.{other}"
+                "a Service with this name is in another namespace, so its address is {name}.{other}"
             ))
         }
         _ => None,

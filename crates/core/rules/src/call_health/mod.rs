@@ -3,6 +3,7 @@
 //! A configured address may be unused, so a finding is a warning unless something shows that the call is made.
 
 mod endpoints;
+mod manifests;
 mod missing;
 mod network;
 mod usage;
@@ -83,6 +84,16 @@ enum Judgement {
     NotVerified(String),
 }
 
+impl Judgement {
+    /// Returns the worse of two judgements, or the first if they are alike.
+    fn or(self, other: Self) -> Self {
+        match (&self, &other) {
+            (Self::Possible, _) | (Self::NotVerified(_), Self::Broken(_)) => other,
+            _ => self,
+        }
+    }
+}
+
 fn evaluate(context: &mut CheckContext<'_>) {
     let indexes = context.indexes();
     let graph = indexes.calls();
@@ -109,6 +120,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
     let calls: Vec<&Call<'_>> =
         graph.calls().iter().filter(|call| !matches!(call.server, Server::External)).collect();
+    context.list_related("services");
     count_callers(context, &calls);
     if calls.is_empty() {
         return context.skip("no workload has the address of a Service");
@@ -147,10 +159,13 @@ fn count_callers(context: &mut CheckContext<'_>, calls: &[&Call<'_>]) {
 
 fn report(context: &mut CheckContext<'_>, judged: Vec<(&Call<'_>, Judgement)>) {
     let mut checked = judged.len();
+    let mut reported = BTreeSet::new();
 
     for (call, judgement) in judged {
         match judgement {
             Judgement::Possible => {}
+            // All calls of a workload that cannot look up names have the same finding.
+            Judgement::Broken(finding) if !reported.insert(finding.identity.clone()) => {}
             Judgement::Broken(finding) => context.report(*finding),
             Judgement::NotVerified(reason) => {
                 let caller = &call.caller.workload;
@@ -196,10 +211,21 @@ fn judge<'a>(
         return missing_port(context, edge, service);
     }
 
-    match endpoints::judge(context, edge, service, &ports) {
-        Judgement::Possible => network::judge(context, policies, edge, service, &ports),
-        other => other,
+    let of_endpoints = endpoints::judge(context, edge, service, &ports);
+    if matches!(of_endpoints, Judgement::Broken(_)) {
+        return of_endpoints;
     }
+
+    let of_port = match edge.call.unlisted_port {
+        Some(port) => Judgement::NotVerified(format!(
+            "the address has no port, and the Service lacks the usual port {port}"
+        )),
+        None => Judgement::Possible,
+    };
+    network::judge(context, policies, edge, service, &ports)
+        .or(network::judge_lookup(context, policies, edge))
+        .or(of_endpoints)
+        .or(of_port)
 }
 
 fn missing_port(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value) -> Judgement {

@@ -1,6 +1,7 @@
 //! Calls that a NetworkPolicy blocks.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, ObjectRef, Outcome};
@@ -53,6 +54,36 @@ pub(super) fn judge<'a>(
         }
     }
     judgement
+}
+
+/// Judges whether the caller may look up the server's name. For running pods, `service-health` reports the policy.
+pub(super) fn judge_lookup<'a>(
+    context: &CheckContext<'a>,
+    policies: &Policies<'a>,
+    edge: Edge<'a, '_>,
+) -> Judgement {
+    let Call { caller, address, .. } = edge.call;
+    let from = Peer { namespace: caller.namespace(), labels: caller.labels(), spec: caller.spec, ip: None };
+
+    let Some(policy) = policies.blocking_dns(&from).filter(|_| address.host.parse::<IpAddr>().is_err())
+    else {
+        return Judgement::Possible;
+    };
+    let policy = ObjectRef::of(policy);
+    if !edge.pods.is_empty() {
+        return Judgement::NotVerified(format!("{policy} blocks the caller's DNS lookups"));
+    }
+
+    let title = format!("{policy} blocks its DNS lookups: no egress rule allows port 53");
+    let step = format!(
+        "add this rule to spec.egress of {policy}: {{ports: [{{protocol: UDP, port: 53}}, {{protocol: TCP, port: 53}}]}}"
+    );
+    match edge.broken(context, Code::CALL_BLOCKED, title, vec![step]) {
+        Judgement::Broken(finding) => {
+            Judgement::Broken(Box::new(finding.about([&*caller.workload.to_string(), "DNS"])))
+        }
+        other => other,
+    }
 }
 
 fn of_pod(pod: &Value) -> Option<Peer<'_>> {

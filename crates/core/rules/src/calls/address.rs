@@ -72,6 +72,10 @@ impl Address {
         self.host.split('.').skip(2).take(2).any(|label| label == "svc")
     }
 
+    pub(super) fn is_http(&self) -> bool {
+        self.scheme.as_deref().is_some_and(|scheme| scheme.starts_with("http"))
+    }
+
     /// Parses `host` or `host:port`.
     fn parse(scheme: Option<&str>, text: &str) -> Option<Self> {
         let (host, port) = text.split_once(':').map_or((text, None), |(host, port)| (host, Some(port)));
@@ -101,6 +105,18 @@ impl fmt::Display for Address {
 
         self.port.map_or(Ok(()), |port| write!(f, ":{port}"))
     }
+}
+
+/// Returns the default port of the server that a normalized key such as `redishost` names.
+pub(super) fn usual_port(key: &str) -> Option<u16> {
+    let aliases = [("pghost", "postgres"), ("mongo", "mongodb"), ("rabbit", "amqp")];
+    let servers = ["amqp", "mariadb", "mysql", "postgres", "redis"].map(|name| (name, name));
+
+    let (_, scheme) = aliases
+        .into_iter()
+        .chain(servers)
+        .find(|(part, _)| key.contains(part) && !key.contains("sentinel"))?;
+    DEFAULT_PORTS.iter().find(|(name, _)| *name == scheme).map(|(_, port)| *port)
 }
 
 pub(super) fn parse_port(text: &str) -> Option<u16> {
@@ -141,6 +157,15 @@ pub(super) fn in_word(word: &str, expects_host: bool) -> Vec<Address> {
     let word = word.strip_prefix("dns:///").unwrap_or(word);
     if word.contains("://") {
         return urls(word).into_iter().flat_map(in_url).collect();
+    }
+
+    // ADO.NET puts a comma before the port.
+    if let Some((host, port)) = word
+        .trim_start_matches("tcp:")
+        .split_once(',')
+        .filter(|(_, port)| expects_host && parse_port(port).is_some())
+    {
+        return Address::parse(None, &format!("{host}:{port}")).into_iter().collect();
     }
 
     let of_item = |item: &str| {
@@ -190,12 +215,9 @@ fn in_url(url: &str) -> Vec<Address> {
 
     // Many clients accept a password with a slash or a question mark, so no part before an `@` may be taken for the host.
     let first = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let hosts = match rest.rsplit_once('@') {
-        Some((_, after)) if !first.contains('@') && first.contains(':') && !scheme.starts_with("http") => {
-            after
-        }
-        _ => first.rsplit('@').next().unwrap_or_default(),
-    };
+    let has_password = first.contains(':') && !scheme.starts_with("http");
+    let before_query = rest.split('?').next().filter(|start| start.contains('@')).unwrap_or(rest);
+    let hosts = if has_password { before_query } else { first }.rsplit('@').next().unwrap_or_default();
     let hosts = hosts.split(['/', '?', '#', ';', ')']).next().unwrap_or_default();
 
     let scheme = Some(scheme).filter(|scheme| !scheme.is_empty() && !is_srv);

@@ -190,11 +190,12 @@ impl<'a> Reader<'a> {
                     // An optional key that does not exist sets nothing.
                     Some(object) if keys(object).all(|known| known != key) => {}
                     None if !self.is_unread(namespace, holder) => {}
-                    object => environment.set(
-                        name,
-                        object.and_then(|object| text(object, key)),
-                        Some((holder, false)),
-                    ),
+                    None => {
+                        // A variable such as `MONGODB` may hold an address too.
+                        environment.unread.extend((!redact::suggests_secret(&name)).then_some(holder));
+                        environment.set(name, None, Some((holder, false)));
+                    }
+                    Some(object) => environment.set(name, text(object, key), Some((holder, false))),
                 }
             } else if from.is_null() {
                 let value = expand(variable["value"].str(), &environment.values, false);

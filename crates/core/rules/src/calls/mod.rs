@@ -114,6 +114,8 @@ pub struct Call<'a> {
     pub server: Server<'a>,
     /// Whether the caller's requests depend on it. Those of an init container and telemetry do not count.
     pub is_needed: bool,
+    /// The port that the name of the variable suggests, if the address has none and the Service lacks it.
+    pub(crate) unlisted_port: Option<u16>,
     /// Whether the host comes from a Secret.
     has_secret: bool,
 }
@@ -229,14 +231,26 @@ impl<'a> CallGraph<'a> {
         key: &str,
     ) -> Option<Call<'a>> {
         // A URL without a port in a file or an imported object is often only the start of an address.
-        let may_be_start = address.port.is_none() && origin.imported_from().is_some();
+        let may_be_start = address.port.is_none() && address.is_http() && origin.imported_from().is_some();
         if may_be_start && self.resolver.lacks_port(caller.namespace(), caller.spec, &address) {
             address.scheme = None;
         }
 
         let is_init =
             caller.spec["initContainers"].items().iter().any(|init| init["name"] == container["name"]);
+
         let letters = settings::letters(key);
+        let mut unlisted_port = None;
+        if let Some(port) = address::usual_port(&letters).filter(|_| address.effective_port().is_none()) {
+            let usual = Address { port: Some(port), ..address.clone() };
+
+            // The port may be set in a way that is not recognized, so the usual one is assumed only if the server can have it.
+            if self.resolver.lacks_port(caller.namespace(), caller.spec, &usual) {
+                unlisted_port = Some(port);
+            } else {
+                address = usual;
+            }
+        }
 
         let call = Call {
             caller: caller.clone(),
@@ -244,6 +258,7 @@ impl<'a> CallGraph<'a> {
             server: self.resolver.resolve(caller.namespace(), caller.spec, &address.host),
             is_needed: (!is_init || container["restartPolicy"] == "Always")
                 && !TELEMETRY.iter().any(|part| letters.contains(part)),
+            unlisted_port,
             has_secret: origin.holder().is_some_and(|holder| holder.is_secret),
             address,
             origin,
@@ -292,7 +307,6 @@ impl<'a> CallGraph<'a> {
 fn is_plausible(call: &Call<'_>, key: &str) -> bool {
     let address = &call.address;
     let is_in_file = matches!(call.origin, Origin::File { .. });
-    let is_link = address.scheme.as_deref().is_some_and(|scheme| scheme.starts_with("http"));
     let is_expected = address.scheme.is_some() || settings::holds_host(key);
 
     match &call.server {
@@ -300,7 +314,7 @@ fn is_plausible(call: &Call<'_>, key: &str) -> bool {
         Server::Missing { .. } if address.names_service() => true,
         // Files are full of links, and of names that the file itself defines, such as an upstream of nginx.
         Server::Missing { .. } => is_expected && (!is_in_file || address.port.is_some()),
-        Server::External => is_expected && !(is_in_file && is_link),
+        Server::External => is_expected && !(is_in_file && address.is_http()),
     }
 }
 

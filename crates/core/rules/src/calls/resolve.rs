@@ -7,6 +7,10 @@ use view::View;
 
 use super::address::Address;
 
+/// Most top-level domains have at most this many letters.
+const TLD_LENGTH: usize = 4;
+const PRIVATE_TLDS: [&str; 6] = ["cloud", "consul", "example", "internal", "intranet", "local"];
+
 /// What an address leads to.
 #[derive(Clone, Debug)]
 pub enum Server<'a> {
@@ -80,7 +84,9 @@ impl<'a> Resolver<'a> {
 
     fn look_up(&self, namespace: &str, spec: &Value, host: &str) -> Server<'a> {
         match self.absolute(host) {
-            Some(Server::Missing { namespace: other, name }) if !self.namespaces.contains(&*other) => {
+            Some(Server::Missing { namespace: other, name })
+                if namespace == "default" && !self.namespaces.contains(&*other) =>
+            {
                 // `helm template` writes the release's namespace into addresses, but often not into the objects.
                 let own =
                     self.view.get("services", namespace, &name).filter(|service| service.uid().is_empty());
@@ -105,6 +111,15 @@ impl<'a> Resolver<'a> {
         match host.split_once('.') {
             None => missing(namespace, host),
             Some((name, other)) if self.namespaces.contains(other) => missing(other, name),
+            // The name of a Service, followed by a namespace that is misspelled or gone.
+            Some((name, other))
+                if self.by_name.contains_key(name)
+                    && other.len() > TLD_LENGTH
+                    && !other.contains('.')
+                    && !PRIVATE_TLDS.contains(&other) =>
+            {
+                missing(other, name)
+            }
             Some(_) => Server::External,
         }
     }

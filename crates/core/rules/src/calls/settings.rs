@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::address::{Address, in_word, parse_port};
 
 /// A key with one of these endings holds a host, even without a port.
-const HOST_ENDINGS: [&str; 18] = [
+const HOST_ENDINGS: [&str; 19] = [
     "addr",
     "address",
     "addresses",
@@ -23,6 +23,7 @@ const HOST_ENDINGS: [&str; 18] = [
     "hostname",
     "hosts",
     "seeds",
+    "sentinels",
     "server",
     "servers",
     "uri",
@@ -92,7 +93,11 @@ pub fn in_variables(variables: &BTreeMap<String, String>) -> Vec<Found> {
 
     let mut found = Vec::new();
     for (name, value) in variables.iter().filter(|(name, _)| !is_never_called(name)) {
-        for Found { mut address, .. } in in_text(name, value) {
+        // `GATEWAY` beside `GATEWAY_PORT` is a host.
+        let has_port = ports.contains_key(&format!("{}port", letters(name)));
+        let key = if has_port { "host" } else { name };
+
+        for Found { mut address, .. } in in_text(key, value) {
             let port =
                 port_keys(name).iter().find_map(|key| ports.get(key)).filter(|_| address.port.is_none());
             address.port = address.port.or(port.map(|(_, port)| *port));
@@ -132,7 +137,7 @@ pub(super) fn in_text(key: &str, text: &str) -> Vec<Found> {
 
 /// Reduces the value of a Secret's key to its addresses, or to its number if it is a port. Returns `None` if it has neither.
 pub fn addresses_only(key: &str, value: &str) -> Option<String> {
-    if letters(key).ends_with("port") {
+    if ["port", "portnumber"].iter().any(|ending| letters(key).ends_with(ending)) {
         return parse_port(value.trim()).map(|port| port.to_string());
     }
 
@@ -141,7 +146,13 @@ pub fn addresses_only(key: &str, value: &str) -> Option<String> {
         found.address.scheme.is_some() || found.address.names_service() || holds_host(&found.key)
     };
     let found = in_text(key, value).into_iter().filter(is_certain);
-    let addresses: Vec<String> = found.map(|found| found.address.to_string()).collect();
+
+    // A plain name is a host only because of its key.
+    let write = |found: Found| match found.address {
+        Address { scheme: None, port: None, host } if found.key != key => format!("host={host}"),
+        address => address.to_string(),
+    };
+    let addresses: Vec<String> = found.map(write).collect();
 
     (!addresses.is_empty()).then(|| addresses.join("\n"))
 }

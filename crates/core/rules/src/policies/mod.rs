@@ -218,6 +218,26 @@ impl<'a> Policies<'a> {
         doubt.or_else(|| self.other_kind(ISTIO, to)).map_or(Verdict::Allowed, Verdict::NotVerified)
     }
 
+    /// Returns a NetworkPolicy that keeps a pod from reaching any DNS server, wherever that runs and whatever its labels are.
+    pub(crate) fn blocking_dns(&self, from: &Peer<'a>) -> Option<&'a Value> {
+        let server = Peer { namespace: "kube-system", labels: &Value::Null, spec: &Value::Null, ip: None };
+        let Verdict::Blocked(blocks) = self.evaluate(from, &server, 53, "UDP") else { return None };
+        let policies = blocks.into_iter().find(|block| block.direction == Direction::Egress)?.policies;
+
+        // OpenShift's DNS pods listen on 5353.
+        let is_for_dns =
+            |port: &Value| [53, 5353].contains(&port["port"].int()) || port["port"].str().contains("dns");
+        let may_allow = |rule: &Value| match rule["ports"].items() {
+            [] => rule["to"].items().iter().any(|peer| {
+                !peer["namespaceSelector"].is_null() && object::json::to_string(peer).contains("dns")
+            }),
+            ports => ports.iter().any(is_for_dns),
+        };
+
+        let mut rules = policies.iter().flat_map(|policy| policy["spec"]["egress"].items());
+        (!rules.any(may_allow) && from.namespace != server.namespace).then(|| policies[0])
+    }
+
     fn in_scope(&self, resource: &'a str, namespace: &'a str) -> &[&'a Value] {
         self.by_scope.get(&(resource, namespace)).map_or(&[], Vec::as_slice)
     }

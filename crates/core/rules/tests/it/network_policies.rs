@@ -70,8 +70,11 @@ fn suggestions(findings: &[Finding]) -> Vec<(&str, &str, Value)> {
 
 /// Returns the letter that the recorded verdicts use.
 fn verdict(case: &Value) -> char {
-    let (findings, gaps) = check(&view(case));
+    let (findings, mut gaps) = check(&view(case));
     let fields: BTreeSet<&str> = suggestions(&findings).into_iter().map(|(_, field, _)| field).collect();
+
+    // The verdicts are about the connection, not about the lookup before it.
+    gaps.retain(|gap| !gap.contains("DNS lookups"));
 
     match (fields.contains("ingress"), fields.contains("egress")) {
         (true, true) => 'B',

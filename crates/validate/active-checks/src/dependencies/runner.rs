@@ -4,7 +4,7 @@ use super::agent::{self, Response};
 use super::plan::{Plan, Probe, Visit};
 use crate::error::ActiveCheckError;
 use crate::pod::{has_exited, lacks_image};
-use crate::resources::{PODS, PROBE_POD_LABEL, TestResources};
+use crate::resources::{PODS, TestResources};
 use crate::{LABEL, Options};
 use futures_util::{StreamExt, stream};
 use host::clock;
@@ -17,6 +17,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
+use view::externally_managed::PROBE_POD_LABEL;
 
 /// The number of probe pods that exist at the same time.
 const PODS_AT_ONCE: usize = 8;

@@ -2,7 +2,7 @@
 
 use object::{Time, Value, value};
 use rules::calls::{CallGraph, addresses_only};
-use view::View;
+use view::{Unread, View};
 
 use super::{caller, deployment, in_namespace, service};
 use crate::objects::{object, with};
@@ -65,6 +65,8 @@ fn the_usual_forms_of_an_address_are_found() {
         "app:secret@tcp(db:5432)/orders",
         "host=db port=5432 dbname=orders",
         "Server=db;Port=5432;Database=orders",
+        "Server=tcp:db,5432;User Id=app",
+        "postgres://app:a@b/c@db/orders?owner=d@e",
         "dns:///db:5432",
         r#"{"database":{"host":"db","port":5432}}"#,
         "-Xmx1g -Dspring.datasource.url=jdbc:postgresql://db/orders",
@@ -73,6 +75,8 @@ fn the_usual_forms_of_an_address_are_found() {
     }
 
     assert_eq!(of_variables(&[("PGHOST", "db"), ("PGPORT", "5432"), ("PORT", "8080")]), "shop/db:5432");
+    assert_eq!(of_variables(&[("PGHOST", "db")]), "shop/db:5432");
+    assert_eq!(of_variables(&[("GATEWAY", "web"), ("GATEWAYPORT", "80")]), "shop/web:80");
     assert_eq!(of_variables(&[("NAME", "db"), ("STORE", "tcp://$(NAME):5432")]), "shop/db:5432");
     assert_eq!(of_variables(&[("PEERS", "http://web,redis://cache.data")]), "shop/web:80, data/cache:6379");
     assert_eq!(of_variables(&[("API_URL", "https://api.example.com/v1")]), "api.example.com (external):443");
@@ -196,8 +200,9 @@ fn only_the_addresses_of_a_secret_are_kept() {
         "postgres://db:5432"
     );
     assert_eq!(addresses_only("url", "postgres://app:1234/56@db/orders").unwrap(), "postgres://db");
+    assert_eq!(addresses_only("main", "Server=db;Password=hunter2").unwrap(), "host=db");
     assert_eq!(addresses_only("host", "db").unwrap(), "db");
-    assert_eq!(addresses_only("port", "5432").unwrap(), "5432");
+    assert_eq!(addresses_only("DB_PORT_NUMBER", "5432").unwrap(), "5432");
 
     for (key, value) in [("password", "http://db"), ("auth", "admin:1234"), ("pin", "5432"), ("user", "db")] {
         assert_eq!(addresses_only(key, value), None, "{key}");
@@ -215,4 +220,24 @@ fn a_host_from_a_secret_is_shown_only_as_the_name_of_a_service() {
     );
 
     assert_eq!(servers(&[reads, secret]), "shop/db:5432, ***** (external):443");
+}
+
+#[test]
+fn an_unread_secret_may_hide_an_address_unless_its_variable_is_a_credential() {
+    let is_unread = |name: &str| {
+        let reads = deployment(
+            "orders",
+            &format!("env: [{{name: {name}, valueFrom: {{secretKeyRef: {{name: login, key: a}}}}}}]"),
+        );
+        let view = View::from_objects([reads], Time::from_unix_seconds(0)).with_unread(Unread::new(
+            "secrets",
+            None,
+            "forbidden",
+        ));
+
+        !CallGraph::of(&view).unread().is_empty()
+    };
+
+    assert!(is_unread("DATABASE_URL") && is_unread("ConnectionStrings__Orders"));
+    assert!(!is_unread("DB_PASSWORD"));
 }

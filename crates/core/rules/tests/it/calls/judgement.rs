@@ -157,3 +157,52 @@ fn evidence_of_use_makes_a_broken_call_a_failure() {
 
     assert_eq!(logging("dial tcp 10.96.0.70:81: i/o timeout").codes(), ["warn CALL_PORT_MISSING"]);
 }
+
+#[test]
+fn a_service_in_the_wrong_namespace_is_not_the_callers_own() {
+    for address in ["http://web.staging.svc.cluster.local", "http://web.staging"] {
+        let in_cluster = with(&caller("orders", address), &[("metadata.uid", "u1")]);
+
+        Shop::new().and(in_cluster).says("calls Service staging/web, which does not exist").says("web.shop");
+        calling(address).is_quiet();
+        assert_ne!(calling(address).gaps(), "", "other manifests may create it");
+    }
+
+    assert_eq!(calling("https://web.com").gaps(), "");
+}
+
+#[test]
+fn manifests_show_whether_a_service_will_have_endpoints() {
+    let manifests = |address| {
+        calling(address).without("EndpointSlice").without("Pod").set("Deployment", &[("status", "{}")])
+    };
+    let with_service = |field, value| manifests("http://web").set("Service", &[(field, value)]);
+
+    with_service("spec.ports", "[{port: 80, targetPort: http}]")
+        .says("targetPort \"http\" is no container port");
+    assert!(manifests("http://operated").and(service("operated", 80)).gaps().contains("selects no workload"));
+
+    manifests("http://web").is_quiet();
+}
+
+#[test]
+fn an_egress_policy_in_manifests_must_allow_dns() {
+    let with_rule = |rule: &str| {
+        let spec = format!(
+            "{{podSelector: {{matchLabels: {{app: orders}}}}, egress: [{{to: [{{podSelector: {{}}}}]}}, {rule}], policyTypes: [Egress]}}"
+        );
+        calling("http://web").and(policy(&spec))
+    };
+
+    with_rule("{ports: [{port: 443}]}").says("NetworkPolicy shop/web-clients blocks its DNS lookups");
+
+    with_rule("{ports: [{port: 53, protocol: UDP}], to: [{namespaceSelector: {}, podSelector: {matchLabels: {a: b}}}]}").is_quiet();
+    with_rule("{to: [{namespaceSelector: {}, podSelector: {matchLabels: {k8s-app: kube-dns}}}]}").is_quiet();
+}
+
+#[test]
+fn a_host_without_a_port_is_not_verified_if_the_service_lacks_the_usual_one() {
+    let shop = Shop::new().and(deployment("orders", "env: [{name: REDIS_HOST, value: web}]"));
+
+    assert!(shop.gaps().contains("lacks the usual port 6379"), "{}", shop.gaps());
+}
