@@ -83,11 +83,11 @@ pub(super) fn judge(
         );
     }
 
-    // A full name in a cluster was meant for that cluster, if its namespace is in use there.
+    // A full name or a database in a cluster was meant for that cluster, if its namespace is in use there.
     let is_in_cluster = is_complete && !call.caller.object.uid().is_empty();
     let is_meant = is_in_cluster
         && has_others
-        && call.address.host.contains('.')
+        && (call.address.host.contains('.') || call.is_of_store())
         && !matches!(call.origin, Origin::File { .. });
 
     let cause = likely_cause(context, typos, edge, namespace, name);

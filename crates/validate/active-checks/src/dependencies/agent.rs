@@ -28,6 +28,7 @@ pub(super) fn request(callees: &[(&Callee, String)], searched: &[String]) -> Str
             "scheme": callee.scheme.as_str(), "guess": callee.is_guess, "host": callee.host.as_str(),
             "port": i64::from(callee.port), "via": callee.via.as_str(),
             "variable": callee.variable.as_str(), "prefix": prefix.as_str(),
+            "only": callee.is_only, "endpoints": i64::try_from(callee.endpoints).unwrap_or_default(),
         })
     };
     let calls: Value = callees.iter().map(call).collect();
@@ -47,6 +48,8 @@ pub(crate) async fn respond(request: &Value) -> String {
             port: port(call).unwrap_or_default(),
             via: call["via"].str().to_owned(),
             variable: call["variable"].str().to_owned(),
+            is_only: call["only"].bool(),
+            endpoints: usize::try_from(call["endpoints"].int()).unwrap_or_default(),
         };
         write_result(&probe::caller::probe(&callee, &variables(call["prefix"].str()), patience).await)
     });

@@ -58,8 +58,9 @@ pub(super) fn check(plan: &Plan<'_>, visited: Visited<'_>, health: &mut [CheckRe
             // A Service that does not exist is often an optional component, which only `check` can rule out.
             let is_absent = matches!(probe.call.server, Server::Missing { .. })
                 && found.code == Code::SERVER_NAME_UNKNOWN;
-            let may_be_unused =
-                is_lost && predicted.is_none() && (is_absent || may_be_for_others(probe, &visited.results));
+            let may_be_unused = is_lost
+                && predicted.is_none()
+                && (is_absent && !probe.call.is_of_store() || may_be_for_others(probe, &visited.results));
             let is_needed = probe.call.is_needed && !may_be_unused;
             let sighting = Sighting { probe, found, is_needed, is_outage: is_down && is_needed };
 
@@ -193,9 +194,12 @@ fn finding(plan: &Plan<'_>, sightings: &[Sighting<'_, '_>], results: &[(Probe<'_
         broken.map(|sighting| consequence(plan, sighting.probe, &mut finding)).collect();
     finding.consequences = first_items(sentences, DESCRIBED_MAX);
 
-    for Sighting { probe, .. } in sightings.iter().take(DESCRIBED_MAX) {
+    for Sighting { probe, found: own, .. } in sightings.iter().take(DESCRIBED_MAX) {
+        // Callers can get different errors, for example about different databases.
+        let observed =
+            if own.title == found.title { probe.url() } else { format!("{}: {}", probe.url(), own.title) };
         finding.evidence.push(
-            Evidence::new(probe.call.origin.to_string(), probe.url()).on(probe.call.caller.workload.clone()),
+            Evidence::new(probe.call.origin.to_string(), observed).on(probe.call.caller.workload.clone()),
         );
     }
 

@@ -6,7 +6,7 @@ use object::{ObjectExt, Value};
 use probe::caller::{Callee, known_scheme, scheme_of_port};
 use report::{Gap, GapKind, ObjectRef, plural};
 use rules::calls::{Call, CallGraph, Caller, Origin, Server, UnreadVariables};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 /// The number of workloads that get a pod in one run.
@@ -131,6 +131,13 @@ impl<'a> Plan<'a> {
     ) -> Vec<Probe<'a>> {
         let mut probes: Vec<Probe<'a>> = Vec::new();
 
+        // Servers that are not probed count too.
+        let schemes: Vec<String> = calls.iter().filter_map(|call| Some(callee(call).ok()?.scheme)).collect();
+        let is_only = |scheme: &String| {
+            let others = schemes.iter().chain(done.iter().map(|probe| &probe.callee.scheme));
+            others.filter(|other| *other == scheme).count() == 1
+        };
+
         for mut call in calls {
             // `db.data` may be a Service in a namespace that was not read, so it is probed as one.
             if let [name, namespace] = call.address.host.split('.').collect::<Vec<_>>()[..]
@@ -149,6 +156,12 @@ impl<'a> Plan<'a> {
                 _ if probes.len() == PROBES_MAX => Err(format!("a pod runs at most {PROBES_MAX} probes")),
                 callee => callee.map_err(str::to_owned),
             };
+
+            let callee = callee.map(|callee| Callee {
+                is_only: is_only(&callee.scheme),
+                endpoints: ready_endpoints(self.view, &call),
+                ..callee
+            });
 
             match callee.map(|callee| Probe { call, callee }) {
                 Ok(probe) if done.iter().chain(&probes).any(|known| known.has_address_of(&probe)) => {}
@@ -211,7 +224,25 @@ fn callee(call: &Call<'_>) -> Result<Callee, &'static str> {
         _ => String::new(),
     };
 
-    Ok(Callee { scheme: scheme.to_owned(), is_guess, host: call.address.host.clone(), via, port, variable })
+    let host = call.address.host.clone();
+    Ok(Callee { scheme: scheme.to_owned(), is_guess, host, via, port, variable, ..Callee::default() })
+}
+
+/// Counts the endpoints among which kube-proxy spreads a call. A client of a headless Service chooses for itself.
+fn ready_endpoints(view: &View, call: &Call<'_>) -> usize {
+    let Server::Service(service) = call.server else { return 0 };
+    if service["spec"]["clusterIP"] == "None" {
+        return 0;
+    }
+
+    let slices =
+        view.with_label("endpointslices.discovery.k8s.io", "kubernetes.io/service-name", service.name());
+    let slices = slices.filter(|slice| slice.namespace() == service.namespace());
+    let endpoints = slices.flat_map(|slice| slice["endpoints"].items());
+
+    // A dual-stack Service lists each pod twice.
+    let ready = endpoints.filter(|endpoint| endpoint["conditions"]["ready"] != false);
+    ready.map(|endpoint| endpoint["targetRef"]["name"].str()).collect::<BTreeSet<_>>().len()
 }
 
 /// Returns one running pod of each workload, a ready one if there is any.

@@ -59,7 +59,8 @@ pub(super) fn target(callee: &Callee, variables: &BTreeMap<String, String>) -> R
     let value = variables.get(&callee.variable).filter(|value| value.to_lowercase().contains(&callee.host));
     let Some(value) = value.filter(|_| callee.may_log_in()) else { return Ok(bare) };
 
-    let beside = |endings: &[&str]| sibling(variables, &callee.variable, endings);
+    let family = family(callee, variables);
+    let beside = |endings: &[&str]| sibling(variables, &family, endings);
     let written = Target::parse(value).and_then(|written| written.into_secret(beside(&PASSWORD).is_some()));
     let written = written.ok().filter(|written| std::ptr::eq(written.protocol, bare.protocol));
     let written = match written {
@@ -129,6 +130,21 @@ fn is_same(one: &HostPort, other: &HostPort) -> bool {
         && one.host.trim_end_matches('.').eq_ignore_ascii_case(other.host.trim_end_matches('.'))
 }
 
+/// Returns the address variable whose siblings have the credentials. If the callee's own have no password, that can be the
+/// family that the server's image uses, provided that it has no address of its own and there is no other such server.
+fn family(callee: &Callee, variables: &BTreeMap<String, String>) -> String {
+    let of_images = [("postgres", "POSTGRES_HOST"), ("mysql", "MYSQL_HOST"), ("redis", "REDIS_HOST")];
+    let of_image =
+        of_images.into_iter().find(|(scheme, _)| callee.scheme.starts_with(scheme)).map(|(_, name)| name);
+
+    let is_meant = |name: &&str| {
+        callee.is_only
+            && sibling(variables, &callee.variable, &PASSWORD).is_none()
+            && sibling(variables, name, &ADDRESS).is_none()
+    };
+    of_image.filter(is_meant).unwrap_or(&callee.variable).to_owned()
+}
+
 /// Returns the value of the variable that has one of `endings` in place of the ending of `address`.
 fn sibling<'a>(variables: &'a BTreeMap<String, String>, address: &str, endings: &[&str]) -> Option<&'a str> {
     let address = address.to_uppercase();
@@ -156,8 +172,9 @@ mod tests {
             is_guess: false,
             host: "db".to_owned(),
             port: 5432,
-            via: String::new(),
             variable,
+            is_only: true,
+            ..Callee::default()
         };
         let variables =
             variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -178,6 +195,14 @@ mod tests {
         let family =
             [("PGHOST", "db"), ("PGUSER", "app"), ("PGPASSWORD", "second-word"), ("PGDATABASE", "orders")];
         assert_eq!(check("postgres", &family), "postgres://app@db/orders second-word");
+
+        let of_image =
+            [("DB_SERVER_HOST", "db"), ("POSTGRES_USER", "app"), ("POSTGRES_PASSWORD", "second-word")];
+        assert_eq!(check("postgres", &of_image), "postgres://app@db second-word");
+        assert_eq!(
+            check("postgres", &[&of_image[..], &[("POSTGRES_HOST", "db2")]].concat()),
+            "postgres://db -"
+        );
 
         let spring = [
             ("DS_URL", "jdbc:postgresql://db/orders"),

@@ -18,11 +18,16 @@ use report::{Code, Outcome};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// The time limit of one attempt.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
+
+/// With this many connections for each endpoint, one broken endpoint is almost always hit twice.
+const CONNECTIONS_PER_ENDPOINT: usize = 8;
+const CONNECTIONS_MAX: usize = 64;
 
 /// The codes of errors that no setting of the caller would prevent.
 const CERTAIN: [Code; 8] = [
@@ -37,7 +42,7 @@ const CERTAIN: [Code; 8] = [
 ];
 
 /// An address that a workload calls.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Callee {
     /// A result of [`known_scheme`] or [`scheme_of_port`].
     pub scheme: String,
@@ -49,6 +54,10 @@ pub struct Callee {
     pub via: String,
     /// The environment variable that has the address, or an empty string. The credentials are in it or beside it.
     pub variable: String,
+    /// Whether the caller has no other server of this protocol, so that `POSTGRES_PASSWORD` and the like are for this one.
+    pub is_only: bool,
+    /// The number of ready endpoints behind the address, or 0 if that is unknown.
+    pub endpoints: usize,
 }
 
 impl Callee {
@@ -78,18 +87,50 @@ pub async fn probe(callee: &Callee, variables: &BTreeMap<String, String>, patien
 
     loop {
         // The text of the error may repeat a part of the variable.
-        let result = probe_once(callee, variables).await.unwrap_or_else(|_| CallResult {
+        let mut result = probe_once(callee, variables).await.unwrap_or_else(|_| CallResult {
             untested: Some("the address has a form that probes do not support".to_owned()),
             ..CallResult::default()
         });
 
         let is_retried =
             |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != Code::SERVER_LOGIN;
-        if !result.findings.iter().any(is_retried) || Instant::now() + RETRY_PAUSE > deadline {
+        if !result.findings.iter().any(is_retried) {
+            result.findings.extend(sample_endpoints(callee).await);
+            return result;
+        }
+
+        if Instant::now() + RETRY_PAUSE > deadline {
             return result;
         }
         sleep(RETRY_PAUSE).await;
     }
+}
+
+/// Opens further connections to a Service with several endpoints, because one probe reaches only one of them.
+async fn sample_endpoints(callee: &Callee) -> Option<ProbeFinding> {
+    // MySQL blocks an address after 100 connections without a login (`max_connect_errors`), and a later pod may get it.
+    if callee.endpoints < 2 || callee.scheme == "mysql" {
+        return None;
+    }
+
+    let count = CONNECTIONS_MAX.min(callee.endpoints * CONNECTIONS_PER_ENDPOINT);
+    let deadline = Instant::now() + TIMEOUT;
+    let mut failed = 0;
+    let mut tried = 0;
+
+    // They are opened one after another, so that they never take a server's last free connections.
+    while tried < count && Instant::now() < deadline {
+        let connected = timeout(RETRY_PAUSE, TcpStream::connect((callee.host.as_str(), callee.port))).await;
+        failed += usize::from(!connected.is_ok_and(|stream| stream.is_ok()));
+        tried += 1;
+    }
+
+    // A single failure can be a pod that has just been deleted.
+    let title = format!(
+        "{failed} of {tried} connections failed, so some of its {} ready endpoints do not accept them",
+        callee.endpoints
+    );
+    (failed > 1).then_some(ProbeFinding { code: Code::SERVER_UNREACHABLE, outcome: Outcome::Fail, title })
 }
 
 async fn probe_once(
@@ -240,4 +281,21 @@ fn lacks_login(error: &ProbeError, target: &Target) -> bool {
         );
 
     needs_client_certificate(error) || is_demanded && target.password.is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn refused_connections_to_a_service_with_several_endpoints_are_a_failure() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let callee = Callee { host: "127.0.0.1".to_owned(), port, endpoints: 2, ..Callee::default() };
+
+        assert!(sample_endpoints(&callee).await.is_none());
+
+        drop(listener);
+        assert!(sample_endpoints(&callee).await.unwrap().title.starts_with("16 of 16 connections failed"));
+    }
 }

@@ -53,6 +53,7 @@ fn a_missing_service_needs_a_sign_that_it_is_meant_to_exist() {
     calling("cache:6379")
         .and(with(&in_namespace(&service("cache", 6379), "data"), &[("spec.selector", "{}")]))
         .says("cache.data");
+    assert_eq!(in_cluster("postgres://ledger").codes(), ["warn CALL_SERVICE_MISSING"]);
     assert_eq!(in_cluster("http://seats.shop.svc").codes(), ["warn CALL_SERVICE_MISSING"]);
 
     for shop in [
