@@ -240,6 +240,9 @@ impl Pipeline {
         if needs.diagnoses_pods {
             needs.resources.extend(rules::DIAGNOSIS_READS.map(str::to_owned));
         }
+        if needs.calls {
+            needs.resources.extend(rules::CALL_READS.concat().into_iter().map(str::to_owned));
+        }
 
         let reads = needs.reads().into_iter().collect();
         let mut role =

@@ -1,6 +1,6 @@
 //! `check --probe`: probes every call of a cluster's workloads, and every route.
 //!
-//! Each caller gets a pod that resembles its own ([`pod`]) and runs [`agent`]. Routes are probed from this process.
+//! Each caller gets a pod that resembles its own and runs the probes. Routes are probed from this process.
 
 pub(crate) mod agent;
 mod causes;
