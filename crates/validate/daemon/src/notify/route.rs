@@ -74,7 +74,7 @@ impl Route {
         self.severities.is_empty() || self.severities.contains(&severity)
     }
 
-    /// Returns what a receiver must be told of a change that `task` made, and records that. A receiver that was
+    /// Returns what is reported to a receiver of a change that `task` made, and records that. A receiver that was
     /// notified of an incident gets its changes until the alert is resolved, even if the route no longer matches.
     pub(super) fn alerts(
         &self,

@@ -1,6 +1,6 @@
 //! Probes a server on behalf of a workload that calls it, with no settings but that workload's environment.
 //!
-//! Nobody has written these probes, so they know less than the workload does: its CA certificates, client certificates and
+//! These probes are generated, so they know less than the workload does: its CA certificates, client certificates and
 //! paths are missing. A response that this could explain leaves the call unverified instead of failing it.
 
 mod login;
