@@ -60,6 +60,11 @@ pub enum Correction {
     PodReplacement,
     /// In a copy, no pod gets the IP address of another.
     PodAddresses,
+    /// An API server with a capacity closes slow watchers, repeats conflicting patches, evaluates selectors, charges for
+    /// watches and for protobuf, and answers from a cold cache as upstream does.
+    ServerCapacity,
+    /// With a capacity, the events that a client has yet to process wait in its informer, and not in the API server.
+    InformerBacklog,
 }
 
 impl Correction {
