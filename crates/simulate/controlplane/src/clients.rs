@@ -88,7 +88,8 @@ impl Cluster {
         }
         let label = clients.name.as_str().into();
         let user = clients.user.clone();
-        let identity = Identity { label, user, timeout: Some(clients.timeout), discards: true };
+        let timeout = Some(clients.timeout);
+        let identity = Identity { label, user, timeout, discards: true, protobuf: false };
         self.world.capacity.get().expect("clients need a capacity").introduce(&clients.name, identity);
         let (lowered_at, staying) =
             clients.then.map_or((None, clients.pace.replicas), |(at, pace)| (Some(at), pace.replicas));

@@ -154,6 +154,8 @@ pub(crate) struct Identity {
     pub timeout: Option<Duration>,
     /// Whether it ignores the objects of lists and watches, so that they need not be sent.
     pub discards: bool,
+    /// Whether it accepts protobuf, as Kubernetes's own components do.
+    pub protobuf: bool,
 }
 
 /// The state of the capacity model that outlives processes.
@@ -186,14 +188,18 @@ impl CapacityModel {
         if let Some(known) = self.identities.borrow().get(name) {
             return known.clone();
         }
-        let (label, user) = match (name.strip_prefix("kubelet-"), crate::Component::of(name)) {
+        let node = name.strip_prefix("kubelet-");
+        let component = crate::Component::of(name);
+        let (label, user) = match (node, component) {
             (Some(node), _) => ("kubelets", User::new(&format!("system:node:{node}"), &["system:nodes"])),
             (None, Some(component)) => {
                 (component.name(), User::new(&format!("system:{}", component.name()), &[]))
             }
             (None, None) => (name, User::new(name, &[])),
         };
-        self.introduce(name, Identity { label: label.into(), user, timeout: None, discards: false })
+
+        let protobuf = node.is_some() || component.is_some();
+        self.introduce(name, Identity { label: label.into(), user, timeout: None, discards: false, protobuf })
     }
 
     pub(crate) fn introduce(&self, process: &str, identity: Identity) -> Rc<Identity> {
@@ -260,8 +266,9 @@ impl World {
     /// Sets the user by which FlowSchemas match the requests of a process.
     pub fn run_as(&self, process: &str, user: User) {
         if let Some(model) = self.capacity.get() {
-            model
-                .introduce(process, Identity { label: process.into(), user, timeout: None, discards: false });
+            let label = process.into();
+            let identity = Identity { label, user, timeout: None, discards: false, protobuf: false };
+            model.introduce(process, identity);
         }
     }
 
