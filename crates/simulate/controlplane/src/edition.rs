@@ -60,6 +60,8 @@ pub enum Correction {
     PodReplacement,
     /// In a copy, no pod gets the IP address of another.
     PodAddresses,
+    /// `topology.clients` retry only what client-go retries, and their timeout includes the retries.
+    ClientRetries,
     /// An API server with a capacity closes slow watchers, repeats conflicting patches, evaluates selectors, charges for
     /// watches and for protobuf, and answers from a cold cache as upstream does.
     ServerCapacity,
