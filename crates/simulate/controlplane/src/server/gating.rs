@@ -177,7 +177,7 @@ impl ApiServer {
 }
 
 /// Creates the response of an injected error, or of a server at its limits.
-pub(super) fn injected(code: u16) -> Response {
+pub(crate) fn injected(code: u16) -> Response {
     match code {
         429 => Response {
             retry_after_s: Some(1),

@@ -16,6 +16,7 @@ mod session;
 mod watcher;
 mod webhook;
 
+pub(crate) use gating::injected;
 pub(crate) use process::ApiServer;
 pub use process::{ServerConfig, run};
 pub(crate) use session::Session;
