@@ -3,21 +3,23 @@
 //! They ignore the objects that they read. The servers charge for those objects but do not send them, so thousands of
 //! clients can list and watch a large cluster.
 
+mod requests;
+mod retries;
+
 use crate::capacity::Identity;
-use crate::machinery::{Client, Informer, ListScope, Purpose, Transport};
+use crate::constants::REQUEST_TIMEOUT;
+use crate::machinery::{Client, Informer, ListScope, ReadFrom, Transport};
 use crate::{Cluster, ClusterError, World};
-use apiserver::{PatchType, Request, User, Verb};
-use object::{GroupVersionResource, ObjectExt, Text, Value, value};
+use apiserver::{User, Verb};
+use object::{GroupVersionResource, Text, Value};
 use sim::{Ctx, Instant};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The annotation that updates change.
-const ANNOTATION: &str = "seaworthy.dev/load";
-/// The delay before a retry, unless the server names one.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The longest watch of a reflector.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(600);
 /// client-go's default rate limit.
 const QPS: f64 = 5.0;
 const BURST: f64 = 10.0;
@@ -27,7 +29,7 @@ pub struct Clients {
     /// The name of their process.
     pub name: String,
     pub user: User,
-    /// Get, list, patch, or watch for an informer.
+    /// Get, list, create, patch, delete, or watch for an informer.
     pub verb: Verb,
     pub resource: GroupVersionResource,
     /// Empty for all.
@@ -37,6 +39,17 @@ pub struct Clients {
     pub is_node_scoped: bool,
     /// Whether lists ask for the latest state, instead of `resourceVersion=0`.
     pub is_consistent: bool,
+    /// Whether each replica lists or watches one object by its name.
+    pub is_object_scoped: bool,
+    /// The most objects in one response to a list.
+    pub limit: Option<usize>,
+    /// Whether a list with a limit goes on to its last page.
+    pub reads_all_pages: bool,
+    /// Whether informers have listed before the run, so that they begin with a watch.
+    pub is_synced: bool,
+    pub protobuf: bool,
+    /// Whether a run may end without any of their requests.
+    pub is_optional: bool,
     pub pace: Pace,
     /// The pace from a later time on. It has no more replicas than the first.
     pub then: Option<(Duration, Pace)>,
@@ -44,8 +57,12 @@ pub struct Clients {
     pub until: Option<Duration>,
     /// The time over which the replicas start.
     pub rollout: Duration,
-    pub timeout: Duration,
+    /// client-go's `Timeout`, which includes its retries. Without one, only the server ends a request.
+    pub timeout: Option<Duration>,
+    /// The most retries that client-go makes.
     pub retries: u32,
+    /// How often the application calls client-go again after any failure.
+    pub app_retries: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -64,9 +81,11 @@ pub enum Rate {
 }
 
 impl Clients {
-    /// Returns whether they are meant to send any request.
+    /// Returns whether they must send a request for the run to be valid.
     pub fn has_work(&self) -> bool {
-        self.pace.replicas > 0 && (self.verb == Verb::Watch || self.pace.rate != Rate::PerSecond(0.0))
+        !self.is_optional
+            && self.pace.replicas > 0
+            && (self.verb == Verb::Watch || self.pace.rate != Rate::PerSecond(0.0))
     }
 }
 
@@ -88,8 +107,8 @@ impl Cluster {
         }
         let label = clients.name.as_str().into();
         let user = clients.user.clone();
-        let timeout = Some(clients.timeout);
-        let identity = Identity { label, user, timeout, discards: true, protobuf: false };
+        let timeout = Some(clients.timeout.unwrap_or(REQUEST_TIMEOUT));
+        let identity = Identity { label, user, timeout, discards: true, protobuf: clients.protobuf };
         self.world.capacity.get().expect("clients need a capacity").introduce(&clients.name, identity);
         let (lowered_at, staying) =
             clients.then.map_or((None, clients.pace.replicas), |(at, pace)| (Some(at), pace.replicas));
@@ -105,8 +124,9 @@ impl Cluster {
             self.sim.spawn_process(&process, move |ctx| {
                 let clients = clients.clone();
                 let servers = servers.clone();
-                let round = RefCell::default();
-                let group = Group { world: ctx.world(), ctx, clients, servers, streams_lists, round };
+                let (round, last, created) = Default::default();
+                let group =
+                    Group { world: ctx.world(), ctx, clients, servers, streams_lists, round, last, created };
                 Rc::new(group).run(replicas.clone(), until)
             });
         }
@@ -120,8 +140,11 @@ struct Group {
     clients: Clients,
     servers: Rc<[String]>,
     streams_lists: bool,
-    /// The objects that gets and updates have yet to visit.
+    /// The objects that the requests have yet to visit, and the one that was visited last.
     round: RefCell<Vec<Value>>,
+    last: RefCell<Option<Value>>,
+    /// The number of creates so far.
+    created: Cell<u64>,
 }
 
 impl Group {
@@ -145,6 +168,22 @@ impl Group {
         }
     }
 
+    /// Watches from the current revision, until a watch fails or is closed before its timeout.
+    async fn resume_watch(&self, client: &Client, scope: &ListScope) {
+        loop {
+            let due = self.ctx.now() + WATCH_TIMEOUT;
+            let from = ReadFrom::After(self.world.snapshot().revision());
+            let Ok(events) = client.watch(&self.clients.resource, scope, from, WATCH_TIMEOUT).await else {
+                return;
+            };
+
+            while events.next().await.is_some() {}
+            if self.ctx.now() < due {
+                return;
+            }
+        }
+    }
+
     async fn run_replica(self: Rc<Self>, replica: usize) {
         let Self { ctx, clients, .. } = &*self;
         // The replicas start evenly spread over the rollout.
@@ -157,6 +196,8 @@ impl Group {
             label_selector: clients.label_selector.clone(),
             field_selector: if clients.is_node_scoped {
                 format!("spec.nodeName=node-{}", replica + 1).into()
+            } else if clients.is_object_scoped {
+                format!("metadata.name={}-{}", clients.name, replica + 1).into()
             } else {
                 Text::default()
             },
@@ -165,6 +206,9 @@ impl Group {
         if clients.verb == Verb::Watch {
             let client = Client::new(ctx, &transport, &clients.name, QPS, BURST);
             client.set_watch_list(self.streams_lists);
+            if clients.is_synced {
+                self.resume_watch(&client, &scope).await;
+            }
             Informer::start(ctx, &client, &clients.resource, scope);
             return;
         }
@@ -184,7 +228,7 @@ impl Group {
                     ctx.sleep_until(due).await;
                     next = Some(due + period);
                     let Some(request) = self.request(&scope) else { continue };
-                    let sending = ctx.spawn("request", self.clone().send(transport.clone(), request));
+                    let sending = ctx.spawn("request", self.clone().perform(transport.clone(), request));
                     if waits {
                         // It is aborted only with the process.
                         let _ = sending.await;
@@ -195,56 +239,6 @@ impl Group {
                     next = None;
                 }
                 (None, None) => return,
-            }
-        }
-    }
-
-    /// Returns the next request; `None` if there is no object to get or update.
-    fn request(&self, scope: &ListScope) -> Option<Rc<Request>> {
-        let Clients { verb, resource, namespace, .. } = &self.clients;
-        let next_object = || {
-            let mut round = self.round.borrow_mut();
-            if round.is_empty() {
-                let namespace = Some(&**namespace).filter(|namespace| !namespace.is_empty());
-                round.extend(self.world.snapshot().list(&resource.group_resource(), namespace).cloned());
-            }
-            round.pop()
-        };
-        let request = match verb {
-            Verb::List => Request::list(resource, namespace).with(|options| {
-                options.label_selector = scope.label_selector.clone();
-                options.field_selector = scope.field_selector.clone();
-                options.resource_version = if self.clients.is_consistent { "" } else { "0" }.into();
-            }),
-            Verb::Get => next_object().map(|it| Request::get(resource, it.namespace(), it.name()))?,
-            _ => {
-                let patch = value!({"metadata": {"annotations": {ANNOTATION: self.ctx.now().as_nanos().to_string()}}});
-                next_object()
-                    .map(|it| Request::patch(resource, it.namespace(), it.name(), PatchType::Merge, patch))?
-            }
-        };
-        Some(Rc::new(request.by(&self.clients.name.as_str().into())))
-    }
-
-    async fn send(self: Rc<Self>, transport: Rc<Transport>, request: Rc<Request>) {
-        let Self { ctx, world, clients, .. } = &*self;
-        world.count(crate::LOAD_AGENT, "load_wanted");
-        for retries_left in (0..=clients.retries).rev() {
-            world.count(crate::LOAD_AGENT, "load_sent");
-            let delay = match ctx.timeout(clients.timeout, transport.send(&request, Purpose::Answer)).await {
-                Ok(Ok((response, _))) if response.code != 429 && response.code < 500 => return,
-                Ok(Ok((response, _))) => {
-                    response.retry_after_s.map(|seconds| Duration::from_secs(seconds.into()))
-                }
-                Ok(Err(_)) => None,
-                Err(_) => {
-                    world.work.refuse(ctx.now());
-                    None
-                }
-            };
-            if retries_left > 0 {
-                ctx.sleep(delay.unwrap_or(RETRY_DELAY)).await;
-                world.retried(ctx, &request);
             }
         }
     }

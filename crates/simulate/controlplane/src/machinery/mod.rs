@@ -18,7 +18,6 @@ mod transport;
 mod workqueue;
 
 pub use apiserver::ApiError;
-#[cfg(test)]
 pub(crate) use client::ReadFrom;
 pub use client::{Client, DeleteOptions, ListResponse, ListScope, WatchStream};
 pub use consistency::{ConsistencyError, ConsistencyStore, ReadRevision};
@@ -35,7 +34,7 @@ pub use pods::{
 pub(crate) use pods::{is_pod_terminating, with_condition};
 pub use ratelimit::{ExponentialBackoff, TokenBucket};
 pub use transport::{PORT as SERVER_PORT, Transport};
-pub(crate) use transport::{Purpose, dial};
+pub(crate) use transport::{Purpose, TransportError, dial};
 pub use workqueue::WorkQueue;
 pub(crate) use workqueue::run_workers;
 

@@ -107,7 +107,13 @@ pub(super) fn unit_of(scenario: &Scenario, figure: &str) -> &'static str {
         Some(
             FigureKind::TimeToRecover(_)
             | FigureKind::ReactionTime(_)
-            | FigureKind::Load(LoadFigure::Wait | LoadFigure::Recovery | LoadFigure::WatchLag),
+            | FigureKind::Load(
+                LoadFigure::Wait
+                | LoadFigure::Recovery
+                | LoadFigure::WatchLag
+                | LoadFigure::LatencyP50(_)
+                | LoadFigure::LatencyP99(_),
+            ),
         ) => "s",
         Some(FigureKind::Load(LoadFigure::Memory | LoadFigure::EtcdSize)) => "GiB",
         Some(FigureKind::Load(LoadFigure::Rejected)) => "%",

@@ -11,7 +11,16 @@ use std::time::Duration;
 use steps::StepContext;
 
 /// The maximum number of replicas of all clients together.
-const REPLICAS_MAX: u32 = 50_000;
+pub(super) const REPLICAS_MAX: u32 = 50_000;
+const RETRIES_MAX: u32 = 100;
+const VERBS: [(&str, Verb); 6] = [
+    ("get", Verb::Get),
+    ("list", Verb::List),
+    ("watch", Verb::Watch),
+    ("create", Verb::Create),
+    ("patch", Verb::Patch),
+    ("delete", Verb::Delete),
+];
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
 /// Reads the clients of a topology whose other fields have been read.
@@ -70,13 +79,13 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
         return Err(name_node.error("the name may contain only lowercase letters, digits and '-'"));
     }
 
-    let verbs = [("get", Verb::Get), ("list", Verb::List), ("watch", Verb::Watch), ("patch", Verb::Patch)];
-    let verb = fields.require("verb")?.word_for("verb", &verbs)?;
+    let verb = fields.require("verb")?.word_for("verb", &VERBS)?;
     let resource = find_resource(fields.or("resource", "pods", Node::text)?, context)
         .map_err(|message| node.error(message))?;
 
-    let is_node_scoped =
-        fields.or("scope", false, |node| node.word_for("scope", &[("cluster", false), ("node", true)]))?;
+    let scopes = ["cluster", "node", "object"].map(|scope| (scope, scope));
+    let scope = fields.or("scope", "cluster", |node| node.word_for("scope", &scopes))?;
+    let is_node_scoped = scope == "node";
     if is_node_scoped && resource.group_resource().to_string() != "pods" {
         return Err(node.error("`scope: node` selects by spec.nodeName, so it applies only to pods"));
     }
@@ -84,8 +93,14 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
         let text = node.text()?;
         Selector::parse(text).map(|_| text).map_err(|error| node.error(error.to_string()))
     })?;
-    if (is_node_scoped || !label_selector.is_empty()) && !matches!(verb, Verb::List | Verb::Watch) {
-        return Err(node.error("`scope` and `labelSelector` apply only to the verbs list and watch"));
+    if scope != "cluster" && !matches!(verb, Verb::List | Verb::Watch) {
+        return Err(node.error("`scope` applies only to the verbs list and watch"));
+    }
+
+    let limit = fields.maybe("limit", read_page_size)?;
+    let page_size = fields.maybe("pageSize", read_page_size)?;
+    if limit.is_some() && page_size.is_some() {
+        return Err(node.error("set either `limit`, for the first page, or `pageSize`, for all pages"));
     }
 
     let pace = read_pace(&mut fields, verb, nodes, None)?;
@@ -113,26 +128,50 @@ fn read_clients(node: &Node<'_>, nodes: usize, context: &StepContext<'_>) -> Rea
         label_selector: label_selector.into(),
         is_node_scoped,
         is_consistent: fields.or("consistent", true, Node::bool)?,
+        is_object_scoped: scope == "object",
+        limit: limit.or(page_size),
+        reads_all_pages: page_size.is_some(),
+        is_synced: fields.or("synced", false, Node::bool)?,
+        protobuf: fields.or("protobuf", false, Node::bool)?,
+        is_optional: fields.or("optional", false, Node::bool)?,
         pace,
         then,
         from: fields.or("from", Duration::ZERO, Node::duration)?,
         until: fields.maybe("until", Node::duration)?,
         rollout: fields.or("rollout", Duration::ZERO, Node::duration)?,
-        timeout: fields.or("timeout", Duration::from_secs(60), short)?,
-        retries: fields.or("retries", 10, |node| node.count(100))? as u32,
+        timeout: fields.maybe("timeout", short)?,
+        retries: fields.or("retries", 10, |node| node.count(RETRIES_MAX))? as u32,
+        app_retries: fields.or("appRetries", 0, |node| node.count(RETRIES_MAX))? as u32,
     };
     fields.finish()?;
 
-    if !resource.namespaced && !clients.namespace.is_empty() {
-        return Err(
-            node.error(format!("{} is not namespaced; remove `namespace`", resource.group_resource()))
-        );
+    match contradiction(&clients, resource, context) {
+        Some(message) => Err(node.error(message)),
+        None => Ok(clients),
     }
-    if clients.until.is_some_and(|until| until <= clients.from) {
-        return Err(node.error("`until` must be later than `from`"));
-    }
+}
 
-    Ok(clients)
+fn read_page_size(node: &Node<'_>) -> Read<usize> {
+    node.int(1, i32::MAX.into()).map(|size| size as usize)
+}
+
+/// Explains the first field that does not fit the others.
+fn contradiction(clients: &Clients, resource: &Resource, context: &StepContext<'_>) -> Option<String> {
+    let name = resource.group_resource().to_string();
+
+    Some(if !resource.namespaced && !clients.namespace.is_empty() {
+        format!("{name} is not namespaced; remove `namespace`")
+    } else if clients.until.is_some_and(|until| until <= clients.from) {
+        "`until` must be later than `from`".to_owned()
+    } else if clients.limit.is_some() && clients.verb != Verb::List {
+        "`limit` and `pageSize` apply only to the verb list".to_owned()
+    } else if clients.is_synced && clients.verb != Verb::Watch {
+        "`synced` applies only to the verb watch".to_owned()
+    } else if clients.protobuf && context.schema.find(&name).is_none() {
+        format!("{name} is a custom resource, which is not served as protobuf; remove `protobuf`")
+    } else {
+        return None;
+    })
 }
 
 /// Reads the replicas and their rate. What is not given stays as it was `before`.

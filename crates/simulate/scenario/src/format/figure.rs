@@ -56,7 +56,8 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
          longest wait in a queue, in seconds. `recovery`: seconds from the end of the faults until no queue is overloaded. \
          `requestAmplification`: requests sent, including retries, per intended request. With the capacity model also `memory` and \
          `etcdSize`: the peak in GiB. `watchLag`: the longest lag of a watch cache, in seconds. `rejected`: the percentage of \
-         requests that got status 429. `oomKills`: the number of OOM-killed API servers",
+         requests that got status 429. `oomKills`: the number of OOM-killed API servers. `writeP50`, `writeP99`, `getP50`, \
+         `getP99`, `listP50`, `listP99`: that percentile of the latency in seconds, for the slowest verb and resource",
     ),
 ];
 
@@ -80,15 +81,34 @@ pub enum LoadFigure {
     /// The percentage of requests that got status 429.
     Rejected,
     OomKills,
+    /// The median and the 99th percentile of the latency, in seconds, for the slowest verb and resource of a class.
+    LatencyP50(RequestClass),
+    LatencyP99(RequestClass),
+}
+
+/// The requests that share an SLO for their latency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum RequestClass {
+    /// Creates, updates, patches and deletes of one object.
+    Write,
+    Get,
+    List,
 }
 
 /// The figures that need the capacity model.
-pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 5] = [
+pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 11] = [
     ("memory", LoadFigure::Memory),
     ("etcdSize", LoadFigure::EtcdSize),
     ("watchLag", LoadFigure::WatchLag),
     ("rejected", LoadFigure::Rejected),
     ("oomKills", LoadFigure::OomKills),
+    ("writeP50", LoadFigure::LatencyP50(RequestClass::Write)),
+    ("writeP99", LoadFigure::LatencyP99(RequestClass::Write)),
+    ("getP50", LoadFigure::LatencyP50(RequestClass::Get)),
+    ("getP99", LoadFigure::LatencyP99(RequestClass::Get)),
+    ("listP50", LoadFigure::LatencyP50(RequestClass::List)),
+    ("listP99", LoadFigure::LatencyP99(RequestClass::List)),
 ];
 
 pub(super) const LOAD_FIGURES: [(&str, LoadFigure); 7] = [

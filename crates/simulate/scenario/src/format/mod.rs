@@ -33,7 +33,7 @@ pub(crate) use document::unknown;
 pub use expression::Scalar;
 pub use fault::{Alternative, Draw, FaultPlan, Plan, check_faults};
 pub use fault_kind::{Backup, FaultKind};
-pub use figure::{FIGURES, LoadFigure};
+pub use figure::{FIGURES, LoadFigure, RequestClass};
 pub use file::{Parameter, RunMonitor, ScenarioFile, Settings, SharedPrefix, TimeoutCheck};
 pub use model::{
     BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, ObjectSelector, ProgramConfig,

@@ -53,6 +53,9 @@ pub(super) fn check_measures(
     for (index, property) in properties.iter().enumerate() {
         let message = match &property.of_run {
             Some(RunRule::LeavesOverload) if topology.costs.is_none() => NO_COSTS.to_owned(),
+            Some(RunRule::MeetsLatencySlos) if topology.capacity.is_none() => {
+                "this rule needs the capacity model; add `costs: {apiserver: {}}` under `topology`".to_owned()
+            }
             Some(RunRule::FigureAtMost(name, _)) if !names.contains(&&**name) => {
                 document::unknown("figure", name, &names)
             }

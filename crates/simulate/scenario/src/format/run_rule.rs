@@ -7,10 +7,11 @@ use rules::faultless::{self, Hides, Mask};
 
 /// The rule that requires queues to recover from overload.
 pub(crate) const LEAVES_OVERLOAD: &str = "leaves-overload";
+const MEETS_LATENCY_SLOS: &str = "meets-latency-slos";
 const FIGURE_AT_MOST: &str = "figure-at-most";
 
 /// The name and summary of each rule.
-pub const RUN_RULES: [(&str, &str); 3] = [
+pub const RUN_RULES: [(&str, &str); 4] = [
     (
         faultless::RULE,
         "with and without injected faults, the final objects and the numbers of creations and deletions are the same",
@@ -18,6 +19,10 @@ pub const RUN_RULES: [(&str, &str); 3] = [
     (
         LEAVES_OVERLOAD,
         "no queue of requests or events holds more than one second of work, and no API server is at its request limit",
+    ),
+    (
+        MEETS_LATENCY_SLOS,
+        "for each verb and resource, 99% of the requests take at most 1 second, or 30 seconds for a list",
     ),
     (
         FIGURE_AT_MOST,
@@ -32,6 +37,8 @@ pub enum RunRule {
     Faultless(Vec<Mask>),
     /// The queues recover from overload.
     LeavesOverload,
+    /// The requests meet SIG Scalability's SLOs for API call latency.
+    MeetsLatencySlos,
     /// A figure stays within a bound.
     FigureAtMost(String, f64),
 }
@@ -51,6 +58,7 @@ pub(super) fn read_run_rule(rule: &str, property: &mut Fields<'_>) -> Read<Optio
     let mut fields = node.fields()?;
     let rule = match rule {
         LEAVES_OVERLOAD => RunRule::LeavesOverload,
+        MEETS_LATENCY_SLOS => RunRule::MeetsLatencySlos,
         FIGURE_AT_MOST => RunRule::FigureAtMost(
             fields.require("figure")?.text()?.to_owned(),
             fields.require("max")?.number()?,

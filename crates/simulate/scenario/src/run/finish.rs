@@ -35,6 +35,7 @@ impl PreparedRun {
                 (Some(RunRule::LeavesOverload), _) => {
                     run_rules::leaves_overload(property, world, deadlines.faults_stop)
                 }
+                (Some(RunRule::MeetsLatencySlos), _) => run_rules::latency::meets_slos(property, world, at),
                 (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
                     Verdict::of_run(&property.name, None)
                 }
@@ -76,6 +77,7 @@ impl PreparedRun {
             writes: writes(&self.cluster),
             findings: Vec::new(),
             load: load::summary(world),
+            latency: run_rules::latency::summary(world),
         };
 
         result.findings = findings(&self.scenario, &result, &self.log.borrow(), &errors);
@@ -84,7 +86,7 @@ impl PreparedRun {
         let state = self.cluster.world.snapshot();
         let steps = self.step_results();
         let outages = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
-        let waits = run_rules::waits(world);
+        let waits = run_rules::waits(world, at);
         let history = self.history.as_ref().map(|history| history.borrow_mut().take());
 
         Run {

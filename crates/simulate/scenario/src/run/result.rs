@@ -36,6 +36,29 @@ pub struct RunResult {
     /// Set if the scenario uses the capacity model.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub load: Option<super::LoadSummary>,
+    /// By verb and resource, the highest p99 of each class first. It is empty without the capacity model.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub latency: Vec<Latency>,
+}
+
+/// The latency of the requests with one verb on one resource.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Latency {
+    pub class: crate::format::RequestClass,
+    pub verb: &'static str,
+    pub resource: String,
+    pub requests: u64,
+    pub p50_seconds: f64,
+    pub p99_seconds: f64,
+    /// The highest p99 that meets the SLO.
+    pub slo_seconds: f64,
+}
+
+impl Latency {
+    pub fn meets_slo(&self) -> bool {
+        self.p99_seconds <= self.slo_seconds
+    }
 }
 
 /// A measurement.

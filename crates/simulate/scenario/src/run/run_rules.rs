@@ -1,4 +1,6 @@
-//! Evaluates whole-run rules: the comparison with the fault-free run, and recovery from overload.
+//! Evaluates whole-run rules: the comparison with the fault-free run, recovery from overload, and latency.
+
+pub(super) mod latency;
 
 use super::{Figure, TimeSeries};
 use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
@@ -53,6 +55,9 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
             let (rejected, all) = world.load_log()?.requests().fold((0, 0), add);
             100.0 * rejected as f64 / all.max(1) as f64
         }
+        // Many latencies are below a millisecond, so they are not rounded.
+        LoadFigure::LatencyP50(class) => return latency::highest(world, class, |row| row.p50_seconds),
+        LoadFigure::LatencyP99(class) => return latency::highest(world, class, |row| row.p99_seconds),
         LoadFigure::Length(queue) => meters.get(&queue)?.length_max as f64,
         LoadFigure::Wait => meters.values().flat_map(|meter| meter.waits.values()).max()?.as_secs_f64(),
         LoadFigure::Recovery => {
@@ -63,8 +68,8 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
     Some((value * 1000.0).round() / 1000.0)
 }
 
-/// Returns the longest wait of each second, for each kind of queue.
-pub(super) fn waits(world: &World) -> Vec<TimeSeries> {
+/// Returns the longest wait of each second, for each kind of queue, up to the `end` of the run.
+pub(super) fn waits(world: &World, end: Duration) -> Vec<TimeSeries> {
     let meters = world.work.meters.borrow();
     let courses = meters.iter().map(|(queue, meter)| {
         let mut points = Vec::new();
@@ -81,6 +86,9 @@ pub(super) fn waits(world: &World) -> Vec<TimeSeries> {
                     .then_some((Duration::from_secs(empty), 0.0)),
             );
         }
+
+        // The last second is incomplete, and what a queue would do after the run is unknown.
+        points.retain(|(at, _)| *at < end);
         TimeSeries { figure: queue_name(*queue).to_owned(), points }
     });
     courses.collect()
