@@ -15,7 +15,7 @@ const LAYERS: &[&[&str]] = &[
     &["simulate"],
     &["upgrade"],
     &["validate"],
-    &["trial", "simtest", "calibrate"],
+    &["trial", "simtest", "calibrate", "real-run"],
     &["pipeline"],
     &["cli"],
 ];

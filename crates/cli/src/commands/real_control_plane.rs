@@ -2,10 +2,10 @@
 
 use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum ControlPlane {
+pub(crate) enum ControlPlane {
     /// Only simulate the upgrade
     Model,
     /// Also run etcd, kube-apiserver and kube-controller-manager of each version on this machine
@@ -36,12 +36,19 @@ pub(super) struct RealControlPlaneArgs {
     binaries: Option<PathBuf>,
 }
 
-impl RealControlPlaneArgs {
-    pub(super) fn binaries(&self) -> Result<Option<PathBuf>, Failure> {
-        if self.binaries.is_some() && self.control_plane != ControlPlane::Real {
+impl ControlPlane {
+    /// Returns the directory of binaries, if a real control plane is to run.
+    pub(crate) fn binaries(self, directory: Option<&Path>) -> Result<Option<PathBuf>, Failure> {
+        if directory.is_some() && self != Self::Real {
             return Err(Failure::usage("--binaries is used only by a real control plane")
                 .hint("add --control-plane real"));
         }
-        Ok(self.binaries.clone())
+        Ok(directory.map(Path::to_owned))
+    }
+}
+
+impl RealControlPlaneArgs {
+    pub(super) fn binaries(&self) -> Result<Option<PathBuf>, Failure> {
+        self.control_plane.binaries(self.binaries.as_deref())
     }
 }

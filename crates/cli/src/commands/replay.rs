@@ -2,7 +2,7 @@
 
 use super::programs;
 use super::scenario_input::{ScenarioRules, find_run};
-use super::simulate::versioned_json;
+use super::simulate::{real, versioned_json};
 use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
@@ -11,7 +11,7 @@ use clap::Args;
 use explore::campaign_report;
 use pipeline::failure::Failure;
 use scenario::{
-    CampaignResult, FindingKind, ReplayError, RunResult, ScenarioFile, Settings, TraceFilter,
+    CampaignResult, FindingKind, Key, ReplayError, RunResult, ScenarioFile, Settings, TraceFilter,
     describe_outcome, replay,
 };
 use sim::{Trace, TraceLevel};
@@ -64,19 +64,36 @@ pub(crate) struct ReplayArgs {
     limit: super::time_limit::TimeLimit,
 
     #[command(flatten)]
+    real: real::RealRunArgs,
+
+    #[command(flatten)]
     pub output: OutputArgs,
 }
 
 pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput, Failure> {
-    let format = args.output.format();
     let (mut key, file) = find_run(&args.key, args.file.as_deref(), args.rules.read()?)?;
+    let real = args.real.prepare(&file, &key.settings)?;
     programs::load(&file, &mut key.settings, console)?;
 
+    let output = repeat(args, &file, key.clone(), console)?;
+    match real {
+        Some(real) => real::confirm(&real, &file, &key, (output, args.output.format()), console),
+        None => Ok(output),
+    }
+}
+
+fn repeat(
+    args: &ReplayArgs,
+    file: &ScenarioFile,
+    mut key: Key,
+    console: &Console,
+) -> Result<CommandOutput, Failure> {
+    let format = args.output.format();
     let level = if args.trace { TraceLevel::Events } else { TraceLevel::Off };
     sim::quiet_panics();
     let bar = console.progress(file.name());
     args.limit.watch(&mut key.settings, &bar);
-    let replayed = replay(&file, &key, level);
+    let replayed = replay(file, &key, level);
     bar.finish_and_clear();
     let replayed = replayed.map_err(|error| match error {
         // The same key must produce the same run, so this is a bug in Seaworthy.
@@ -111,8 +128,7 @@ pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
         let scenario = file.name().to_owned();
         let findings = if has_failed { replayed.result.findings.clone() } else { errors };
         let campaign = CampaignResult { scenario, runs: vec![replayed.result], findings };
-        let report =
-            campaign_report::report("replay", &file, args.file.as_deref(), &key.settings, &campaign)?;
+        let report = campaign_report::report("replay", file, args.file.as_deref(), &key.settings, &campaign)?;
         return Ok(CommandOutput::Report(Box::new(report)));
     }
 
@@ -136,7 +152,7 @@ pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
         replayed.result.commits
     );
 
-    text += &properties_and_measurements(&file, &key.settings, &replayed.result)?;
+    text += &properties_and_measurements(file, &key.settings, &replayed.result)?;
     let _ = writeln!(text, "\nReplayed seed {}: {outcome}", replayed.result.seed);
     Ok(CommandOutput::Rendered { text, code })
 }

@@ -2,6 +2,7 @@
 
 mod curves;
 mod health;
+pub(super) mod real;
 mod summary;
 mod twin;
 
@@ -18,7 +19,7 @@ use clap::Args;
 use clap::builder::ArgPredicate;
 use explore::campaign_report;
 use explore::limit::{LimitError, LimitSearch};
-use scenario::{Campaign, SharedPrefix};
+use scenario::{Campaign, CampaignResult, SharedPrefix};
 use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -31,6 +32,8 @@ Examples:
   seaworthy simulate k8s-129795 --seeds 3
   # Run the same scenario with its fix
   seaworthy simulate k8s-129795 --seeds 3 --fixed
+  # Confirm the failure on real Kubernetes binaries
+  seaworthy simulate k8s-129795 --control-plane real --binaries ~/k8s
   # Run your own scenario with 200 seeds and write an HTML report
   seaworthy simulate scenario.yaml --seeds 200 -o report.html
   # Find the cluster size at which an agent overloads the control plane
@@ -65,7 +68,7 @@ pub(crate) struct SimulateArgs {
     jobs: Option<NonZeroUsize>,
 
     /// Run each simulation with real and with simulated Kubernetes controllers, and compare the results
-    #[arg(long, conflicts_with_all = ["stop_at_violation"])]
+    #[arg(long, conflicts_with_all = ["stop_at_violation", "binaries"])]
     twin: bool,
 
     /// Keep all runs identical until this simulated time, such as `10m`. This saves time with real controllers
@@ -78,22 +81,25 @@ pub(crate) struct SimulateArgs {
 
     /// Send this many pod updates per second to the simulated API servers. To compare several rates in a plot, separate
     /// the rates with commas, as in `--load 10,100`
-    #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
+    #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over", "binaries"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 
     /// Plot how one scenario parameter affects the results. For example, replicas=10,100,1000 repeats the simulation
     /// with `replicas` set to 10, 100 and 1000
-    #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
+    #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["twin", "binaries"])]
     over: Option<String>,
 
     /// Search for the value of a scenario parameter at which a property first fails, and for the value to which the load
     /// must then drop until the control plane recovers. Add a range, as in period=5m..10s, if a lower value is worse.
     /// --seeds defaults to 2
-    #[arg(long, value_name = "NAME[=A..B]", conflicts_with_all = ["twin", "over", "load", "fork_at"])]
+    #[arg(long, value_name = "NAME[=A..B]", conflicts_with_all = ["twin", "over", "load", "fork_at", "binaries"])]
     find_limit: Option<String>,
 
     #[command(flatten)]
     limit: super::time_limit::TimeLimit,
+
+    #[command(flatten)]
+    real: real::RealRunArgs,
 
     #[command(flatten)]
     pub output: OutputArgs,
@@ -121,6 +127,7 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         let until = Duration::from_millis(u64::try_from(at.as_millis()).unwrap_or(u64::MAX));
         SharedPrefix { until, seed: args.seeds.start }
     });
+    let real = args.real.prepare(&file, &settings)?;
     programs::load(&file, &mut settings, console)?;
 
     let jobs = match args.jobs {
@@ -156,15 +163,30 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         .map_err(|error| Failure::usage(error.to_string()).hint("see seaworthy simulate --help"))?;
     bar.finish_and_clear();
 
-    let code = campaign_report::exit_code(&result);
+    let output = render(&campaign, path, &result, format, started.elapsed())?;
+    match real.zip(campaign_report::first_failing_run(&result).or(result.runs.first())) {
+        Some((real, run)) => real::confirm(&real, &file, &run.key, (output, format), console),
+        None => Ok(output),
+    }
+}
+
+fn render(
+    campaign: &Campaign<'_>,
+    path: Option<&str>,
+    result: &CampaignResult,
+    format: Format,
+    elapsed: Duration,
+) -> Result<CommandOutput, Failure> {
+    let code = campaign_report::exit_code(result);
     match format {
-        Format::Json => Ok(CommandOutput::Rendered { text: versioned_json(&result)?, code }),
+        Format::Json => Ok(CommandOutput::Rendered { text: versioned_json(result)?, code }),
         Format::Text => {
-            let text = summary::describe(&campaign, path, &result, started.elapsed())?;
+            let text = summary::describe(campaign, path, result, elapsed)?;
             Ok(CommandOutput::Rendered { text, code })
         }
         _ => {
-            let report = campaign_report::report("simulate", &file, path, &campaign.settings, &result)?;
+            let report =
+                campaign_report::report("simulate", campaign.file, path, &campaign.settings, result)?;
             assert_eq!(
                 report.verdict.exit_code, code,
                 "the text and the report must have the same exit code"

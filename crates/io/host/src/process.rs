@@ -59,6 +59,17 @@ impl Child {
         self.process.stdout.take()
     }
 
+    pub fn id(&self) -> u32 {
+        self.process.id()
+    }
+
+    /// Suspends it with SIGSTOP, or lets it continue.
+    pub fn set_suspended(&self, is_suspended: bool) {
+        let signal = if is_suspended { Signal::STOP } else { Signal::CONT };
+        // A signal fails only for a process that has exited.
+        let _ = kill_process(Pid::from_child(&self.process), signal);
+    }
+
     /// Returns its exit status if it has exited.
     pub fn try_wait(&mut self) -> io::Result<Option<ExitStatus>> {
         self.process.try_wait()

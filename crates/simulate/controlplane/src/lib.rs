@@ -13,6 +13,7 @@
 //! - A [`Trigger`] waits for an event, a [`Receipt`] reports what reached a client, and [`Costs`] make work
 //!   queue up. A [`Capacity`] adds Priority and Fairness, memory and etcd's size, and [`Clients`] add load.
 //! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
+//! - [`RealServers`] replace etcd and the API servers, to repeat a run in real time.
 //! - [`IdleTracker`] skips the periodic work of an idle cluster while that cannot be observed.
 //! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
 //!   schedulers. They are learned once from the dump (`docs/concepts/simulated-copy.md`).
@@ -61,6 +62,7 @@ mod program;
 mod program_errors;
 mod provisioner;
 mod receipt;
+mod relay;
 mod reorder;
 mod resizer;
 pub mod scheduler;
@@ -99,6 +101,9 @@ pub use program::{
 pub use program_errors::{ErrorCause, ProgramError, ProgramErrors};
 pub use provisioner::{Reach, StorageConfig};
 pub use receipt::{Receipt, ReceiptKind, ReceiptObserver};
+pub use relay::{
+    BACKGROUND_LABEL, CLIENT_GROUP, Change, RealConnection, RealResponse, RealServer, RealServers, padded,
+};
 pub use reorder::{Ordering, Reorder};
 pub use server::EVENTS_UNREAD_MAX;
 pub use stand_ins::{StandIn, StandIns};

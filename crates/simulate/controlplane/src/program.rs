@@ -5,6 +5,7 @@
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::feature_gates::is_known_gate;
 use crate::http_client::HttpClient;
+use crate::relay::RealServers;
 use crate::world::{ProgramFailure, World};
 use schema::KubernetesVersion;
 use sim::{Ctx, Instant};
@@ -177,54 +178,67 @@ pub struct Hosting {
 
 /// Real programs by process name or component name.
 #[derive(Clone, Default)]
-pub struct Programs(BTreeMap<String, Option<Arc<dyn Program>>>, BTreeMap<String, Hosting>);
+pub struct Programs {
+    by_name: BTreeMap<String, Option<Arc<dyn Program>>>,
+    hosting: BTreeMap<String, Hosting>,
+    real_servers: Option<Arc<dyn RealServers>>,
+}
 
 impl Programs {
     /// Sets how a program is supervised.
     pub fn host(&mut self, name: &str, hosting: Hosting) {
-        self.1.insert(name.to_owned(), hosting);
+        self.hosting.insert(name.to_owned(), hosting);
     }
 
     pub(crate) fn hosting(&self, name: &str) -> Hosting {
-        self.1.get(name).cloned().unwrap_or_default()
+        self.hosting.get(name).cloned().unwrap_or_default()
     }
 
     /// Sets the program of a process or component; `None` for the simulated one.
     pub fn set(&mut self, name: &str, program: Option<Arc<dyn Program>>) {
-        self.0.insert(name.to_owned(), program);
+        self.by_name.insert(name.to_owned(), program);
+    }
+
+    /// Replaces etcd and the API servers.
+    pub fn set_real_servers(&mut self, servers: Arc<dyn RealServers>) {
+        self.real_servers = Some(servers);
+    }
+
+    pub fn real_servers(&self) -> Option<&Arc<dyn RealServers>> {
+        self.real_servers.as_ref()
     }
 
     /// Returns whether all processes are simulated.
     pub fn is_empty(&self) -> bool {
-        self.0.values().all(Option::is_none)
+        self.by_name.values().all(Option::is_none) && self.real_servers.is_none()
     }
 
     /// Returns whether a process or component has an entry.
     pub fn names(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+        self.by_name.contains_key(name)
     }
 
     /// Applies [`Program::remembering`] to each program.
     #[must_use]
     pub fn remembering(&self, until: Instant) -> Self {
-        let each = self.0.iter().map(|(name, program)| {
+        let each = self.by_name.iter().map(|(name, program)| {
             let program = program.as_ref();
             (
                 name.clone(),
                 program.map(|program| program.remembering(until).unwrap_or_else(|| program.clone())),
             )
         });
-        Self(each.collect(), self.1.clone())
+        Self { by_name: each.collect(), ..self.clone() }
     }
 
     /// Returns the program of one process of a component; `None` if it is simulated.
     pub(crate) fn of(&self, component: Component, process: &str) -> Option<Arc<dyn Program>> {
-        self.0.get(process).or_else(|| self.0.get(component.name())).cloned().flatten()
+        self.by_name.get(process).or_else(|| self.by_name.get(component.name())).cloned().flatten()
     }
 
     /// Returns the programs that are not Kubernetes components.
     pub fn others(&self) -> impl Iterator<Item = (&str, &Arc<dyn Program>)> {
-        let programs = self.0.iter().filter_map(|(name, program)| Some((&**name, program.as_ref()?)));
+        let programs = self.by_name.iter().filter_map(|(name, program)| Some((&**name, program.as_ref()?)));
         programs.filter(|(name, _)| Component::of(name).is_none())
     }
 }
@@ -232,12 +246,12 @@ impl Programs {
 /// Compares only the names, because the other settings of a run determine the programs.
 impl PartialEq for Programs {
     fn eq(&self, other: &Self) -> bool {
-        self.0.keys().eq(other.0.keys())
+        self.by_name.keys().eq(other.by_name.keys())
     }
 }
 
 impl fmt::Debug for Programs {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_set().entries(self.0.keys()).finish()
+        out.debug_set().entries(self.by_name.keys()).finish()
     }
 }

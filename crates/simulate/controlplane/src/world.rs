@@ -139,6 +139,8 @@ pub struct World {
     /// The stand-ins, if this cluster is a copy of a real one.
     pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
     pub etcd: EtcdFaults,
+    /// Set if etcd and the API servers are real. `disk` is then a copy of the real etcd.
+    pub(crate) real_servers: OnceCell<Arc<dyn crate::RealServers>>,
     /// What the first kubelet found, with fast paths.
     pub(crate) initial_pods: OnceCell<InitialPods>,
     /// The addresses of a copy's pods, once a kubelet has needed a new one.
@@ -186,7 +188,7 @@ impl World {
 
     /// Lets components take shortcuts that change the trace, but not the outcome. Call it before the kernel runs.
     pub fn enable_fast_paths(&self) {
-        self.has_fast_paths.set(true);
+        self.has_fast_paths.set(self.real_servers.get().is_none());
     }
 
     /// Returns whether components may take shortcuts that change the trace.

@@ -42,7 +42,7 @@ pub use run::{
     FaultReport, FeedbackLoop, Figure, Finding, FindingKind, LoadSummary, OutageTracker, Problem,
     ProblemKind, ProgramExit, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy,
     ServiceOutage, SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome,
-    is_activity, run, run_on, set_up,
+    has_kind, is_activity, run, run_on, set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

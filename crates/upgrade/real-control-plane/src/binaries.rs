@@ -52,10 +52,15 @@ pub enum BinariesError {
     #[error("cannot read the directory of binaries {directory}: {source}")]
     Unreadable { directory: PathBuf, source: io::Error },
     #[error(
-        "{directory} lacks kube-apiserver or kube-controller-manager of Kubernetes {}",
+        "{directory} lacks {} of Kubernetes {}",
+        programs.join(" or "),
         versions.iter().map(Version::to_string).collect::<Vec<_>>().join(", ")
     )]
-    MissingKubernetes { directory: PathBuf, versions: Vec<Version> },
+    MissingKubernetes { directory: PathBuf, programs: Vec<&'static str>, versions: Vec<Version> },
+    #[error("the build in {directory} lacks {}", programs.join(" and "))]
+    IncompleteBuild { directory: PathBuf, programs: Vec<&'static str> },
+    #[error("{path} is not a Kubernetes component: its --version prints {printed:?}")]
+    NotKubernetes { path: PathBuf, printed: String },
     #[error("etcd is neither in {directory} nor on PATH")]
     MissingEtcd { directory: PathBuf },
     #[error(
@@ -76,7 +81,7 @@ impl BinariesError {
         let quoted = |path: &Path| shell_word(&path.to_string_lossy());
 
         match self {
-            Self::MissingKubernetes { directory, versions } => {
+            Self::MissingKubernetes { directory, programs, versions } => {
                 let architecture = match std::env::consts::ARCH {
                     "x86_64" => "amd64",
                     "aarch64" => "arm64",
@@ -91,7 +96,7 @@ impl BinariesError {
                         Some(_) => format!("v{version}"),
                         None => format!("$(curl -fsSL https://dl.k8s.io/release/stable-{version}.txt)"),
                     };
-                    for name in Component::ALL.map(Component::name) {
+                    for name in programs {
                         let file = quoted(&target.join(name));
                         download.push_str(&format!(
                             "\ncurl -fL --create-dirs -o {file} \"https://dl.k8s.io/release/{release}/bin/linux/{architecture}/{name}\" && chmod +x {file}"
@@ -103,6 +108,11 @@ impl BinariesError {
 
                 vec![download, install]
             }
+            Self::IncompleteBuild { programs, .. } => vec![
+                format!("in the checkout, run:\nmake WHAT='cmd/{}'", programs.join(" cmd/")),
+                "or take the other components from a release, with --binaries DIR --binary NAME=PATH"
+                    .to_owned(),
+            ],
             Self::MissingEtcd { directory } => vec![
                 "on Debian or Ubuntu, install etcd with:\nsudo apt-get install etcd-server".to_owned(),
                 format!(
@@ -172,7 +182,12 @@ impl Binaries {
             versions.push(InstalledVersion { version, api_server, controller_manager });
         }
         if !missing.is_empty() {
-            return Err(BinariesError::MissingKubernetes { directory: directory.clone(), versions: missing });
+            let programs = Component::ALL.map(Component::name).into();
+            return Err(BinariesError::MissingKubernetes {
+                directory: directory.clone(),
+                programs,
+                versions: missing,
+            });
         }
         if versions[0].version >= versions[1].version {
             return Err(BinariesError::NotNewer { from: versions[0].version, to: versions[1].version });
@@ -214,20 +229,22 @@ impl ServerBinaries {
         let Some((named, api_server, path)) = present.into_iter().rev().find_map(with_server) else {
             return Err(BinariesError::MissingKubernetes {
                 directory,
+                programs: Component::ALL.map(Component::name).into(),
                 versions: vec![wanted.unwrap_or(suggested)],
             });
         };
         let version = verify(&api_server, named)?;
-        let etcd = etcd_files(&directory, vec![path]).into_iter().find(|etcd| {
-            query(etcd, &["--version"])
-                .is_ok_and(|output| reports_progress(&String::from_utf8_lossy(&output.stdout)))
-        });
+        let etcd = etcd_files(&directory, vec![path]).into_iter().find(|etcd| is_recent(etcd));
         Ok(Self { etcd: etcd.ok_or(BinariesError::MissingRecentEtcd { directory })?, api_server, version })
     }
 
     pub fn version(&self) -> Version {
         self.version
     }
+}
+
+pub(crate) fn is_recent(etcd: &Path) -> bool {
+    query(etcd, &["--version"]).is_ok_and(|output| reports_progress(&String::from_utf8_lossy(&output.stdout)))
 }
 
 /// Returns whether the output of `etcd --version` names a version whose progress notifications kube-apiserver trusts
@@ -239,7 +256,7 @@ fn reports_progress(printed: &str) -> bool {
 }
 
 /// Returns each etcd in the directories of the versions, in `directory` and on PATH.
-fn etcd_files(directory: &Path, mut directories: Vec<PathBuf>) -> Vec<PathBuf> {
+pub(crate) fn etcd_files(directory: &Path, mut directories: Vec<PathBuf>) -> Vec<PathBuf> {
     directories.extend([directory.to_owned(), directory.join("etcd")]);
     let path = std::env::var_os("PATH").unwrap_or_default();
     let on_path = std::env::split_paths(&path).filter(|it| it.is_absolute()).map(|it| it.join("etcd"));
@@ -252,7 +269,7 @@ fn etcd_files(directory: &Path, mut directories: Vec<PathBuf>) -> Vec<PathBuf> {
 }
 
 /// Returns the subdirectories that are named after a version, oldest first. A pre-release comes before its release.
-fn version_directories(directory: &Path) -> io::Result<Vec<(Version, PathBuf)>> {
+pub(crate) fn version_directories(directory: &Path) -> io::Result<Vec<(Version, PathBuf)>> {
     let entries = match directory.read_dir() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         other => other?,
@@ -269,12 +286,12 @@ fn version_directories(directory: &Path) -> io::Result<Vec<(Version, PathBuf)>> 
     Ok(found.into_iter().map(|(version, _, path)| (version, path)).collect())
 }
 
-fn file_in(directory: &Path, name: &str) -> Option<PathBuf> {
+pub(crate) fn file_in(directory: &Path, name: &str) -> Option<PathBuf> {
     [directory.join(name), directory.join("bin").join(name)].into_iter().find(|file| file.is_file())
 }
 
 /// Returns the version that a binary reports, if that is the expected one.
-fn verify(path: &Path, expected: Version) -> Result<Version, BinariesError> {
+pub(crate) fn verify(path: &Path, expected: Version) -> Result<Version, BinariesError> {
     let output = query(path, &["--version"]);
     let output = output.map_err(|source| BinariesError::NotRunnable { path: path.to_owned(), source })?;
     let printed = String::from_utf8_lossy(&output.stdout);

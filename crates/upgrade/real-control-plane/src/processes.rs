@@ -14,6 +14,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -26,7 +27,7 @@ const PORT_ATTEMPTS: usize = 3;
 const LOG_TAIL_BYTES: u64 = 1 << 20;
 
 /// etcd requires the form `host:port`, and uses it as a file name in its working directory.
-const ETCD_CLIENT_SOCKET: &str = "etcd-client:0";
+pub(crate) const ETCD_CLIENT_SOCKET: &str = "etcd-client:0";
 const ETCD_PEER_SOCKET: &str = "etcd-peer:0";
 /// Removes the directory when stdin closes, which happens even if this process is killed. Its watchdog allows it 5 seconds.
 const REMOVE_DIRECTORY: &str = r#"trap '' TERM; read _; rm -rf -- "$1" || { sleep 1; rm -rf -- "$1"; }"#;
@@ -57,39 +58,53 @@ pub(crate) enum Admission {
     /// Objects are stored as they are.
     ForLoading,
     Normal,
+    /// As in a simulation: every default plugin runs, but pods need no ServiceAccount.
+    ForScenarios,
 }
 
 /// A running program. Dropping it kills the program.
-pub(crate) struct Process {
+pub struct Process {
     program: &'static str,
     child: Child,
     log: PathBuf,
 }
 
 impl Process {
-    fn spawn(
+    pub(crate) fn spawn(
         program: &'static str,
         path: &Path,
         directory: &Path,
         arguments: &[String],
-        cores: Option<u32>,
+        environment: &[(String, String)],
     ) -> Result<Self> {
-        tracing::debug!(path = %path.display(), ?arguments, "starting a control plane process");
-        let log = directory.join(format!("{program}.log"));
+        static STARTED: AtomicUsize = AtomicUsize::new(0);
+
+        tracing::debug!(path = %path.display(), "starting a control plane process");
+        let log = directory.join(format!("{}.log", STARTED.fetch_add(1, Ordering::Relaxed)));
         let spawn = || {
             let file = File::create(&log)?;
             let mut command = Command::new(path);
-            // The environment could name a proxy, a cluster or cloud credentials.
-            command.args(arguments).env_clear().current_dir(directory);
-            command.envs(cores.map(|cores| ("GOMAXPROCS", cores.to_string())));
+            // Our own environment could name a proxy, a cluster or cloud credentials.
+            command.args(arguments).env_clear().envs(environment.iter().cloned()).current_dir(directory);
             Child::spawn(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file))
         };
         let child = spawn().map_err(|source| ControlPlaneError::Spawn { program, source })?;
         Ok(Self { program, child, log })
     }
 
+    pub fn set_suspended(&self, is_suspended: bool) {
+        self.child.set_suspended(is_suspended);
+    }
+
+    /// Returns the bytes of memory that the kernel cannot reclaim. Only Linux reports them.
+    pub fn memory(&self) -> Option<u64> {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).ok()?;
+        let kib = status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.strip_suffix("kB"))?;
+        kib.trim().parse::<u64>().ok().map(|kib| kib << 10)
+    }
+
     /// Fails if the program has exited.
-    pub(crate) fn check(&mut self) -> Result<()> {
+    pub fn check(&mut self) -> Result<()> {
         let program = self.program;
         let status = self.child.try_wait().map_err(|source| ControlPlaneError::Spawn { program, source })?;
         match status.map(|status| status.signal()) {
@@ -114,6 +129,11 @@ impl Process {
     }
 
     fn last_error(&self) -> String {
+        quote(&last_error(&self.log_tail()))
+    }
+
+    /// Returns the end of its output, in which secrets are not masked.
+    pub fn log_tail(&self) -> String {
         let read = || -> io::Result<Vec<u8>> {
             let mut file = File::open(&self.log)?;
             let mut tail = Vec::new();
@@ -121,7 +141,7 @@ impl Process {
             file.take(LOG_TAIL_BYTES).read_to_end(&mut tail)?;
             Ok(tail)
         };
-        quote(&last_error(&String::from_utf8_lossy(&read().unwrap_or_default())))
+        String::from_utf8_lossy(&read().unwrap_or_default()).into_owned()
     }
 }
 
@@ -146,8 +166,8 @@ pub(crate) struct ApiServer {
 
 /// etcd, the credentials and the directory that all versions share. Fields are dropped in this order.
 pub(crate) struct Sandbox {
-    _etcd: Process,
-    directory: TempDir,
+    pub etcd: Process,
+    pub directory: TempDir,
     _directory_remover: Option<Child>,
     token: redact::Secret,
     /// The serving certificate in PEM.
@@ -188,10 +208,10 @@ impl Sandbox {
             format!("--quota-backend-bytes={}", 8_u64 << 30),
             "--unsafe-no-fsync".to_owned(),
         ];
-        let mut etcd = Process::spawn("etcd", etcd, path, &arguments, None)?;
+        let mut etcd = Process::spawn("etcd", etcd, path, &arguments, &[])?;
         etcd.wait_until(async || path.join(ETCD_CLIENT_SOCKET).exists()).await?;
         let sandbox = Self {
-            _etcd: etcd,
+            etcd,
             directory,
             _directory_remover: remover,
             token,
@@ -225,7 +245,11 @@ impl Sandbox {
     ) -> Result<ApiServer> {
         let program = Component::ApiServer.name();
         let spawn_error = |source| ControlPlaneError::Spawn { program, source };
-        let mut disabled = EXCLUDED_PLUGINS.to_vec();
+        let mut disabled = if admission == Admission::ForScenarios {
+            vec!["ServiceAccount"]
+        } else {
+            EXCLUDED_PLUGINS.to_vec()
+        };
         let mut arguments: Vec<String> = flags.arguments().chain(self.api_server_flags.clone()).collect();
         if admission == Admission::ForLoading {
             disabled.extend(PLUGINS_DISABLED_FOR_LOADING);
@@ -257,6 +281,7 @@ impl Sandbox {
         ];
         arguments.extend(fixed.map(str::to_owned));
 
+        let cores = self.api_server_cores.map(|cores| ("GOMAXPROCS".to_owned(), cores.to_string()));
         let mut attempts = 0;
         loop {
             attempts += 1;
@@ -265,7 +290,7 @@ impl Sandbox {
             let client = self.connect(port).await?;
             let arguments = [&arguments[..], &[format!("--secure-port={port}")]].concat();
             let mut process =
-                Process::spawn(program, path, self.directory.path(), &arguments, self.api_server_cores)?;
+                Process::spawn(program, path, self.directory.path(), &arguments, cores.as_slice())?;
             let is_ready = async || matches!(client.try_stream("/readyz").await, Ok(Some(_)));
             match process.wait_until(is_ready).await {
                 Ok(()) => return Ok(ApiServer { api: Api::discover(client).await?, port, process }),
@@ -291,7 +316,7 @@ impl Sandbox {
         let mut arguments = vec![format!("--controllers={controllers}")];
         arguments.extend(flags.arguments().chain(fixed.map(str::to_owned)));
         let component = Component::ControllerManager;
-        Process::spawn(component.name(), installed.path(component), self.directory.path(), &arguments, None)
+        Process::spawn(component.name(), installed.path(component), self.directory.path(), &arguments, &[])
     }
 
     /// Writes the kubeconfig for a port, and opens a client with it.
@@ -318,7 +343,7 @@ impl Sandbox {
     }
 }
 
-fn write(directory: &Path, name: &str, text: &str) -> Result<()> {
+pub(crate) fn write(directory: &Path, name: &str, text: &str) -> Result<()> {
     host::files::write(&directory.join(name), text.as_bytes(), Readers::Owner)
         .map_err(ControlPlaneError::Directory)
 }

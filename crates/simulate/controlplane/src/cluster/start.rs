@@ -13,6 +13,7 @@ use crate::kubelet::NodeConfig;
 use crate::machinery::Transport;
 use crate::program::{Component, ComponentOptions, Hosting, Programs};
 use crate::provisioner;
+use crate::relay;
 use crate::server::{self, ServerConfig};
 use crate::world::World;
 use object::{ObjectExt, Time, Value};
@@ -71,24 +72,30 @@ impl Cluster {
         load(&world, newest, &config.objects, start)?;
         *world.owners_elsewhere.borrow_mut() = std::mem::take(&mut config.owners_elsewhere);
 
-        // Every trace depends on the order in which the processes are spawned.
-        let disk = world.clone();
-        let times = config.etcd;
-        sim.spawn_process(etcd::NAME, move |ctx| etcd::run(ctx, disk.clone(), times));
-
         let servers: Rc<[String]> = (0..count).map(|i| format!("kube-apiserver-{i}")).collect();
         *world.servers.borrow_mut() = servers.to_vec();
         let spare = config.spare_apiserver.then_some((0, crate::SPARE_SERVER));
-        for (i, name) in servers.iter().map(String::as_str).enumerate().chain(spare) {
-            let server_config = ServerConfig {
-                gates: gates.clone(),
-                api: apis[&config.version_of_server(i)].clone(),
-                in_flight_max: 600,
-                keeps_past: config.keeps_past,
-                min_request_timeout: config.min_request_timeout,
-            };
-            let world = world.clone();
-            sim.spawn_process(name, move |ctx| server::run(ctx, world.clone(), server_config.clone()));
+        let with_spare = servers.iter().map(String::as_str).enumerate().chain(spare);
+
+        // Every trace depends on the order in which the processes are spawned.
+        if let Some(real) = config.programs.real_servers() {
+            relay::spawn(&sim, &world, real, with_spare.map(|(_, name)| name));
+        } else {
+            let disk = world.clone();
+            let times = config.etcd;
+            sim.spawn_process(etcd::NAME, move |ctx| etcd::run(ctx, disk.clone(), times));
+
+            for (i, name) in with_spare {
+                let server_config = ServerConfig {
+                    gates: gates.clone(),
+                    api: apis[&config.version_of_server(i)].clone(),
+                    in_flight_max: 600,
+                    keeps_past: config.keeps_past,
+                    min_request_timeout: config.min_request_timeout,
+                };
+                let world = world.clone();
+                sim.spawn_process(name, move |ctx| server::run(ctx, world.clone(), server_config.clone()));
+            }
         }
 
         let storage = config.storage.clone();

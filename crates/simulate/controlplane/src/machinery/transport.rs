@@ -253,8 +253,7 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
             ServerFrame::Response { id, response } => {
                 let waiting = link.streams.borrow_mut().remove(&id);
                 if let Some(Stream::Waiting(answer, events)) = waiting {
-                    let is_watch = matches!(response.body, apiserver::Body::Watch(_));
-                    if let Some(events) = events.filter(|_| is_watch) {
+                    if let Some(events) = events.filter(|_| response.is_success()) {
                         link.streams.borrow_mut().insert(id, Stream::Watching(events));
                     }
                     // The caller may have given up.

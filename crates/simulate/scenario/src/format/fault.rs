@@ -25,7 +25,7 @@ impl FaultPlan {
     }
 
     /// Returns the possible faults. For a random fault, there is one example for each listed value.
-    pub(crate) fn kinds(&self) -> Vec<FaultKind> {
+    pub fn kinds(&self) -> Vec<FaultKind> {
         match &self.plan {
             Plan::Fixed { kind, .. } => vec![kind.clone()],
             Plan::Drawn(draw) => draw.examples().filter_map(Result::ok).collect(),

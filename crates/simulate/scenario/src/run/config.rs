@@ -6,6 +6,7 @@ use controlplane::{Cluster, ClusterConfig, ClusterError, StandIns};
 use object::{ObjectExt, Time};
 use sim::Instant;
 use std::sync::Arc;
+use std::time::Duration;
 use steps::Action;
 
 pub(super) fn cluster_config(
@@ -21,7 +22,11 @@ pub(super) fn cluster_config(
     sim.strategy = topology.strategy;
     sim.keep_trace = record.trace;
     sim.limits.trace_entries_max = record.trace_entries_max;
-    if let Some(start) = scenario.start_time {
+    if let Some(real) = settings.programs.real_servers() {
+        start_at(&mut sim, real.now());
+        // The real servers add their own latency.
+        sim.network.link = sim::LinkConfig::latency(Duration::ZERO, Duration::ZERO);
+    } else if let Some(start) = scenario.start_time {
         start_at(&mut sim, start);
     }
 
@@ -97,7 +102,7 @@ pub(super) fn start_load(scenario: &Scenario, cluster: &Cluster) -> Result<(), C
 }
 
 /// Returns whether objects of a kind exist initially or are created by a step.
-pub(super) fn has_kind(scenario: &Scenario, kind: &str) -> bool {
+pub fn has_kind(scenario: &Scenario, kind: &str) -> bool {
     let created = scenario.steps.iter().flat_map(|step| match &step.action {
         Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
         _ => &[],

@@ -19,6 +19,7 @@ mod running_copy;
 mod watchdog;
 mod workload;
 
+pub use config::has_kind;
 pub use error::RunError;
 pub use external::set_up;
 pub use figures::TimeSeries;
@@ -415,11 +416,11 @@ impl PreparedRun {
                 return Some(reason);
             }
             at += watchdog::EVERY;
-            if self.cluster.sim.run_until(Instant::START + at) != sim::Outcome::TimeReached {
+            if self.cluster.run_until(Instant::START + at) != sim::Outcome::TimeReached {
                 break;
             }
         }
-        match self.cluster.sim.run_until(Instant::START + until) {
+        match self.cluster.run_until(Instant::START + until) {
             sim::Outcome::TimeReached => None,
             other => {
                 let seed = self.seed;

@@ -1,0 +1,31 @@
+//! Repeats a simulated run on real Kubernetes binaries (`--control-plane real`), and compares the two results.
+//!
+//! The simulator still runs the steps, faults, kubelets and properties, but in real time. etcd, the API servers, the
+//! controller managers, the schedulers and operators are native processes. Each of the clients among them connects to its
+//! own proxy, from which its requests cross the simulated network, where the faults are, to a real API server.
+//!
+//! [`RealRun::prepare`] finds the binaries, and [`RealRun::confirm`] returns a [`Confirmation`].
+//!
+//! # Invariants
+//!
+//! - No kubeconfig is read, and the processes get no address except those of each other, on loopback.
+//! - Every process ends with this one, however it ends.
+//! - A run is bounded in time, in objects and in clients. Anything else is refused before it starts.
+//! - A result is only confirmed if the real run did what the simulated one did. A run that cannot is "not possible".
+
+mod clock;
+mod confirmation;
+mod error;
+mod etcd;
+mod native;
+mod obstacles;
+mod output;
+mod plan;
+mod proxy;
+mod servers;
+mod storage;
+mod webhooks;
+
+pub use confirmation::{Conclusion, Confirmation};
+pub use error::PrepareError;
+pub use plan::{Options, RealRun};
