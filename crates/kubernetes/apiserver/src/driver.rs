@@ -153,6 +153,12 @@ pub trait Driver {
         false
     }
 
+    /// Returns whether MutatingAdmissionPolicies are applied. Every write asks this, so a driver that knows that no
+    /// object of the resource `bindings` exists can save the reads.
+    fn applies_mutating_policies(&self, _bindings: &GroupResource) -> bool {
+        true
+    }
+
     /// Returns whether a deletion may be one write where upstream makes two, one right after the other.
     fn merges_writes(&self) -> bool {
         false

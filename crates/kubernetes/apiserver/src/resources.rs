@@ -14,6 +14,8 @@ const ADMISSION: &str = "admissionregistration.k8s.io";
 resources! {
     BUDGETS = "policy", "poddisruptionbudgets";
     LIMIT_RANGES = "", "limitranges";
+    MUTATING_POLICIES = ADMISSION, "mutatingadmissionpolicies";
+    MUTATING_POLICY_BINDINGS = ADMISSION, "mutatingadmissionpolicybindings";
     MUTATING_WEBHOOKS = ADMISSION, "mutatingwebhookconfigurations";
     NAMESPACES = "", "namespaces";
     NODES = "", "nodes";

@@ -6,7 +6,7 @@ use crate::ast::{Call, Expr, Fold, Literal, Node, Slot};
 use crate::functions::{self, Overload};
 use crate::host::HostFunctions;
 use crate::issue::Issue;
-use crate::library;
+use crate::library::{self, literals::Mixing, objects};
 use crate::pattern::Pattern;
 use crate::types::{Type, TypeBindings, more_general};
 use object::Text;
@@ -28,12 +28,14 @@ pub(crate) fn check(
     ids: u32,
     variables: &[(Text, Type)],
     host: Option<&'static HostFunctions>,
+    has_patch_types: bool,
 ) -> Result<CheckedExpr, Vec<Issue>> {
     let types = vec![Type::Error; ids as usize];
     let overloads = vec![Vec::new(); ids as usize];
     let mut checker = Checker {
         variables,
         host,
+        has_patch_types,
         locals: Vec::new(),
         mapping: TypeBindings::default(),
         checked: CheckedExpr { types, overloads },
@@ -45,7 +47,8 @@ pub(crate) fn check(
         for ty in &mut checked.types {
             *ty = mapping.substitute(ty, true);
         }
-        library::literals::check(expr, &checked.types, false, &mut issues);
+        let mixing = if has_patch_types { Mixing::WithDyn } else { Mixing::Never };
+        library::literals::check(expr, &checked.types, mixing, &mut issues);
     }
     if issues.is_empty() { Ok(checked) } else { Err(issues) }
 }
@@ -53,6 +56,7 @@ pub(crate) fn check(
 struct Checker<'s> {
     variables: &'s [(Text, Type)],
     host: Option<&'static HostFunctions>,
+    has_patch_types: bool,
     /// The comprehension variables in scope, outermost first, as in the interpreter.
     locals: Vec<(Text, Type)>,
     mapping: TypeBindings,
@@ -133,6 +137,7 @@ impl Checker<'_> {
                 Some(field) => field.shape.ty(),
                 None => self.report(at, format!("undefined field '{field}'")),
             },
+            Type::Opaque(name, _) if objects::is_patch_type(name) => self.patch_field(at, name, field),
             param @ Type::Param(_) => {
                 self.mapping.assign(&Type::Dyn, param);
                 Type::Dyn
@@ -146,7 +151,37 @@ impl Checker<'_> {
         if optional || inner.is_some() { Type::optional(found) } else { found }
     }
 
+    fn patch_field(&mut self, at: u32, name: &str, field: &str) -> Type {
+        objects::field_type(name, field)
+            .unwrap_or_else(|| self.report(at, format!("undefined field '{field}'")))
+    }
+
+    /// Checks `Name{field: value}`.
+    fn initializer(&mut self, at: u32, call: &mut Call) -> Type {
+        call.native = library::find(&call.function);
+        let name = call.args[0].as_text().cloned().unwrap_or_default();
+        if !self.has_patch_types || !objects::is_patch_type(&name) {
+            return self.report(at, format!("undeclared reference to '{name}' (in container '')"));
+        }
+
+        let Node::Map(fields) = &mut call.args[1].node else { return Type::Error };
+        for (key, value, optional) in fields {
+            let field = key.as_text().cloned().unwrap_or_default();
+            let found = self.item(value, *optional);
+            let wanted = self.patch_field(key.at, &name, &field);
+            if !self.mapping.assign(&wanted, &found) {
+                let message =
+                    format!("expected type of field '{field}' is '{wanted}' but provided type is '{found}'");
+                self.report(key.at, message);
+            }
+        }
+        Type::opaque(&name)
+    }
+
     fn call(&mut self, id: u32, at: u32, call: &mut Call) -> Type {
+        if &*call.function == objects::INITIALIZER {
+            return self.initializer(at, call);
+        }
         if &*call.function == "_?._" {
             call.native = library::find(&call.function);
             let operand = self.check(&mut call.args[0]);
@@ -159,6 +194,7 @@ impl Checker<'_> {
         }
         if call.member
             && let Some(prefix) = call.args[0].qualified_name()
+            && (self.has_patch_types || prefix != objects::NAMESPACE)
             && functions::overloads(&format!("{prefix}.{}", call.function)).is_some()
         {
             // The receiver is actually the namespace of the function name.

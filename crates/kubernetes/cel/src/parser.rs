@@ -6,6 +6,7 @@
 use crate::ast::{Call, Expr, Literal, Node, Slot};
 use crate::issue::Issue;
 use crate::lexer::{self, Token, TokenKind};
+use crate::library::objects::INITIALIZER;
 use crate::macros;
 use object::Text;
 
@@ -259,6 +260,10 @@ impl Parser {
                 let index = self.expression()?;
                 self.expect("]", "']'", follows_operand)?;
                 expr = self.call(at, if optional { "_[?_]" } else { "_[_]" }, false, vec![expr, index])?;
+            } else if self.is("{")
+                && let Some(name) = expr.qualified_name()
+            {
+                expr = self.initializer(&name)?;
             } else {
                 return Ok(expr);
             }
@@ -400,6 +405,37 @@ impl Parser {
             }
         }
         self.grow(at, Node::Map(entries))
+    }
+
+    /// Parses the fields of `name{field: value}`.
+    fn initializer(&mut self, name: &str) -> Parsed<Expr> {
+        let at = self.take().at as u32;
+
+        let mut fields = Vec::new();
+        while !self.takes("}") {
+            let optional = self.takes("?");
+            let field = self.peek().clone();
+            if field.kind != TokenKind::Identifier {
+                self.syntax(&format!(
+                    "mismatched input '{field}' expecting {{'}}', ',', '?', IDENTIFIER, ESC_IDENTIFIER}}"
+                ));
+                return Err(ParseAbort);
+            }
+            self.take();
+
+            let colon = self.peek().at as u32;
+            self.expect(":", "':'", starts_operand)?;
+            let key = self.make(colon, Node::Literal(Literal::Str(field.text.as_str().into())));
+            fields.push((key, self.expression()?, optional));
+            if !self.takes(",") {
+                self.expect("}", "{'}', ','}", follows_operand)?;
+                break;
+            }
+        }
+
+        let name = self.make(at, Node::Literal(Literal::Str(name.into())));
+        let fields = self.grow(at, Node::Map(fields))?;
+        self.call(at, INITIALIZER, false, vec![name, fields])
     }
 
     fn literal(&mut self, at: u32, kind: TokenKind, text: &str) -> Parsed<Expr> {

@@ -21,6 +21,7 @@ pub const COST_MAX: u64 = 1_000_000;
 pub struct Environment {
     variables: Vec<(Text, Arc<Shape>)>,
     host: Option<&'static HostFunctions>,
+    has_patch_types: bool,
 }
 
 impl Environment {
@@ -43,12 +44,19 @@ impl Environment {
         self
     }
 
+    /// Adds what the mutations of admission policies use: `Object{…}`, `JSONPatch{…}` and `jsonpatch.escapeKey`.
+    #[must_use]
+    pub fn with_patch_types(mut self) -> Self {
+        self.has_patch_types = true;
+        self
+    }
+
     /// Parses and type-checks an expression.
     pub fn compile(&self, source: &str) -> Result<Program, Issues> {
         let (mut expr, ids) = parser::parse(source).map_err(|issues| Issues::new(source, issues))?;
         let types: Vec<(Text, Type)> =
             self.variables.iter().map(|(name, shape)| (name.clone(), shape.ty())).collect();
-        let checked = checker::check(&mut expr, ids, &types, self.host)
+        let checked = checker::check(&mut expr, ids, &types, self.host, self.has_patch_types)
             .map_err(|issues| Issues::new(source, issues))?;
         let output = checked.types[expr.id as usize].clone();
         let cost = cost::estimate(&expr, &checked, &self.variables);

@@ -60,6 +60,16 @@ pub enum Correction {
     PodReplacement,
     /// In a copy, no pod gets the IP address of another.
     PodAddresses,
+    /// The API server applies MutatingAdmissionPolicies.
+    MutatingPolicies,
+    /// The scheduler clears the nomination of a pod that preemption no longer helps, and retries the pods behind it.
+    Nominations,
+    /// A scheduler starts its informers before the leader election.
+    StandbyInformers,
+    /// A reflector whose watch is refused backs off exponentially, with jitter.
+    WatchBackoff,
+    /// A kubelet admits pods by the labels and taints of the Node that it watches, and does so again after a restart.
+    KubeletAdmission,
     /// `topology.clients` retry only what client-go retries, and their timeout includes the retries.
     ClientRetries,
     /// An API server with a capacity closes slow watchers, repeats conflicting patches, evaluates selectors, charges for

@@ -138,7 +138,9 @@ pub(super) fn check_admission(
         match item.object.kind() {
             "Namespace" => drop(namespaces.insert(item.object.name())),
             "LimitRange" | "ResourceQuota" => drop(namespaces.insert(item.object.namespace())),
-            "PriorityClass"
+            "MutatingAdmissionPolicy"
+            | "MutatingAdmissionPolicyBinding"
+            | "PriorityClass"
             | "RuntimeClass"
             | "ValidatingAdmissionPolicy"
             | "ValidatingAdmissionPolicyBinding" => is_everywhere = true,

@@ -161,9 +161,17 @@ impl CompiledExpression {
         Self { source: source.to_owned(), program: server.program(source) }
     }
 
+    pub fn of_mutation(server: &Server, source: &str) -> Self {
+        Self { source: source.to_owned(), program: server.mutation(source) }
+    }
+
     /// Returns whether the expression uses the authorizer.
     pub fn uses_authorizer(&self) -> bool {
-        self.source.contains("authorizer")
+        Self::mentions_authorizer(&self.source)
+    }
+
+    pub fn mentions_authorizer(source: &str) -> bool {
+        source.contains("authorizer")
     }
 
     fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, ExpressionError> {
@@ -211,26 +219,36 @@ impl ExpressionInputs {
         variables: &[(Text, CompiledExpression)],
         expressions: &[CompiledExpression],
     ) -> Vec<Result<ExpressionValue, ExpressionError>> {
-        self.after(variables, None, expressions)
+        self.after(variables, None, expressions, &ExpressionValue::of)
     }
 
-    fn after(
+    /// Like [`Self::evaluate_all`] for one expression, whose result is passed to `read`.
+    pub fn evaluate_one<T>(
+        &self,
+        variables: &[(Text, CompiledExpression)],
+        expression: &CompiledExpression,
+        read: impl Fn(&Val<'_>) -> T,
+    ) -> Result<T, ExpressionError> {
+        self.after(variables, None, std::slice::from_ref(expression), &read).remove(0)
+    }
+
+    fn after<T>(
         &self,
         variables: &[(Text, CompiledExpression)],
         known: Option<&VariableScope<'_>>,
         expressions: &[CompiledExpression],
-    ) -> Vec<Result<ExpressionValue, ExpressionError>> {
+        read: &dyn Fn(&Val<'_>) -> T,
+    ) -> Vec<Result<T, ExpressionError>> {
         let scope: &dyn Scope = known.map_or(&EmptyScope, |known| known);
         let values = self.values(scope);
         let Some(((name, variable), rest)) = variables.split_first() else {
-            let found = expressions
-                .iter()
-                .map(|expression| expression.evaluate(&values).map(|value| ExpressionValue::of(&value)));
+            let found =
+                expressions.iter().map(|expression| expression.evaluate(&values).map(|value| read(&value)));
             return found.collect();
         };
         // Each variable can reference the variables before it.
         let value = variable.evaluate(&values).map_err(|error| EvalError::new(error.to_string()));
-        self.after(rest, Some(&VariableScope { name, value, before: known }), expressions)
+        self.after(rest, Some(&VariableScope { name, value, before: known }), expressions, read)
     }
 }
 

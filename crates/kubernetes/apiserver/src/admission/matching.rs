@@ -12,6 +12,7 @@ use object::{ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
 /// The resource version that a rule matched. Objects are converted to it.
+#[derive(Clone, Copy)]
 pub(super) struct MatchedResource<'a> {
     resource: &'a Resource,
 }
@@ -109,6 +110,15 @@ impl<'c, D: Driver> Call<'c, D> {
             converter.convert(self.driver, &mut objects, &version).await?;
         }
         Ok(objects.map(|object| if object.is_null() { object } else { in_version(object, &version, kind) }))
+    }
+
+    /// Converts a mutated object back from the matched version, and applies defaults.
+    pub(super) async fn decoded_after_mutation(&self, mut patched: Value) -> Result<Value, StatusError> {
+        self.convert(std::slice::from_mut(&mut patched)).await?;
+        self.decoded(&self.shown(patched), None).map_err(|error| {
+            let status = StatusError::from(error).to_status();
+            StatusError::internal_error(status["message"].str())
+        })
     }
 
     /// Returns the resource and version of the request itself.

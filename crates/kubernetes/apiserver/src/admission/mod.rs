@@ -7,6 +7,8 @@ mod certificates;
 mod conditions;
 mod limits;
 mod matching;
+mod mutating_policy;
+mod mutation;
 mod namespace;
 mod node;
 mod pod_security;
@@ -27,6 +29,7 @@ use object::{ObjectExt, Value};
 
 /// The plugins that a cluster configures, which can apply to any request.
 const CONFIGURED: &[AdmissionPlugin] = &[
+    AdmissionPlugin::MutatingAdmissionPolicy,
     AdmissionPlugin::MutatingAdmissionWebhook,
     AdmissionPlugin::ValidatingAdmissionPolicy,
     AdmissionPlugin::ValidatingAdmissionWebhook,
@@ -37,6 +40,7 @@ const FOR_POD_UPDATES: &[AdmissionPlugin] = &[
     AdmissionPlugin::PodSecurity,
     AdmissionPlugin::Priority,
     AdmissionPlugin::DefaultTolerationSeconds,
+    AdmissionPlugin::MutatingAdmissionPolicy,
     AdmissionPlugin::MutatingAdmissionWebhook,
     AdmissionPlugin::ValidatingAdmissionPolicy,
     AdmissionPlugin::ValidatingAdmissionWebhook,
@@ -56,7 +60,7 @@ impl<D: Driver> Call<'_, D> {
         plugins.iter().copied().filter(|plugin| self.server.is_enabled(*plugin))
     }
 
-    /// Runs the mutating phase. If a webhook changes the object, the phase runs a second time.
+    /// Runs the mutating phase. If a policy or a webhook mutates the object, the phase runs a second time.
     pub async fn run_mutating_admission(
         &self,
         admission: AdmissionRequest<'_>,
@@ -70,7 +74,7 @@ impl<D: Driver> Call<'_, D> {
         self.check_escalation(admission, object).await
     }
 
-    /// Runs every mutating plugin once and returns whether a webhook changed the object.
+    /// Runs every mutating plugin once and returns whether a policy or a webhook mutated the object.
     async fn run_mutating_plugins(
         &self,
         admission: AdmissionRequest<'_>,
@@ -91,6 +95,9 @@ impl<D: Driver> Call<'_, D> {
                 AdmissionPlugin::RuntimeClass => self.set_overhead(admission, object).await?,
                 AdmissionPlugin::DefaultIngressClass => self.set_ingress_class(admission, object).await?,
                 AdmissionPlugin::PodTopologyLabels => self.set_topology_labels(admission, object).await?,
+                AdmissionPlugin::MutatingAdmissionPolicy => {
+                    changed |= self.mutate_with_policies(admission, object, rounds).await?;
+                }
                 AdmissionPlugin::MutatingAdmissionWebhook => {
                     changed |= self.call_mutating_webhooks(admission, object, rounds).await?;
                 }

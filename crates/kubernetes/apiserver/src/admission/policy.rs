@@ -23,16 +23,16 @@ struct Denial {
 }
 
 /// The compiled expressions of a policy.
-struct CompiledPolicy {
-    conditions: Vec<CompiledExpression>,
-    variables: Vec<(Text, CompiledExpression)>,
+pub(super) struct CompiledPolicy {
+    pub conditions: Vec<CompiledExpression>,
+    pub variables: Vec<(Text, CompiledExpression)>,
     validations: Vec<CompiledExpression>,
     messages: Vec<CompiledExpression>,
 }
 
 /// A binding whose `paramRef` cannot be resolved.
 #[derive(Debug, thiserror::Error)]
-enum ParamError {
+pub(super) enum ParamError {
     #[error("paramKind kind `&ParamKind{{APIVersion:{api_version},Kind:{kind},}}` not known")]
     UnknownKind { api_version: String, kind: String },
     #[error("paramRef.namespace must not be provided for a cluster-scoped `paramKind`")]
@@ -46,7 +46,7 @@ enum ParamError {
 }
 
 impl CompiledPolicy {
-    fn of(server: &Server, policy: &Value) -> Self {
+    pub fn of(server: &Server, policy: &Value) -> Self {
         let spec = &policy["spec"];
         let compiled = |list: &str, field: &str| {
             let items = spec[list].items().iter();
@@ -98,11 +98,7 @@ impl<D: Driver> Call<'_, D> {
             let Some(matched) = self.constrained(admission, object, constraints).await? else { continue };
             let program = CompiledPolicy::of(self.server, policy);
             for binding in bound.list(bindings, None) {
-                let resources = &binding["spec"]["matchResources"];
-                let applies = binding["spec"]["policyName"] == policy.name()
-                    && (resources.is_null()
-                        || self.constrained(admission, object, resources).await?.is_some());
-                if !applies {
+                if !self.binds(admission, object, policy, binding).await? {
                     continue;
                 }
                 for denial in self.denials(admission, object, policy, binding, &program, &matched).await? {
@@ -142,8 +138,21 @@ impl<D: Driver> Call<'_, D> {
         }
     }
 
+    /// Returns whether a binding applies a policy to the request.
+    pub(super) async fn binds(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+        policy: &Value,
+        binding: &Value,
+    ) -> Result<bool, StatusError> {
+        let resources = &binding["spec"]["matchResources"];
+        Ok(binding["spec"]["policyName"] == policy.name()
+            && (resources.is_null() || self.constrained(admission, object, resources).await?.is_some()))
+    }
+
     /// Returns the matched resource version if the constraints match the request.
-    async fn constrained(
+    pub(super) async fn constrained(
         &self,
         admission: AdmissionRequest<'_>,
         object: &Value,
@@ -220,7 +229,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Resolves the parameters of a binding. Without parameters, returns a single null so that the policy
     /// runs once.
-    async fn params(
+    pub(super) async fn params(
         &self,
         policy: &Value,
         binding: &Value,

@@ -24,11 +24,23 @@ pub(super) struct ReinvocationState {
     left: Value,
     /// Whether this is the reinvocation round, which calls only some webhooks.
     is_second: bool,
+    /// The invocations of mutating policies that the second round repeats.
+    policies: Vec<String>,
 }
 
 impl ReinvocationState {
     pub fn begin_reinvocation(&mut self) {
         self.is_second = true;
+    }
+
+    /// Returns whether a policy that matches is invoked in this round. Unlike a webhook, one that asks for
+    /// reinvocation always gets it, even if nothing else has changed the object.
+    pub fn invokes_policy(&mut self, id: String, is_reinvocable: bool) -> bool {
+        if self.is_second {
+            return self.policies.contains(&id);
+        }
+        self.policies.extend(is_reinvocable.then_some(id));
+        true
     }
 
     fn schedule_reinvocation(&mut self) {
@@ -273,14 +285,9 @@ impl<D: Driver> Call<'_, D> {
             return Err(WebhookFailure::Call(CallError::UnsupportedPatchType(kind.str().to_owned())));
         }
         let patched = patch::json(&object, &operations);
-        let mut patched = patched
+        let patched = patched
             .map_err(|error| WebhookFailure::Rejected(StatusError::internal_error(error.to_string())))?;
-        self.convert(std::slice::from_mut(&mut patched)).await.map_err(WebhookFailure::Rejected)?;
-        let decoded = self.decoded(&self.shown(patched), None);
-        decoded.map(Some).map_err(|error| {
-            let status = StatusError::from(error).to_status();
-            WebhookFailure::Rejected(StatusError::internal_error(status["message"].str()))
-        })
+        self.decoded_after_mutation(patched).await.map(Some).map_err(WebhookFailure::Rejected)
     }
 
     /// Calls a webhook and returns its `response` if it allows the request.

@@ -7,6 +7,6 @@ mod matching;
 mod policies;
 mod webhooks;
 
-pub(crate) use environment::environment;
+pub(crate) use environment::{environment, mutation_environment};
 pub(super) use policies::{Binding, MutatingPolicy, ValidatingPolicy};
 pub(super) use webhooks::Webhooks;

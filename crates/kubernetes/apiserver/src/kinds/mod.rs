@@ -37,7 +37,7 @@ use object::Value;
 use schema::Resource;
 
 pub(crate) use addresses::canonical_address_errors as address_errors;
-pub(crate) use admission::environment as admission_environment;
+pub(crate) use admission::{environment as admission_environment, mutation_environment};
 pub(crate) use certificates::{
     set_requester as set_certificate_requester, validate_approval as validate_certificate_approval,
 };

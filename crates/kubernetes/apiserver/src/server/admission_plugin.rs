@@ -68,7 +68,8 @@ impl AdmissionPlugin {
         match self {
             Self::ValidatingAdmissionPolicy => version >= KubernetesVersion::V1_30,
             Self::PodTopologyLabels => version >= KubernetesVersion::V1_35,
-            Self::MutatingAdmissionPolicy => version >= KubernetesVersion::V1_36,
+            // Before 1.36 its API is not served by default, so a policy exists only if the feature gate is on too.
+            Self::MutatingAdmissionPolicy => version >= KubernetesVersion::V1_32,
             _ => true,
         }
     }

@@ -12,6 +12,7 @@ pub use token_table::TokenTable;
 
 use crate::custom::{CustomResource, CustomResourceCache, definitions};
 use crate::driver::{Driver, ReadAt};
+use crate::kinds::{admission_environment, mutation_environment};
 use object::Text;
 use pod_templates::PodTemplateCache;
 use programs::ProgramCache;
@@ -30,6 +31,7 @@ pub struct Server {
     options: ServerOptions,
     custom_resources: CustomResourceCache,
     programs: ProgramCache,
+    mutations: ProgramCache,
     pod_templates: PodTemplateCache,
 }
 
@@ -96,6 +98,7 @@ impl Server {
             options: ServerOptions::default(),
             custom_resources: CustomResourceCache::default(),
             programs: ProgramCache::default(),
+            mutations: ProgramCache::default(),
             pod_templates: PodTemplateCache::default(),
         }
     }
@@ -146,7 +149,12 @@ impl Server {
 
     /// Compiles a CEL expression of an admission policy or webhook.
     pub(crate) fn program(&self, source: &str) -> Rc<Result<cel::Program, cel::Issues>> {
-        self.programs.get(source)
+        self.programs.get(source, admission_environment)
+    }
+
+    /// Compiles the CEL expression of a mutation.
+    pub(crate) fn mutation(&self, source: &str) -> Rc<Result<cel::Program, cel::Issues>> {
+        self.mutations.get(source, mutation_environment)
     }
 
     pub(crate) fn pod_templates(&self) -> &PodTemplateCache {

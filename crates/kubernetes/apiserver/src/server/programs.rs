@@ -1,7 +1,6 @@
 //! A cache of the compiled CEL expressions of admission policies and webhooks.
 
-use crate::kinds::admission_environment;
-use cel::{Issues, Program};
+use cel::{Environment, Issues, Program};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -14,7 +13,7 @@ const PROGRAMS_MAX: usize = 10_000;
 pub(super) struct ProgramCache(RefCell<BTreeMap<String, Rc<Result<Program, Issues>>>>);
 
 impl ProgramCache {
-    pub fn get(&self, source: &str) -> Rc<Result<Program, Issues>> {
+    pub fn get(&self, source: &str, environment: fn() -> Environment) -> Rc<Result<Program, Issues>> {
         let mut known = self.0.borrow_mut();
         if let Some(program) = known.get(source) {
             return program.clone();
@@ -22,7 +21,7 @@ impl ProgramCache {
         if known.len() >= PROGRAMS_MAX {
             known.clear();
         }
-        let program = Rc::new(admission_environment().compile(source));
+        let program = Rc::new(environment().compile(source));
         known.insert(source.to_owned(), program.clone());
         program
     }

@@ -2,33 +2,63 @@
 //!
 //! Upstream: `cel/validator.go` and `stringFormatValidator` in `ext/formatting.go` of `cel-go`.
 
+use super::objects::INITIALIZER;
 use super::printf::{self, FormatError, Part};
 use crate::ast::{Call, Expr, Literal, Node};
 use crate::issue::Issue;
 use crate::pattern::Pattern;
-use crate::types::Type;
+use crate::types::{Type, TypeBindings};
 use object::{GoDuration, Time};
 
-/// Reports invalid literal arguments and heterogeneous list and map literals. `formats` is true for an
-/// argument of `format`, which may be heterogeneous.
-pub(crate) fn check(expr: &Expr, types: &[Type], formats: bool, issues: &mut Vec<Issue>) {
-    let mut formats = formats;
+/// Whether the items of a list or map literal may have different types.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mixing {
+    Never,
+    /// If one of them is `dyn`. Upstream knows the types of `request` and `variables` in a mutation, and we do not.
+    WithDyn,
+    /// In an argument of `format`.
+    Always,
+}
+
+impl Mixing {
+    fn allows(self, a: &Type, b: &Type) -> bool {
+        match self {
+            Self::Never => a.is_exactly(b),
+            Self::WithDyn => TypeBindings::default().assign(a, b),
+            Self::Always => true,
+        }
+    }
+}
+
+/// Reports invalid literal arguments and heterogeneous list and map literals.
+pub(crate) fn check(expr: &Expr, types: &[Type], mut mixing: Mixing, issues: &mut Vec<Issue>) {
+    let mut parts = expr.node.parts();
     match &expr.node {
+        // The fields of an object have different types.
+        Node::Call(call) if &*call.function == INITIALIZER => parts = call.args[1].node.parts(),
         Node::Call(call) => {
-            formats |= &*call.function == "format";
+            if &*call.function == "format" {
+                mixing = Mixing::Always;
+            }
             arguments(expr, call, types, issues);
         }
-        Node::List(items) if !formats => {
-            alike(items.iter().map(|(item, optional)| (item, *optional)), true, types, issues);
+        Node::List(items) => {
+            alike(items.iter().map(|(item, optional)| (item, *optional)), true, mixing, types, issues);
         }
-        Node::Map(entries) if !formats => {
-            alike(entries.iter().map(|(key, ..)| (key, false)), false, types, issues);
-            alike(entries.iter().map(|(_, value, optional)| (value, *optional)), false, types, issues);
+        Node::Map(entries) => {
+            alike(entries.iter().map(|(key, ..)| (key, false)), false, mixing, types, issues);
+            alike(
+                entries.iter().map(|(_, value, optional)| (value, *optional)),
+                false,
+                mixing,
+                types,
+                issues,
+            );
         }
         _ => {}
     }
-    for part in expr.node.parts() {
-        check(part, types, formats, issues);
+    for part in parts {
+        check(part, types, mixing, issues);
     }
 }
 
@@ -40,6 +70,7 @@ fn report(at: &Expr, message: String, issues: &mut Vec<Issue>) {
 fn alike<'a>(
     items: impl Iterator<Item = (&'a Expr, bool)>,
     once: bool,
+    mixing: Mixing,
     types: &[Type],
     issues: &mut Vec<Issue>,
 ) {
@@ -49,7 +80,7 @@ fn alike<'a>(
         let ty = if optional { ty.unwrap_optional().unwrap_or(ty) } else { ty };
         match &first {
             None => first = Some(ty.clone()),
-            Some(first) if !first.is_exactly(ty) => {
+            Some(first) if !mixing.allows(first, ty) => {
                 report(item, format!("expected type '{first}' but found '{ty}'"), issues);
                 if once {
                     return;

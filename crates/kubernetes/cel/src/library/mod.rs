@@ -6,6 +6,7 @@ pub(crate) mod cost;
 pub(crate) mod format;
 mod lists;
 pub(crate) mod literals;
+pub(crate) mod objects;
 mod operators;
 mod optional;
 pub(crate) mod printf;
@@ -30,4 +31,5 @@ pub(crate) fn find(name: &str) -> Option<NativeFunction> {
         .or_else(|| optional::find(name))
         .or_else(|| resources::find(name))
         .or_else(|| format::find(name))
+        .or_else(|| objects::find(name))
 }

@@ -2,6 +2,7 @@
 //! etcd.
 
 use super::process::ApiServer;
+use crate::edition::Correction;
 use crate::wire::{EtcdReply, EtcdRequest};
 use apiserver::{CommitError, Driver, ReadAt, ReadError, Request, WebhookCall, WebhookError};
 use object::{GroupResource, Text, Time, Value};
@@ -137,6 +138,12 @@ impl Driver for RequestDriver {
 
     async fn call_webhook(&self, call: WebhookCall) -> Result<Value, WebhookError> {
         self.dispatch_webhook(call).await
+    }
+
+    fn applies_mutating_policies(&self, bindings: &GroupResource) -> bool {
+        let world = &self.server.world;
+        world.disk.borrow().current().count(bindings) > 0
+            && world.edition.applies(Correction::MutatingPolicies)
     }
 
     fn asks_converters(&self) -> bool {

@@ -7,6 +7,7 @@ use view::View;
 /// In a copy, every webhook that is called by URL allows the request.
 const URL: &str = "https://stand-in.invalid/";
 const POLICIES: &str = "validatingadmissionpolicies.admissionregistration.k8s.io";
+const MUTATING_POLICIES: &str = "mutatingadmissionpolicies.admissionregistration.k8s.io";
 const ENFORCE: &str = "pod-security.kubernetes.io/enforce";
 
 impl StandIns {
@@ -37,6 +38,17 @@ impl StandIns {
                         return false;
                     }
                 }
+                "MutatingAdmissionPolicyBinding" => {
+                    let policy = dump.get(MUTATING_POLICIES, "", object["spec"]["policyName"].str());
+                    if let Some(policy) =
+                        policy.filter(|policy| needs_more_than_the_object(policy) || lacks_params(dump, policy, object))
+                    {
+                        self.note(StandIn::Admission, format!("policy {}", policy.name()));
+                        // Removing the binding would shift all revisions, and so change released run keys.
+                        let all = value!({"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*/*"]});
+                        object.push(&["spec", "matchResources", "excludeResourceRules"], all);
+                    }
+                }
                 // OpenShift sets the securityContext of a pod from an SCC before Pod Security admission checks it.
                 "Namespace" if object.annotation("openshift.io/sa.scc.uid-range").is_some() => {
                     if matches!(object.label(ENFORCE), Some("baseline" | "restricted")) {
@@ -63,6 +75,15 @@ fn has_simulated_backend(dump: &View, reference: &Value) -> bool {
         && service["spec"]["type"] != "ExternalName"
         && (dump.readable_in("pods", namespace).is_ok()
             || dump.pods_matching(namespace, &Selector::from_map(labels)).next().is_some())
+}
+
+/// Returns whether a policy has parameters other than one ConfigMap whose data is in the dump.
+fn lacks_params(dump: &View, policy: &Value, binding: &Value) -> bool {
+    let kind = &policy["spec"]["paramKind"];
+    let reference = &binding["spec"]["paramRef"];
+    let params = dump.get("configmaps", reference["namespace"].str(), reference["name"].str());
+
+    !kind.is_null() && (kind.kind() != "ConfigMap" || params.is_none_or(view::is_metadata_only))
 }
 
 /// Returns whether a policy reads custom resources as parameters, or the identity of the client. A copy has neither.

@@ -84,10 +84,11 @@ pub(crate) fn complete(
     objects.sort_by_key(|object| object.kind() != DEFINITION);
     let mut importer = ObjectImporter::new(version, Time::from_unix_seconds(CREATED));
     // Nothing is running yet that could serve a webhook.
-    let without_plugins =
-        [AdmissionPlugin::MutatingAdmissionWebhook, AdmissionPlugin::ValidatingAdmissionWebhook].into();
-    importer.server =
-        importer.server.with_options(ServerOptions { without_plugins, ..ServerOptions::for_models() });
+    let mut options = importer.server.options().clone();
+    options
+        .without_plugins
+        .extend([AdmissionPlugin::MutatingAdmissionWebhook, AdmissionPlugin::ValidatingAdmissionWebhook]);
+    importer.server = importer.server.with_options(options);
     let made = objects.into_iter().map(|object| importer.complete(object)).collect::<Result<Vec<_>, _>>()?;
     Ok(made.into_iter().map(|object| importer.established(object)).collect())
 }
@@ -105,7 +106,10 @@ pub(crate) struct ObjectImporter {
 
 impl ObjectImporter {
     pub(crate) fn new(version: KubernetesVersion, now: Time) -> Self {
-        let server = Server::new(version).with_options(ServerOptions::for_models());
+        // The objects exist from the start, so their order must not decide which of them a policy mutates.
+        let without_plugins = [AdmissionPlugin::MutatingAdmissionPolicy].into();
+        let server = Server::new(version)
+            .with_options(ServerOptions { without_plugins, ..ServerOptions::for_models() });
         Self { server, driver: MemoryDriver::new(now), namespaces: BTreeSet::new(), previous: Value::Null }
     }
 

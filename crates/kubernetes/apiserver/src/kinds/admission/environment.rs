@@ -17,3 +17,8 @@ pub(crate) fn environment() -> Environment {
         .with("authorizer", library("Authorizer"))
         .with("authorizer.requestResource", library("ResourceCheck"))
 }
+
+/// Returns the environment of the mutations of a MutatingAdmissionPolicy.
+pub(crate) fn mutation_environment() -> Environment {
+    environment().with_patch_types()
+}

@@ -5,7 +5,7 @@ use crate::edit::{default_to, each};
 use crate::field_error::FieldError;
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
-use cel::Type;
+use cel::{Environment, Type};
 use object::{Value, names, value};
 
 const OPERATIONS: [&str; 5] = ["*", "CONNECT", "CREATE", "DELETE", "UPDATE"];
@@ -160,7 +160,18 @@ pub fn expression(
     if source.trim().is_empty() {
         return at.required(errors, missing);
     }
-    let detail = match environment().compile(source) {
+    compile(&environment(), source, types, &at, errors);
+}
+
+/// Like [`expression`], in a given environment.
+pub fn compile(
+    environment: &Environment,
+    source: &str,
+    types: &[Type],
+    at: &PathRef<'_>,
+    errors: &mut ErrorList,
+) {
+    let detail = match environment.compile(source) {
         Err(issues) => format!("compilation failed: {issues}"),
         Ok(program) => match (program.output(), types) {
             (Type::Dyn, _) | (_, []) => return,

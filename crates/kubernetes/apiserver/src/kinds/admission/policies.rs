@@ -1,6 +1,6 @@
 //! ValidatingAdmissionPolicies, MutatingAdmissionPolicies and their bindings.
 
-use super::matching;
+use super::{matching, mutation_environment};
 use crate::edit::{default_to, inside, keep};
 use crate::kinds::path::{ErrorList, PathRef};
 use crate::kinds::rules;
@@ -200,19 +200,28 @@ fn operations(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn validate_mutation(mutation: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (own, other) = match mutation["patchType"].str() {
-        "JSONPatch" => ("jsonPatch", "applyConfiguration"),
-        "ApplyConfiguration" => ("applyConfiguration", "jsonPatch"),
+    let (own, other, result) = match mutation["patchType"].str() {
+        "JSONPatch" => ("jsonPatch", "applyConfiguration", Type::List(Type::opaque("JSONPatch").into())),
+        "ApplyConfiguration" => ("applyConfiguration", "jsonPatch", Type::opaque("Object")),
         _ => {
             let kinds = ["ApplyConfiguration", "JSONPatch"];
             return rules::given_one_of(&mutation["patchType"], &kinds, &at.field("patchType"), errors);
         }
     };
     let kind = mutation["patchType"].str();
+    let source = mutation[own]["expression"].str().trim();
     if mutation[own].is_null() {
         at.field(own).required(errors, &format!("must be specified when patchType is {kind}"));
-    } else if mutation[own]["expression"].str().trim().is_empty() {
+    } else if source.is_empty() {
         at.field(own).field("expression").required(errors, "");
+    } else {
+        matching::compile(
+            &mutation_environment(),
+            source,
+            &[result],
+            &at.field(own).field("expression"),
+            errors,
+        );
     }
     if !mutation[other].is_null() {
         let shown = format!("{{{other}}}");
