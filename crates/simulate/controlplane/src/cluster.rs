@@ -8,6 +8,7 @@ use crate::constants::{
 };
 use crate::controllers::{CONTROLLERS, ControllerContext};
 use crate::dataplane::{self, DataPlaneConfig, Role};
+use crate::edition::Correction;
 use crate::etcd::{self, EtcdTimes};
 use crate::faults::{Fault, FaultId};
 use crate::feature_gates::FeatureGates;
@@ -418,9 +419,22 @@ async fn run_scheduler(
     _health: PortGuard,
 ) {
     let transport = Transport::new(&ctx, &servers);
-    let elector = lead(&ctx, &transport, "kube-scheduler", elect).await;
-    let watch_list = gates.enabled("WatchListClient");
-    ctx.spawn("scheduler", scheduler::run(ctx.clone(), transport, version, watch_list));
+    let starting =
+        scheduler::start(ctx.clone(), transport.clone(), version, gates.enabled("WatchListClient"));
+    let leading = lead(&ctx, &transport, "kube-scheduler", elect);
+
+    // A standby keeps its caches filled, and takes over with whatever they hold (`cmd/kube-scheduler/app/server.go`).
+    let elector = if elect && ctx.world::<World>().edition.applies(Correction::StandbyInformers) {
+        let scheduling = starting.await;
+        let elector = leading.await;
+        ctx.spawn("scheduler", scheduling);
+        elector
+    } else {
+        let elector = leading.await;
+        ctx.spawn("scheduler", async move { starting.await.await });
+        elector
+    };
+
     match elector {
         // A leader that loses its lease exits immediately, abandoning its work.
         Some(mut elector) => elector.renew().await,

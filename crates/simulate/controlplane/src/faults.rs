@@ -111,6 +111,8 @@ pub struct Faults {
     active: Vec<Active>,
     finished: Vec<(FaultId, u64)>,
     next: u64,
+    /// The clients whose watch of Nodes a fault will meet in this run; `*` for all.
+    node_watchers: Vec<Text>,
     /// A deliberate defect: a fault on one watch of a client applies to all its watches.
     pub(crate) one_lag_for_all: bool,
 }
@@ -147,6 +149,15 @@ impl Faults {
     pub fn fired(&self, id: FaultId) -> u64 {
         let active = self.active.iter().find(|a| a.id == id).map(|a| a.fired);
         active.or_else(|| self.finished.iter().find(|f| f.0 == id).map(|f| f.1)).unwrap_or(0)
+    }
+
+    /// Announces a fault on a client's watch of Nodes, before the run starts. A kubelet has that watch only then.
+    pub fn expect_on_node_watch(&mut self, client: &str) {
+        self.node_watchers.push(client.into());
+    }
+
+    pub(crate) fn will_meet_node_watch(&self, client: &str) -> bool {
+        self.node_watchers.iter().any(|known| &**known == "*" || **known == *client)
     }
 
     /// Returns whether no fault is active.

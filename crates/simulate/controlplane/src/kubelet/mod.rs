@@ -10,6 +10,7 @@ mod eviction;
 mod image;
 mod node;
 mod node_info;
+mod node_predicates;
 mod report;
 mod status;
 mod steady;
@@ -24,9 +25,9 @@ pub use worker::pre_stop_duration;
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::edition::Correction;
 use crate::idle::{NodeIdleState, PodChange, PodFeed};
-use crate::kinds::{NODES, PODS};
+use crate::kinds::PODS;
 use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport};
-use crate::scheduler::{NO_MATCH, NO_PORTS, Profile, matches_node, ports_clash};
+use crate::scheduler::{NO_PORTS, Profile, ports_clash};
 use crate::world::World;
 use dormant::Dormancy;
 use eviction::{EVICTED, Pressure};
@@ -98,6 +99,8 @@ pub(crate) struct Kubelet {
     machine: MachineInfo,
     /// The Node as it was last seen.
     node: RefCell<Value>,
+    /// The cache of its watch on the Node, which exists only if a fault meets it.
+    node_watch: Option<Lister>,
     addresses: Cell<u32>,
     /// The node's index, which determines its pod addresses.
     number: u32,
@@ -140,6 +143,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
 
     let idle = world.idle.of(&config.name);
     let feed = PodFeed::open(&world, &idle);
+    let node_watch = node_predicates::watch_node(&ctx, &world, &client, &config.name);
     let dormancy = match feed.as_ref().filter(|_| was_registered) {
         Some(feed) => dormant::wait_for_work(&ctx, &world, &node, &idle, feed).await,
         None => None,
@@ -166,6 +170,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         pressure,
         machine,
         node: RefCell::new(node),
+        node_watch,
         addresses: Cell::new(0),
         number,
     });
@@ -324,19 +329,6 @@ impl Kubelet {
         let mut known = self.config.capacity.entries().map(|(name, _)| name.as_str());
         let lacking = known.find(|name| wanted.get(name) > free.get(name).max(0))?;
         self.profile().has(Correction::PodLevelRequests).then(|| lacking.to_owned())
-    }
-
-    /// Returns why a pod's node selector or affinity excludes this node. Labels change, so the API server's
-    /// Node may allow what our cached copy rejects.
-    async fn misplacement(&self, pod: &Value) -> Option<AdmissionRejection> {
-        if matches_node(pod, &self.node.borrow()) {
-            return None;
-        }
-        let node = self.client.get(&NODES, "", &self.config.name).await.ok()?;
-        let fits = matches_node(pod, &node);
-        self.node.replace(node);
-        let (reason, detail) = failed("NodeAffinity", NO_MATCH);
-        (!fits).then(|| AdmissionRejection { reason, message: format!("Pod was rejected: {detail}") })
     }
 
     /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).

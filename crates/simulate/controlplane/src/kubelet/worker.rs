@@ -208,12 +208,16 @@ impl PodWorker {
 
         if !self.is_adopted {
             // Rare paths are boxed, so that they do not enlarge the future of every pod.
-            if let Some(refusal) = Box::pin(self.kubelet.misplacement(&self.pod())).await {
+            if let Some(misplacement) = Box::pin(self.kubelet.misplacement(&self.pod())).await {
+                let (reason, message) = misplacement.describe();
+                let refusal = AdmissionRejection { reason: reason.to_owned(), message };
                 return Box::pin(self.refuse(&refusal)).await;
             }
             if !Box::pin(self.start()).await && self.is_over() {
                 return Box::pin(self.finish()).await;
             }
+        } else if self.kubelet.ctx.incarnation() > 1 {
+            Box::pin(self.admit_again()).await;
         }
 
         loop {

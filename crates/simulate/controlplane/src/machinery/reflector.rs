@@ -7,6 +7,8 @@ use crate::constants::{
     REFLECTOR_BACKOFF_MAX, REFLECTOR_BACKOFF_MIN, REFLECTOR_BACKOFF_RESET, VERY_SHORT_WATCH,
     WATCH_TIMEOUT_MIN,
 };
+use crate::edition::Correction;
+use crate::world::World;
 use apiserver::WatchEventKind;
 use object::{ObjectExt, Value};
 use sim::{Ctx, Instant};
@@ -45,31 +47,45 @@ struct Reflector {
     last: u64,
     /// Whether the last revision was expired or too large, so that the next list requests the latest state.
     last_unavailable: bool,
+    /// The next backoff, which lists and watches share, and when the last one began.
+    backoff: Duration,
+    quiet_since: Instant,
 }
 
 /// Keeps an informer up to date forever.
 pub(super) async fn run(ctx: Ctx, client: Rc<Client>, informer: Rc<Informer>, scope: ListScope) {
-    let mut reflector =
-        Reflector { ctx: ctx.clone(), client, informer, scope, last: 0, last_unavailable: false };
-    let mut backoff = REFLECTOR_BACKOFF_MIN;
-    let mut quiet_since = ctx.now();
+    let mut reflector = Reflector {
+        ctx: ctx.clone(),
+        client,
+        informer,
+        scope,
+        last: 0,
+        last_unavailable: false,
+        backoff: REFLECTOR_BACKOFF_MIN,
+        quiet_since: ctx.now(),
+    };
     loop {
         if let Err(error) = reflector.list_and_watch().await {
             let name = reflector.informer.resource().resource.clone();
             ctx.trace("reflector-failed", &name, || error.to_string());
         }
-        if ctx.now().since(quiet_since) > REFLECTOR_BACKOFF_RESET {
-            backoff = REFLECTOR_BACKOFF_MIN;
-        }
-        quiet_since = ctx.now();
-        // Jitter 1.0: anything from the backoff to twice it.
-        let name = reflector.informer.resource().resource.clone();
-        ctx.sleep(ctx.choose_duration("reflector-backoff", &name, backoff, backoff * 2)).await;
-        backoff = (backoff * 2).min(REFLECTOR_BACKOFF_MAX);
+        ctx.sleep(reflector.next_backoff()).await;
     }
 }
 
 impl Reflector {
+    fn next_backoff(&mut self) -> Duration {
+        let now = self.ctx.now();
+        let is_reset = now.since(self.quiet_since) > REFLECTOR_BACKOFF_RESET;
+        let backoff = if is_reset { REFLECTOR_BACKOFF_MIN } else { self.backoff };
+        self.quiet_since = now;
+        self.backoff = (backoff * 2).min(REFLECTOR_BACKOFF_MAX);
+
+        // Jitter 1.0: anything from the backoff to twice it.
+        let name = self.informer.resource().resource.clone();
+        self.ctx.choose_duration("reflector-backoff", &name, backoff, backoff * 2)
+    }
+
     async fn list_and_watch(&mut self) -> Result<(), ApiError> {
         let mut open = if self.client.uses_watch_list() { self.watch_list().await? } else { None };
         if open.is_none() && (self.last == 0 || self.last_unavailable || !self.client.uses_watch_list()) {
@@ -82,7 +98,9 @@ impl Reflector {
                 None => match self.open_watch().await {
                     Ok(stream) => stream,
                     Err(error) if error.is_connection_refused() || error.is_too_many_requests() => {
-                        self.ctx.sleep(REFLECTOR_BACKOFF_MIN).await;
+                        let grows = self.ctx.world::<World>().edition.applies(Correction::WatchBackoff);
+                        let backoff = if grows { self.next_backoff() } else { REFLECTOR_BACKOFF_MIN };
+                        self.ctx.sleep(backoff).await;
                         continue;
                     }
                     Err(error) if error.is_expired() => return Ok(()),

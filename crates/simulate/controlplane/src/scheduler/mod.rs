@@ -23,6 +23,7 @@ mod topology;
 mod volumes;
 
 use crate::constants::{NODE_BURST, NODE_QPS, VOLUME_BIND_TIMEOUT};
+use crate::edition::Correction;
 use crate::kinds::{
     BUDGETS, CLAIMS, NODES, PODS, REPLICASETS, SERVICES, STATEFULSETS, STORAGECLASSES, VOLUMES,
 };
@@ -76,6 +77,18 @@ enum BindError {
 /// Pods that wait for capacity that is reserved for them, by nominated node.
 type Nominated = BTreeMap<NodeId, Vec<Value>>;
 
+/// What becomes of `status.nominatedNodeName` when a pod is not scheduled.
+#[derive(Clone, Copy)]
+enum Nomination<'a> {
+    Keep,
+    Clear,
+    Set(&'a str),
+}
+
+fn nominated_node(pod: &Value) -> &str {
+    pod["status"]["nominatedNodeName"].str()
+}
+
 /// Why a pod fits on no node, and what preemption can do about it.
 struct Unschedulable {
     message: String,
@@ -105,7 +118,13 @@ struct Scheduler {
     ignores_bound_pods: Cell<bool>,
 }
 
-pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion, watch_list: bool) {
+/// Starts the informers and waits for their caches. Returns the loop that schedules pods.
+pub async fn start(
+    ctx: Ctx,
+    transport: Rc<Transport>,
+    version: KubernetesVersion,
+    watch_list: bool,
+) -> impl Future<Output = ()> {
     let agent = format!("{}/scheduler", ctx.process_name());
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
     client.set_watch_list(watch_list);
@@ -159,13 +178,17 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
         lister.informer().wait_for_sync().await;
     }
 
-    loop {
-        let (pod, moves) = scheduler.queue.next().await;
-        scheduler.schedule(pod, moves).await;
-    }
+    scheduler.run()
 }
 
 impl Scheduler {
+    async fn run(self: Rc<Self>) {
+        loop {
+            let (pod, moves) = self.queue.next().await;
+            self.schedule(pod, moves).await;
+        }
+    }
+
     // ----- handlers -----
 
     fn node_changed(&self, notification: &Notification) {
@@ -214,9 +237,27 @@ impl Scheduler {
             && !self.cache.borrow().has_pod(pod.uid())
         {
             self.queue.put(pod);
+            if let Notification::Update(old, _) = notification {
+                self.release_nomination(old, pod);
+            }
         } else if pod.is_deleting() {
             self.queue.remove(pod.uid());
         }
+    }
+
+    /// Retries the pods for which a nomination that has ended was in the way (`hasNominatedNodeNameChanged`).
+    fn release_nomination(&self, old: &Value, new: &Value) {
+        if nominated_node(old) != nominated_node(new) && self.clears_nomination(old) {
+            let priority = old["spec"]["priority"].int();
+            self.queue.retry(|waiting, _| {
+                waiting.uid() != old.uid() && waiting["spec"]["priority"].int() <= priority
+            });
+        }
+    }
+
+    /// Returns whether a pod has a nomination, and the edition clears those that no longer hold.
+    fn clears_nomination(&self, pod: &Value) -> bool {
+        !nominated_node(pod).is_empty() && self.ctx.world::<World>().edition.applies(Correction::Nominations)
     }
 
     fn is_responsible_for(&self, scheduler: &str) -> bool {
@@ -318,7 +359,13 @@ impl Scheduler {
                 candidates.push(node);
             }
         }
-        let may_preempt = pod["spec"]["preemptionPolicy"] != "Never" && !self.victims_are_leaving(pod);
+
+        // Waiting for the victims is useless if the pod would not fit on their node without them.
+        let is_hopeless = || {
+            !candidates.iter().any(|node| node.name() == nominated_node(pod)) && self.clears_nomination(pod)
+        };
+        let may_preempt =
+            pod["spec"]["preemptionPolicy"] != "Never" && (!self.victims_are_leaving(pod) || is_hopeless());
         let preemption = may_preempt.then(|| preempt::find(filter, &candidates, &self.budgets, claimed));
         Unschedulable { message: reasons.to_string(), preemption, awaits_detach }
     }
@@ -378,14 +425,17 @@ impl Scheduler {
         if let Err(error) = self.try_bind(&pod, &node, &bindings).await {
             self.ctx.trace("bind-failed", &pod.full_name(), || error.to_string());
             self.cache.borrow_mut().remove_pod(pod.uid());
-            if self.pods.get(pod.namespace(), pod.name()).is_none_or(|known| known.uid() != pod.uid())
-                || crate::bugs::has(&self.ctx, "k8s-49314")
-            {
+            let known = self.pods.get(pod.namespace(), pod.name());
+            let Some(known) =
+                known.filter(|known| known.uid() == pod.uid() && !crate::bugs::has(&self.ctx, "k8s-49314"))
+            else {
                 return self.queue.remove(pod.uid());
-            }
+            };
             self.queue.put(&pod);
             self.queue.park(pod.uid(), moves.wrapping_sub(1));
-            self.write_failure(&pod, "SchedulerError", &error.to_string(), None).await;
+            let nomination =
+                if self.clears_nomination(&known) { Nomination::Clear } else { Nomination::Keep };
+            self.write_failure(&pod, "SchedulerError", &error.to_string(), nomination).await;
         } else {
             let message = format!("Successfully assigned {} to {node}", pod.full_name());
             self.client.record(&pod, "", EventType::Normal, "Scheduled", message);
@@ -476,6 +526,8 @@ impl Scheduler {
         } else {
             format!("0/{total} nodes are available: {}.", failure.message)
         };
+        let finds_no_victims =
+            matches!(failure.preemption, Some(Err(_))) && pod["spec"]["preemptionPolicy"] != "Never";
         let mut nominated = None;
         match failure.preemption {
             Some(Ok(candidate)) => nominated = Some(candidate),
@@ -492,8 +544,13 @@ impl Scheduler {
         } else {
             self.queue.park(pod.uid(), moves);
         }
-        let target = nominated.as_ref().map(|candidate| candidate.node.as_str());
-        self.write_failure(pod, "Unschedulable", &message, target).await;
+
+        let nomination = match &nominated {
+            Some(candidate) => Nomination::Set(&candidate.node),
+            None if finds_no_victims && self.clears_nomination(pod) => Nomination::Clear,
+            None => Nomination::Keep,
+        };
+        self.write_failure(pod, "Unschedulable", &message, nomination).await;
         if let Some(candidate) = nominated {
             for victim in &candidate.victims {
                 self.evict(victim).await;
@@ -524,11 +581,15 @@ impl Scheduler {
         node.pods.iter().any(|info| info.priority < pod["spec"]["priority"].int() && info.pod().is_deleting())
     }
 
-    async fn write_failure(&self, pod: &Value, reason: &str, message: &str, nominated: Option<&str>) {
+    async fn write_failure(&self, pod: &Value, reason: &str, message: &str, nomination: Nomination<'_>) {
         self.client.record(pod, "", EventType::Warning, "FailedScheduling", message);
         let present = pod.condition("PodScheduled");
         let is_known = present["status"] == "False" && present["message"] == message;
-        let keeps_node = nominated.is_none_or(|node| pod["status"]["nominatedNodeName"] == node);
+        let keeps_node = match nomination {
+            Nomination::Keep => true,
+            Nomination::Clear => false,
+            Nomination::Set(node) => nominated_node(pod) == node,
+        };
         if is_known && keeps_node {
             return;
         }
@@ -540,8 +601,10 @@ impl Scheduler {
             "lastProbeTime": null, "lastTransitionTime": since, "reason": reason, "message": message,
         });
         let mut status = value!({"conditions": with_condition(&pod["status"]["conditions"], &condition)});
-        if let Some(node) = nominated {
-            status.set(&["nominatedNodeName"], node);
+        match nomination {
+            Nomination::Keep => {}
+            Nomination::Clear => status.set(&["nominatedNodeName"], Value::Null),
+            Nomination::Set(node) => status.set(&["nominatedNodeName"], node),
         }
         self.patch_status(pod, status).await;
     }

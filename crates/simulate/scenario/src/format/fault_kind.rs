@@ -126,6 +126,19 @@ impl FaultKind {
         }
     }
 
+    /// Returns the client whose watch of Nodes the fault disturbs, or `*` for all. A fault on all resources does not
+    /// count, because it keeps what a client knows about Nodes and pods in step.
+    pub(crate) fn node_watcher(&self) -> Option<&str> {
+        let client: &str = match self {
+            Self::Api(Fault::LoseResponse { .. } | Fault::Refuse { .. }) => return None,
+            Self::Api(Fault::LagCache { .. }) | Self::Hold(_, Hold::Cache) => "*",
+            Self::Api(fault) => &fault.target().client,
+            Self::Hold(target, Hold::Object { .. }) => &target.client,
+            _ => return None,
+        };
+        (self.resource() == Some("nodes")).then_some(client)
+    }
+
     /// Returns the resource that the fault targets.
     pub(crate) fn resource(&self) -> Option<&str> {
         match self {
@@ -170,7 +183,7 @@ impl FaultKind {
     }
 
     /// Returns the processes that the fault names.
-    pub(crate) fn processes(&self) -> Vec<&str> {
+    pub fn processes(&self) -> Vec<&str> {
         match self {
             Self::Api(fault) => {
                 Some(&*fault.target().client).filter(|client| *client != "*").into_iter().collect()

@@ -70,6 +70,9 @@ impl Injector {
             if fault.kind.meets_pod_watches() {
                 world.idle.expect_fault(&fault.kind.processes());
             }
+            if let Some(client) = fault.kind.node_watcher() {
+                world.faults.borrow_mut().expect_on_node_watch(client);
+            }
             // A backup must be taken at its own time, before the fault that restores it.
             let FaultKind::RestoreEtcd { backup: Backup::TakenAt(at), .. } = fault.kind else { continue };
             let world = world.clone();
