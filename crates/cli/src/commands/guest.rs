@@ -1,5 +1,6 @@
 //! `seaworthy guest`: programs that run inside the simulation.
 
+mod kubernetes;
 mod new;
 mod test;
 
@@ -7,9 +8,8 @@ use super::programs::cache_directory;
 use crate::console::Console;
 use crate::outcome::CommandOutput;
 use clap::{Args, Subcommand};
-use controlplane::KUBERNETES;
+use guest::Library;
 use guest::go::{BuildError, Options, Program, Repair};
-use guest::{Library, kubernetes};
 use pipeline::failure::Failure;
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,9 @@ Examples:
   # Only check that it compiles, and list the stubs that it gets
   seaworthy guest build ./cmd --check
   # Compile kube-controller-manager and kube-scheduler (about 10 minutes)
-  seaworthy guest build kubernetes@1.36.3";
+  seaworthy guest build kubernetes@1.36.3
+  # Compile kube-controller-manager from your checkout, with its uncommitted changes
+  seaworthy guest build ~/src/kubernetes --only controller-manager";
 
 const LIST_EXAMPLES: &str = "\
 Examples:
@@ -62,13 +64,13 @@ enum GuestSubcommand {
 /// Compile a Go operator or Kubernetes for the simulation
 ///
 /// This command requires Go, and does not change your source files. Code that compiles only for Linux is replaced with
-/// stubs. Building Kubernetes takes about 10 minutes, and is
-/// needed only once for each version.
+/// stubs. Building Kubernetes takes about 10 minutes, and is needed only once for each version. After a change to a
+/// checkout, only the affected packages are compiled again, and the build gets a new name.
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]
 struct BuildArgs {
     /// The Go main package to compile, such as ./cmd. To compile the Kubernetes controllers, pass a version such as
-    /// `kubernetes@1.36.3`
+    /// `kubernetes@1.36.3` or `kubernetes@1.37.0-rc.0`, or the directory of a checkout of kubernetes/kubernetes
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
@@ -79,6 +81,10 @@ struct BuildArgs {
     /// Stop after the type check, and list the packages that need repairs or stubs
     #[arg(long, conflicts_with = "out")]
     check: bool,
+
+    /// Compile only this component of Kubernetes [default: both]
+    #[arg(long, value_name = "COMPONENT")]
+    only: Option<kubernetes::Only>,
 
     #[command(flatten)]
     go: GoArgs,
@@ -106,41 +112,14 @@ pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
     let mut library = Library::open(&cache_directory()?);
 
     match &args.what {
-        GuestSubcommand::List => {
-            let releases = library.releases();
-            if releases.is_empty() {
-                let hint = "seaworthy guest build kubernetes@1.36.3";
-                return Ok(CommandOutput::Text(format!(
-                    "No Kubernetes version is built. To build one (about 10 minutes), run:\n  {hint}\n"
-                )));
-            }
-            Ok(CommandOutput::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
-        }
+        GuestSubcommand::List => Ok(CommandOutput::Text(kubernetes::list(&library))),
         GuestSubcommand::Test(args) => test::run(args, &mut library, console),
         GuestSubcommand::New(args) => new::run(args),
-        GuestSubcommand::Build(args) => match args.package.strip_prefix(KUBERNETES) {
-            Some(release) => {
-                if args.out.is_some() {
-                    return Err(Failure::usage(
-                        "--out cannot be used with kubernetes@VERSION, because the Kubernetes controllers are always saved in the cache directory",
-                    ));
-                }
-                if args.check || args.go.tags.is_some() || args.go.ldflags.is_some() {
-                    return Err(Failure::usage(
-                        "--check, --tags and --ldflags apply only to your own programs, not to kubernetes@VERSION",
-                    ));
-                }
-
-                let bar = console.progress(&args.package);
-                let built = kubernetes::build(&library, release, &|what| bar.set_message(what.to_owned()));
-                bar.finish_and_clear();
-                built.map_err(|error| Failure::usage(error.to_string()))?;
-                let text = format!(
-                    "Built {}. To use it, run:\n  seaworthy simulate SCENARIO --component controller-manager=guest:{}\n",
-                    args.package, args.package
-                );
-                Ok(CommandOutput::Text(text))
-            }
+        GuestSubcommand::Build(args) => match kubernetes::Source::of(&args.package)? {
+            Some(source) => kubernetes::build(&source, args, &library, console),
+            None if args.only.is_some() => Err(Failure::usage(
+                "--only applies only to kubernetes@VERSION and to a checkout of Kubernetes",
+            )),
             None => build(args, &library, console),
         },
     }
@@ -210,7 +189,9 @@ fn describe(repair: &Repair) -> String {
 fn build_failure(error: &BuildError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        BuildError::NoGo => failure.hint("install Go from https://go.dev/dl, or with your package manager"),
+        BuildError::NoGo | BuildError::OldGo { .. } => {
+            failure.hint("install Go from https://go.dev/dl, or with your package manager")
+        }
         _ => failure,
     }
 }

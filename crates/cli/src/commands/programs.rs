@@ -105,7 +105,9 @@ pub(crate) fn built_manager(release: Release) -> Option<RealControllerManager> {
     let is_meant = |built: &Release| {
         built.minor == release.minor && (release.patch.is_none() || built.patch == release.patch)
     };
-    let built = library.releases().into_iter().filter_map(|built| Release::parse(&built).ok());
+    // A pre-release or the build of a checkout runs only where it is named.
+    let released = library.releases(Component::ControllerManager).into_iter().filter(|it| !it.contains('-'));
+    let built = released.filter_map(|built| Release::parse(&built).ok());
     let release = built.filter(is_meant).max()?.to_string();
     let name = Component::ControllerManager.name();
     let program = library
@@ -152,7 +154,7 @@ pub(crate) fn manager(
 
     let progress = |step: &str| bar.set_message(format!("building the real controllers: {step}"));
     progress("starting");
-    let built = guest::kubernetes::build(&library, &version, &progress);
+    let built = guest::kubernetes::build(&library, &version, &Component::ALL, &progress);
     progress("compiling to machine code");
     let found = match built {
         Ok(()) => built_manager(release),
@@ -227,6 +229,11 @@ impl Programs {
         let loaded = library.program(container, what, base).map_err(|error| {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
+                guest::LibraryError::NotBuilt { release, .. } if release.contains("-dev.") => failure.hint(
+                    "this is the name of a build of a checkout; to get it again, run `seaworthy guest build DIRECTORY` with the same code and the same version of Go",
+                ),
+                guest::LibraryError::Release(_) => failure
+                    .hint("for a checkout, run `seaworthy guest build DIRECTORY`, and use the name that it prints"),
                 guest::LibraryError::NotBuilt { .. } => failure
                     .hint(format!("run `seaworthy guest build {what}` once; the command requires Go and takes about 10 minutes")),
                 _ => failure,

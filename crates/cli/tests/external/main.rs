@@ -13,6 +13,7 @@ mod bug_reports;
 mod calibrate;
 mod catalog;
 mod charts;
+mod checkouts;
 mod clients;
 mod cluster_workflows;
 mod differential;

@@ -88,6 +88,8 @@ pub enum BuildError {
         "command `go` not found; compiling a controller for the simulation requires Go 1.24 or later (Go 1.26 for Kubernetes 1.36)"
     )]
     NoGo,
+    #[error("this code requires Go {required} or later, but Go {installed} is installed")]
+    OldGo { required: String, installed: String },
     /// A patch does not apply to this version of Go.
     #[error(
         "Seaworthy does not support {version}, because it cannot patch the file {file} of Go's standard library; use another version of Go"

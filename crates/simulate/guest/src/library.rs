@@ -8,7 +8,7 @@ use crate::instance::{Limits, Template};
 use crate::module::{Guest, ModuleError};
 use crate::process::LoadedProgram;
 use controlplane::{Component, KUBERNETES};
-use schema::KubernetesVersion;
+use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,11 +26,13 @@ pub enum LibraryError {
     #[error("the real controllers of Kubernetes {release} are not built{}", others(built))]
     NotBuilt {
         release: String,
-        /// The releases that are built.
+        /// The releases of which the component is built.
         built: Vec<String>,
     },
+    #[error("cannot download Kubernetes {release}; check that this version is released: {reason}")]
+    Download { release: String, reason: String },
     /// The string is not a Kubernetes release.
-    #[error("invalid Kubernetes version {0:?}: expected a version such as 1.36.3")]
+    #[error("invalid Kubernetes version {0:?}: expected a version such as 1.36.3 or 1.37.0-rc.0")]
     Release(String),
     /// The process is not a Kubernetes component.
     #[error(
@@ -77,14 +79,13 @@ impl Library {
         host::files::temporary_directory_in(&path, "go").map_err(|source| BuildError::File { path, source })
     }
 
-    /// Lists the releases that are built.
-    pub fn releases(&self) -> Vec<String> {
+    /// Lists the releases of which a component is built.
+    pub fn releases(&self, component: Component) -> Vec<String> {
         let entries = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
         let releases = names.filter_map(|name| name.strip_prefix("kubernetes-").map(ToOwned::to_owned));
-        let mut built: Vec<String> = releases
-            .filter(|release| self.program_file(release, Component::ControllerManager).is_file())
-            .collect();
+        let mut built: Vec<String> =
+            releases.filter(|release| self.program_file(release, component).is_file()).collect();
         built.sort();
         built
     }
@@ -113,11 +114,18 @@ impl Library {
             return self.load(&base.join(what), container, None);
         };
         let component = component.ok_or_else(|| LibraryError::Component(container.name.clone()))?;
-        let version = release.rsplit_once('.').and_then(|(minor, _)| KubernetesVersion::parse(minor).ok());
+        // The main branch is usually newer than every version whose feature gates are known.
+        let is_name = release.split('.').count() >= 3 && !release.contains('/');
+        let version =
+            ClusterVersion::parse(release).filter(|_| is_name).map(ClusterVersion::nearest_supported);
         let version = version.ok_or_else(|| LibraryError::Release(release.to_owned()))?;
+
         let file = self.program_file(release, component);
         if !file.is_file() {
-            return Err(LibraryError::NotBuilt { release: release.to_owned(), built: self.releases() });
+            return Err(LibraryError::NotBuilt {
+                release: release.to_owned(),
+                built: self.releases(component),
+            });
         }
         self.load(&file, container, Some(version))
     }

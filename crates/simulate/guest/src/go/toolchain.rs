@@ -106,8 +106,18 @@ impl Go {
         }
         let command = arguments.first().copied().unwrap_or_default().to_owned();
         let printed = [output.stderr, output.stdout].concat();
-        Err(BuildError::Go { command, output: String::from_utf8_lossy(&printed).trim_end().to_owned() })
+        let output = String::from_utf8_lossy(&printed).trim_end().to_owned();
+        Err(old_go(&output).unwrap_or(BuildError::Go { command, output }))
     }
+}
+
+/// Recognizes an error such as `go.work requires go >= 1.27.0 (running go 1.26.8; GOTOOLCHAIN=local)`.
+fn old_go(output: &str) -> Option<BuildError> {
+    let (_, versions) = output.split_once("requires go >= ")?;
+    let (required, rest) = versions.split_once(" (running go ")?;
+    let (installed, _) = rest.split_once([';', ')'])?;
+
+    Some(BuildError::OldGo { required: required.to_owned(), installed: installed.to_owned() })
 }
 
 /// Returns the last value of a flag. A flag with spaces is quoted as a whole (`go help environment`).
