@@ -58,18 +58,18 @@ fn the_tables_of_the_manual_are_those_of_the_reader() {
         |(name, form, meaning): (&str, &str, &str)| format!("| `{name}{form}` | {} |\n", capital(meaning));
     let rules =
         LIBRARY.iter().map(|it| (it.name, it.summary)).chain(scenario::RUN_RULES).map(|(name, summary)| {
-            format!("| [`{name}`](../reference/scenario-rules.md#{name}) | {} |\n", capital(summary))
+            format!("| [`{name}`](scenario-rules.md#{name}) | {} |\n", capital(summary))
         });
     let tables: [(&str, String); 3] = [
         ("| Step | Effect |", steps::actions().map(row).collect()),
         ("| Figure | Value |", scenario::FIGURES.map(row).concat()),
         ("| Rule | Requirement |", rules.collect()),
     ];
-    let mut manual = include_str!("../../../../../docs/simulation/scenarios.md").to_owned();
+    let mut manual = include_str!("../../../../../docs/reference/scenario-files.md").to_owned();
     for (head, rows) in tables {
         let (before, table) = manual.split_once(head).expect("the manual has this table");
         let (_, after) = table.split_once("\n\n").expect("something follows it");
         manual = format!("{before}{head}\n|---|---|\n{rows}\n{after}");
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/simulation/scenarios.md", &manual);
+    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/scenario-files.md", &manual);
 }
