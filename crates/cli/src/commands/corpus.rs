@@ -24,10 +24,14 @@ Examples:
   # Measure how quickly each search strategy finds that bug
   seaworthy corpus k8s-69376 --search 200";
 
+/// The table cell of a bug without a fix.
+const NO_FIX: &str = "no known fix";
+
 /// List and verify reproductions of known Kubernetes bugs
 ///
 /// Each known bug has a built-in scenario that reproduces it. `seaworthy simulate NAME` shows the bug, and `seaworthy
-/// simulate NAME --fixed` passes. The output of `seaworthy corpus` is a Markdown table.
+/// simulate NAME --fixed` passes, unless the bug has no fix. The output is a Markdown table, which also says whether each
+/// bug was confirmed on real binaries, with real code in the simulation, or only with a model.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct CorpusArgs {
@@ -66,11 +70,13 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
 
     sim::quiet_panics();
     let is_run = args.seeds.is_some() || args.search.is_some();
-    let mut header = if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix"] };
+    let mut header =
+        if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix", "Evidence"] };
     header.extend(args.seeds.iter().flat_map(|_| ["Fails without the fix", "Passes with the fix"]));
     header.extend(args.search.iter().flat_map(|_| STRATEGIES));
 
     let mut counts = BTreeMap::<u8, usize>::new();
+    let mut kinds_of_evidence = BTreeMap::<&str, usize>::new();
     print(&format!("| {} |\n{}|\n", header.join(" | "), "|---".repeat(header.len())))?;
     let names =
         library::corpus().filter(|name| args.names.is_empty() || args.names.iter().any(|it| it == name));
@@ -81,8 +87,11 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
             continue;
         }
 
-        // The settings without the fix and with it.
-        let mut variants = [Settings::default(), library::fix(&file)];
+        // The settings without the fix and, if there is one, with it.
+        let is_open = library::is_open(file.name());
+        let mut variants = vec![Settings::default()];
+        variants.extend((!is_open).then(|| library::fix(&file)));
+
         let mut row = vec![file.name().to_owned()];
         let mut code = 0;
         if !is_run {
@@ -91,7 +100,10 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
                 program.and_then(|it| it.split(' ').next()).map_or("simulated".to_owned(), |it| {
                     format!("real, {}", it.trim_start_matches("guest:kubernetes@"))
                 });
-            row.extend([file.title().to_owned(), controllers, describe_fix(&file).unwrap_or_default()]);
+            let fix = describe_fix(&file).unwrap_or_else(|| NO_FIX.to_owned());
+            let evidence = library::evidence(&scenario);
+            *kinds_of_evidence.entry(evidence.kind()).or_default() += 1;
+            row.extend([file.title().to_owned(), controllers, fix, evidence.to_string()]);
         } else if let Err(failure) =
             variants.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
         {
@@ -110,6 +122,7 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
                     code = worse(code, u8::from(as_expected < seeds.len()));
                     row.push(format!("{as_expected} of {}", seeds.len()));
                 }
+                row.extend(is_open.then(|| NO_FIX.to_owned()));
             }
             for found in args.search.iter().flat_map(|runs| {
                 for_each(&STRATEGIES, |strategy| search(&file, &variants, strategy, *runs, args.budget))
@@ -123,8 +136,17 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
         *counts.entry(code).or_default() += 1;
     }
 
-    let text = if is_run { format!("\n{}\n", last_line(args, &counts)) } else { String::new() };
+    let summary = if is_run { last_line(args, &counts) } else { count_evidence(&kinds_of_evidence) };
+    let text = format!("\n{summary}\n");
     Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, worse) })
+}
+
+/// Sums up how many scenarios have each kind of evidence.
+fn count_evidence(kinds: &BTreeMap<&str, usize>) -> String {
+    let total = plural(kinds.values().sum(), "known bug");
+    let counts: Vec<String> = kinds.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+
+    if counts.is_empty() { total } else { format!("{total}: {}", counts.join(", ")) }
 }
 
 /// Sums up how many scenarios had each exit code.
@@ -149,7 +171,7 @@ fn holds(run: &RunResult) -> bool {
 /// Returns how many runs and seconds a strategy needs to find a failure on one core, as a table cell.
 fn search(
     file: &ScenarioFile,
-    [broken, fixed]: &[Settings; 2],
+    variants: &[Settings],
     strategy: &str,
     runs: u64,
     budget: Duration,
@@ -158,8 +180,9 @@ fn search(
     let jobs = Some(std::num::NonZeroUsize::MIN);
     let options =
         SearchOptions { strategies, jobs, is_blind: true, only_properties: true, ..SearchOptions::default() };
-    let broken = Search::new(file, broken, options.clone())?;
-    let fixed = Search::new(file, fixed, options)?;
+    let broken = Search::new(file, &variants[0], options.clone())?;
+    let fixed = variants.get(1).map(|fixed| Search::new(file, fixed, options)).transpose()?;
+
     let began = Instant::now();
     let mut progress = SearchState::default();
     // The first batch is only the run without faults.
@@ -167,7 +190,8 @@ fn search(
     let is_over = || began.elapsed() > budget;
     while progress.runs() < runs && !is_over() {
         for hit in broken.batch(&mut progress, batch_size_max, &is_over)? {
-            if fixed.withstands(&hit)? {
+            // Without a fix, any violation counts as the known bug.
+            if fixed.as_ref().map_or(Ok(true), |fixed| fixed.withstands(&hit))? {
                 let seconds = began.elapsed().as_secs_f64();
                 return Ok(if hit.attempt.faults.is_empty() {
                     "found without faults".to_owned()

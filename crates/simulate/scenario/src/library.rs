@@ -1,5 +1,9 @@
 //! The built-in scenarios. Those of the corpus are named after their upstream issue.
 
+mod evidence;
+
+pub use evidence::{Evidence, evidence};
+
 use crate::format::{ScenarioFile, Settings};
 use crate::key::Key;
 
@@ -9,7 +13,8 @@ macro_rules! files {
     };
 }
 
-/// The files. Corpus scenarios fail as written; their fix is listed here in the syntax of run keys.
+/// The files. Corpus scenarios fail as written; their fix, unless the bug is open, is listed here in the syntax of
+/// run keys.
 const FILES: &[(&str, &str, &str)] = files![
     "k8s-107457" "set.bump=1000000",
     "etcd-restored-endpoints" "",
@@ -32,11 +37,13 @@ const FILES: &[(&str, &str, &str)] = files![
     "overload/overload-heartbeats" "set.priorityAndFairness=true",
     "corpus/k8s-10147" "with.fix",
     "corpus/k8s-24200" "with.fix",
+    "corpus/k8s-36891" "",
     "corpus/k8s-37365" "with.fix",
     "corpus/k8s-37957" "with.fix",
     "corpus/k8s-38418" "with.fix",
     "corpus/k8s-42649" "with.fix",
     "corpus/k8s-49314" "with.fix",
+    "corpus/k8s-57167" "set.mutated=deployments",
     "corpus/k8s-59848" "gate.WatchListClient=true",
     "corpus/k8s-65094" "with.fix",
     "corpus/k8s-65200" "with.fix",
@@ -53,15 +60,19 @@ const FILES: &[(&str, &str, &str)] = files![
     "corpus/k8s-91073" "with.fix",
     "corpus/k8s-93374" "with.fix",
     "corpus/k8s-94086" "with.fix",
+    "corpus/k8s-99708" "",
     "corpus/k8s-108645" "with.fix",
     "corpus/k8s-109485" "with.fix",
     "corpus/k8s-114603" "with.fix",
     "corpus/k8s-120649" "with.fix",
+    "corpus/k8s-125331" "",
     "corpus/k8s-128798" "component.controller-manager=guest%3akubernetes%401.37.1",
     "corpus/k8s-129664" "component.controller-manager=guest%3akubernetes%401.36.3",
     "corpus/k8s-130103" "with.fix",
     "corpus/k8s-133313" "component.controller-manager=guest%3akubernetes%401.37.1",
+    "corpus/k8s-133997" "set.version=1.35",
     "corpus/k8s-134773" "gate.StatefulSetSemanticRevisionComparison=true",
+    "corpus/k8s-135205" "",
     "corpus/k8s-135325" "component.scheduler=guest%3akubernetes%401.36.3",
     "corpus/k8s-135394" "component.scheduler=guest%3akubernetes%401.36.3",
     "corpus/k8s-136450" "component.controller-manager=guest%3akubernetes%401.36.3%20--controllers%3dresourceclaim-controller",
@@ -71,6 +82,7 @@ const FILES: &[(&str, &str, &str)] = files![
     "corpus/k8s-136950" "gate.ConcurrentWatchObjectDecode=true",
     "corpus/k8s-137210" "gate.StaleControllerConsistencyJob=true",
     "corpus/k8s-137254" "gate.StaleControllerConsistencyStatefulSet=true",
+    "corpus/k8s-137308" "",
     "corpus/k8s-137409" "gate.MaxUnavailableStatefulSet=false",
     "corpus/k8s-138294" "component.controller-manager=guest%3akubernetes%401.37.1",
     "corpus/k8s-138408" "component.controller-manager=guest%3akubernetes%401.37.1%20--controllers%3dresourceclaim-controller",
@@ -84,6 +96,7 @@ const FILES: &[(&str, &str, &str)] = files![
     "corpus/kep-6268" "gate.WatchCacheStallResume=true",
 ];
 
+const CORPUS: &str = "corpus/";
 const OVERLOAD: &str = "overload/";
 
 fn name_of(path: &str) -> &str {
@@ -95,12 +108,17 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     FILES.iter().map(|(path, ..)| name_of(path))
 }
 
-/// Returns the names of the historical failures that have a fix.
+/// Returns the names of the reported bugs.
 pub fn corpus() -> impl Iterator<Item = &'static str> {
     FILES
         .iter()
-        .filter(|(path, fix, _)| !fix.is_empty() && !path.starts_with(OVERLOAD))
+        .filter(|(path, fix, _)| path.starts_with(CORPUS) || (!fix.is_empty() && !path.starts_with(OVERLOAD)))
         .map(|(path, ..)| name_of(path))
+}
+
+/// Returns whether a scenario of the corpus shows a bug that has neither a fix nor a mitigation.
+pub fn is_open(name: &str) -> bool {
+    FILES.iter().any(|(path, fix, _)| path.strip_prefix(CORPUS) == Some(name) && fix.is_empty())
 }
 
 /// Returns the settings that fix a scenario: the corpus entry for its name, or else the models without its

@@ -9,7 +9,8 @@ fn every_corpus_scenario_keeps_its_run_key() {
     let mut keys = String::new();
     for name in library::corpus() {
         let file = library::scenario(name).unwrap();
-        for settings in [Settings::default(), library::fix(&file)] {
+        let fix = (!library::is_open(name)).then(|| library::fix(&file));
+        for settings in std::iter::once(Settings::default()).chain(fix) {
             let needs_go = file.flatten(&settings).unwrap().to_string().contains("guest:");
             let run = || {
                 Ok::<_, RunError>(scenario::run(&file, &settings, 1, &RecordOptions::default())?.result.key)

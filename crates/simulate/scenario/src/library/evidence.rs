@@ -1,0 +1,83 @@
+//! What each scenario of the corpus proves.
+
+use crate::format::Scenario;
+use controlplane::KUBERNETES;
+use std::fmt;
+
+/// The scenarios that `simulate NAME --control-plane real` has confirmed: the name, the version of the binaries, and whether
+/// the run with `--fixed` passed on them too.
+const CONFIRMED: &[(&str, &str, bool)] = &[];
+
+/// The scenarios that run models by default, but also fail with the real kube-controller-manager of this version as a guest.
+/// `cargo xtask guests` checks that.
+const FAIL_WITH_GUEST: &[(&str, &str)] = &[];
+
+/// The strongest evidence that a scenario shows a bug of Kubernetes, and not one of the simulator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Evidence {
+    /// The same property was violated on a real control plane.
+    RealBinaries {
+        version: &'static str,
+        /// Whether the fix was seen to work there.
+        with_fix: bool,
+    },
+    /// The component that has the bug is upstream's code, in a simulated cluster.
+    RealCode { version: String },
+    /// Only a model has shown the bug.
+    Model,
+}
+
+/// Returns the evidence for a scenario of the corpus, resolved with its default settings.
+pub fn evidence(scenario: &Scenario) -> Evidence {
+    if let Some(&(_, version, with_fix)) = CONFIRMED.iter().find(|(name, ..)| *name == scenario.name) {
+        return Evidence::RealBinaries { version, with_fix };
+    }
+
+    let mut programs = scenario.topology.components.values();
+    let named = programs.find_map(|program| program.split_once(KUBERNETES)?.1.split(' ').next());
+    let listed = FAIL_WITH_GUEST.iter().find(|(name, _)| *name == scenario.name).map(|(_, version)| *version);
+    named.or(listed).map_or(Evidence::Model, |version| Evidence::RealCode { version: version.to_owned() })
+}
+
+impl Evidence {
+    /// Names the kind of evidence.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::RealBinaries { .. } => "confirmed on real binaries",
+            Self::RealCode { .. } => "real code in simulation",
+            Self::Model => "model only",
+        }
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(self.kind())?;
+        match self {
+            Self::RealBinaries { version, with_fix: true } => write!(out, " ({version}, also the fix)"),
+            Self::RealBinaries { version, with_fix: false } => write!(out, " ({version})"),
+            Self::RealCode { version } => write!(out, " ({version})"),
+            Self::Model => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::library;
+
+    #[test]
+    fn evidence_is_listed_once_and_only_for_the_corpus() {
+        let confirmed = CONFIRMED.iter().map(|(name, ..)| *name);
+        let listed: Vec<&str> = confirmed.chain(FAIL_WITH_GUEST.iter().map(|(name, _)| *name)).collect();
+
+        for name in &listed {
+            assert!(library::corpus().any(|known| known == *name), "{name}");
+            assert_eq!(listed.iter().filter(|other| *other == name).count(), 1, "{name}");
+        }
+        for (name, _, with_fix) in CONFIRMED {
+            assert!(!(*with_fix && library::is_open(name)), "{name} has no fix");
+        }
+    }
+}
