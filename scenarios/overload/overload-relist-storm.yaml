@@ -13,39 +13,41 @@ metadata:
 
 parameters:
   informers: {default: 150, meaning: Clients that watch all pods.}
-  pods: {default: 10000, meaning: Pods in the cluster.}
+  pods: {default: 30000, meaning: Pods in the cluster.}
+  protobuf: {default: true, meaning: Whether the informers use protobuf instead of JSON.}
+  cores: {default: 8, meaning: CPU cores of the API server.}
+  memory: {default: 16Gi, meaning: Memory limit of the API server.}
+  rollout: {default: 2m, meaning: Time over which the informers start.}
+  recovery: {default: 5m, meaning: Time that the API server has to recover from its restart.}
 
 kubernetesVersion: 1.32
 
 topology:
-  controllers: [replicaset-controller]
+  controllerManagers: 0
   schedulers: 0
   kubelets: false
   provisioner: false
   costs:
-    cores: 4
-    apiserver: {memory: 4Gi}
+    cores: ${cores}
+    apiserver: {memory: "${memory}"}
     objects: {pods: {size: 10Ki, background: "${pods}"}}
   clients:
-  - {name: informers, verb: watch, replicas: "${informers}", from: 5s, rollout: 2m}
+  - {name: informers, verb: watch, replicas: "${informers}", protobuf: "${protobuf}", from: 5s, rollout: "${rollout}"}
   - {name: operator, verb: patch, namespace: batch, perSecond: 1, from: 5s, serviceAccount: kube-system/operator}
 
 objects:
 - apiVersion: v1
   kind: Namespace
   metadata: {name: batch}
-- apiVersion: apps/v1
-  kind: ReplicaSet
-  metadata: {name: workers, namespace: batch}
-  spec:
-    replicas: 5
-    selector: {matchLabels: {app: workers}}
-    template: {metadata: {labels: {app: workers}}, spec: {containers: [{name: worker, image: "registry.example/worker:1"}]}}
+- apiVersion: v1
+  kind: Pod
+  metadata: {name: worker, namespace: batch}
+  spec: {containers: [{name: worker, image: "registry.example/worker:1"}]}
 
 faults:
-- {name: restart, at: 150s, for: 5s, crash: {process: kube-apiserver-0}}
+- {name: restart, at: "${rollout + 15s}", for: 5s, crash: {process: kube-apiserver-0}}
 
-deadlines: {liveness: 5m}
+deadlines: {liveness: "${recovery}"}
 
 properties:
 - {name: no-oom-kill, rule: figure-at-most, parameters: {figure: oomKills, max: 0}}

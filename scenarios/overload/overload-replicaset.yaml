@@ -2,18 +2,22 @@ apiVersion: seaworthy.dev/v1alpha1
 kind: Scenario
 metadata:
   name: overload-replicaset
-  title: Pod updates delay the watch cache until a ReplicaSet creates its pods twice
+  title: Pod updates back up in the controller manager until a ReplicaSet creates its pods twice
   issue: https://github.com/kubernetes/kubernetes/issues/129795
   description: |
-    An operator updates large pods faster than the API server can send the events to thousands of watchers, so the watch
-    cache of pods falls behind etcd. A ReplicaSet is created. Its controller creates the pods, but does not see them
-    before its expectations expire after five minutes, and creates them again.
+    For two minutes, an operator updates pods faster than the controller manager's informer can store them. In a large
+    cluster, each event waits for the lock of a store that controllers keep listing (kubernetes#130767). The API server
+    and its watch cache stay current, because the backlog is inside the client. A ReplicaSet is created. Its controller
+    creates the pods, but does not see them before its expectations expire after five minutes, and creates them again.
 
     With the gate of KEP-5647, the controller skips the sync until its cache has its own writes.
 
 parameters:
-  updates: {default: 25, meaning: Pod updates per second.}
-  watchers: {default: 5000, meaning: Agents that watch the updated pods.}
+  updates: {default: 100, meaning: Pod updates per second.}
+  watchers: {default: 20, meaning: Agents that watch the updated pods.}
+  pods: {default: 100000, meaning: Other pods in the cluster.}
+  event: {default: 50ms, meaning: Time that the controller manager's informer needs for one pod event.}
+  cores: {default: 8, meaning: CPU cores of the API server.}
   replicas: {default: 50, meaning: Replicas of the ReplicaSet.}
 
 kubernetesVersion: 1.36
@@ -26,12 +30,12 @@ topology:
   kubelets: false
   provisioner: false
   costs:
-    cores: 2
-    objects: {pods: {size: 60Ki}}
+    cores: ${cores}
+    objects: {pods: {size: 8Ki, background: "${pods}", controllerEvent: "${event}"}}
     etcd: {quota: 8Gi}
   clients:
-  - {name: agents, verb: watch, namespace: batch, replicas: "${watchers}", rollout: 30s, until: 10m}
-  - {name: operator, verb: patch, namespace: batch, perSecond: "${updates}", from: 30s, until: 10m, retries: 0, user: operator, groups: ["system:masters"]}
+  - {name: agents, verb: watch, namespace: batch, replicas: "${watchers}", rollout: 10s}
+  - {name: operator, verb: patch, namespace: batch, perSecond: "${updates}", from: 20s, until: 140s}
 
 objects:
 - apiVersion: v1
@@ -47,7 +51,7 @@ objects:
 
 steps:
 - name: create the ReplicaSet
-  at: 3m
+  at: 140s
   create:
     apiVersion: apps/v1
     kind: ReplicaSet
@@ -70,5 +74,6 @@ properties:
 figures:
 - {name: peakPods, maxLivePods: {kind: ReplicaSet, name: web}}
 - {name: watchLag, load: watchLag}
+- {name: backlog, load: clientQueue}
 - {name: amplification, amplification: {kind: ReplicaSet, name: web}}
 - {name: staleSkips, counter: stale_sync_skips_total}

@@ -14,6 +14,11 @@ pub(super) fn run(
     let is_new = |problem: &Finding| !result.findings.iter().any(|known| known.is_like(problem));
     let problems: Vec<Finding> = problems.into_iter().filter(is_new).collect();
     result.findings.extend(problems);
+
+    // Reports show the first run with a violation.
+    if let Some(shown) = result.runs.iter_mut().find(|run| run.is_violated()) {
+        shown.name_feedback_loops(campaign.file)?;
+    }
     Ok(result)
 }
 

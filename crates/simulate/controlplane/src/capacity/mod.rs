@@ -4,9 +4,11 @@
 
 mod database;
 mod log;
+mod population;
 
-pub(crate) use log::Account;
+pub(crate) use log::{Account, Stopwatch};
 pub use log::{LoadLog, Measure, RequestStats};
+pub use population::Population;
 
 use crate::hashed::Map;
 use crate::{Cluster, Costs, World};
@@ -35,6 +37,10 @@ pub struct Capacity {
     pub etcd: EtcdCapacity,
     /// By resource with its group.
     pub objects: BTreeMap<String, Population>,
+    /// The client whose relists cost nothing, in a run that tests whether they cause an overload.
+    pub free_relists: Option<String>,
+    /// The client whose lists never fall back to etcd, in such a run.
+    pub free_fallbacks: Option<String>,
 }
 
 /// The CPU times, on one core, and the limits of each API server. Sizes are those of an object's JSON.
@@ -56,6 +62,13 @@ pub struct ServerCapacity {
     /// Sending one event to one watcher.
     pub watch_event: Duration,
     pub watch_event_per_kib: Duration,
+    /// Comparing one event with the selectors of a watcher that they do not match.
+    pub watch_filter: Duration,
+    /// The bytes of one open watch.
+    pub watch_memory: u64,
+    /// The time to encode an object in protobuf and the size of the result, in percent of those for JSON.
+    pub protobuf_time_percent: u32,
+    pub protobuf_size_percent: u32,
     /// The bytes at which the process is OOM-killed.
     pub memory: Option<u64>,
     /// The time from a restart until the process listens.
@@ -81,6 +94,10 @@ impl Default for ServerCapacity {
             scan: micros(1),
             watch_event: micros(45),
             watch_event_per_kib: micros(1),
+            watch_filter: micros(6),
+            watch_memory: 32 << 10,
+            protobuf_time_percent: 38,
+            protobuf_size_percent: 70,
             memory: None,
             startup: Duration::from_secs(10),
             priority_and_fairness: true,
@@ -116,14 +133,29 @@ impl Default for EtcdCapacity {
     }
 }
 
-/// The objects of one resource.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Population {
-    /// The bytes of one object; `None` for the average of the simulated objects.
-    pub size: Option<u64>,
-    /// Objects that cost like the simulated ones, but that no client sees. They are spread evenly over the nodes, are in no
-    /// simulated namespace, and match no label selector.
-    pub background: u64,
+/// The encoding of the objects in a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Encoding {
+    Json,
+    Protobuf,
+}
+
+impl Encoding {
+    /// Returns the time to encode what takes `json` in JSON.
+    pub(crate) fn time(self, server: &ServerCapacity, json: Duration) -> Duration {
+        match self {
+            Self::Json => json,
+            Self::Protobuf => times(json, server.protobuf_time_percent.into()) / 100,
+        }
+    }
+
+    /// Returns the size of what has `json` bytes in JSON.
+    pub(crate) fn bytes(self, server: &ServerCapacity, json: u64) -> u64 {
+        match self {
+            Self::Json => json,
+            Self::Protobuf => json * u64::from(server.protobuf_size_percent) / 100,
+        }
+    }
 }
 
 impl Capacity {
@@ -206,6 +238,13 @@ impl CapacityModel {
         let identity = Rc::new(Identity { user: identity.user.authenticated(), ..identity });
         self.identities.borrow_mut().insert(process.into(), identity.clone());
         identity
+    }
+
+    /// Returns the time that a process needs to put one event into the store of its informer.
+    pub(crate) fn informer_event(&self, process: &str, resource: &str) -> Duration {
+        let is_controller = crate::Component::of(process) == Some(crate::Component::ControllerManager);
+        let population = self.capacity.objects.get(resource).filter(|_| is_controller);
+        population.and_then(|it| it.controller_event).unwrap_or(self.costs.client_event)
     }
 
     pub(crate) fn background(&self, resource: &str) -> u64 {

@@ -3,12 +3,17 @@
 //! The store is updated first and handlers are called afterwards, from separate tasks, so that the store's revision
 //! can be ahead of what handlers, and therefore expectations, have seen (KEP-5647 depends on the difference).
 //! With fast paths, the reflector's task does both, which is one of the orders that those tasks could have.
+//!
+//! With a capacity model, each event takes time to reach the store. The reflector reads on regardless, so the server never
+//! sees a slow watcher, and a relist waits behind the backlog (kubernetes#130767).
 
 use super::ObjectKey;
 use super::contents::{Contents, GroupBy, StoreIndex};
 use super::reflector::{self, Delta};
 use super::{Client, client::ListScope};
 use crate::constants::{FIFO_BATCH_MAX, RESYNC_MIN};
+use crate::costs::QueueKind;
+use crate::edition::Correction;
 use crate::world::World;
 use imbl::OrdMap;
 use object::{GroupVersionResource, ObjectExt, Selector, SelectorError, Value};
@@ -17,6 +22,7 @@ use sim::sync::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
+use std::time::Duration;
 
 /// An event for a handler.
 #[derive(Clone, Debug)]
@@ -82,6 +88,8 @@ pub struct Informer {
     /// Copied on write, because a handler may add another.
     handlers: RefCell<Rc<Vec<Rc<Handler>>>>,
     has_fast_paths: bool,
+    /// The time that one event takes to reach the store.
+    event_time: Duration,
 }
 
 impl Informer {
@@ -92,6 +100,12 @@ impl Informer {
         resource: &GroupVersionResource,
         scope: ListScope,
     ) -> Rc<Self> {
+        let world = ctx.world::<World>();
+        let model = world.capacity.get().filter(|_| world.edition.applies(Correction::InformerBacklog));
+        let event_time = model.map_or(Duration::ZERO, |model| {
+            model.informer_event(&ctx.process_name(), &resource.group_resource().to_string())
+        });
+
         let informer = Rc::new(Self {
             ctx: ctx.clone(),
             resource: resource.clone(),
@@ -101,7 +115,8 @@ impl Informer {
             synced: Cell::new(false),
             sync_changed: Notify::named("informer-sync"),
             handlers: RefCell::default(),
-            has_fast_paths: ctx.world::<World>().has_fast_paths(),
+            has_fast_paths: world.has_fast_paths() && event_time.is_zero(),
+            event_time,
         });
         ctx.spawn("reflector", reflector::run(ctx.clone(), client.clone(), informer.clone(), scope));
         if !informer.has_fast_paths {
@@ -217,17 +232,29 @@ impl Informer {
             "informer of {} is {PENDING_MAX} deltas behind",
             self.resource.resource
         );
+        if !self.event_time.is_zero() && matches!(delta, Delta::Put(..) | Delta::Gone(..)) {
+            let length = deltas.len() + 1;
+            let wait = self.event_time * length as u32;
+            self.ctx.world::<World>().work.measure(QueueKind::Client, self.ctx.now(), length, wait);
+        }
         deltas.push_back(delta);
         self.filled.notify_one();
     }
 
     async fn process(self: Rc<Self>) {
         loop {
-            let count = self.deltas.borrow().len().min(FIFO_BATCH_MAX);
+            let batch_max = if self.event_time.is_zero() { FIFO_BATCH_MAX } else { 1 };
+            let count = self.deltas.borrow().len().min(batch_max);
             if count == 0 {
                 self.filled.notified().await;
                 continue;
             }
+
+            let is_event = matches!(self.deltas.borrow().front(), Some(Delta::Put(..) | Delta::Gone(..)));
+            if is_event && !self.event_time.is_zero() {
+                self.ctx.sleep(self.event_time).await;
+            }
+
             let mut notifications = Vec::new();
             for delta in self.deltas.borrow_mut().drain(..count) {
                 self.apply(delta, &mut notifications);

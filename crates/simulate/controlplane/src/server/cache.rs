@@ -185,6 +185,12 @@ impl WatchCache {
         self.oldest
     }
 
+    /// Returns the events of about one second, from which the channels of a new watcher get their size
+    /// (`suggestedWatchChannelSize`).
+    pub(super) fn events_per_second(&self) -> usize {
+        self.capacity.div_ceil(WATCH_CACHE_WINDOW.as_secs() as usize)
+    }
+
     /// Offers an event to every watcher. One with a full buffer gets the rest of the time budget, and is then
     /// force-closed as upstream.
     fn dispatch(&mut self, event: &Event, now: Instant) {

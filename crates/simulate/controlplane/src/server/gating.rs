@@ -1,6 +1,6 @@
 //! The faults, limits and queues that a request passes before it is handled and before its response is sent.
 
-use super::limits::Ticket;
+use super::limits::{Selection, Ticket};
 use super::process::ApiServer;
 use crate::costs::QueueKind;
 use crate::receipt::{Receipt, ReceiptKind};
@@ -23,8 +23,8 @@ pub(super) struct RequestInfo {
     name: Text,
     /// The namespace of a list that must scan every object in it; empty for all.
     scans: Option<Text>,
-    /// The namespace of a watch that receives the events of many objects; empty for all.
-    pub(super) audience: Option<Text>,
+    /// What a watch selects, if it is offered the events of many objects.
+    pub(super) audience: Option<Rc<Selection>>,
 }
 
 impl RequestInfo {
@@ -39,7 +39,7 @@ impl RequestInfo {
             verb: request.verb,
             name: request.name.clone(),
             scans: scans.then(|| request.namespace.clone()),
-            audience: Self::audience(request),
+            audience: Selection::of_wide_watch(request),
         }
     }
 
@@ -132,7 +132,7 @@ impl ApiServer {
         let is_blank = matches!(verb, Verb::List | Verb::Watch)
             && (self.seen.borrow().is_none() || self.is_converting(resource));
         is_blank.then(|| Response {
-            retry_after_s: Some(1),
+            retry_after_s: Some(self.cold_retry_after_s(resource)),
             ..Response::text(429, "storage is (re)initializing")
         })
     }

@@ -316,6 +316,9 @@ impl ApiServer {
                 Some(cache) if self.limits.is_none() || is_same(&cache) => {
                     for _ in 0..count {
                         let Some((_, entry)) = cache.lagging.pop_front() else { break };
+                        if let CacheInput::Put(event, _) = &entry {
+                            self.fan_out(event, cache.oldest());
+                        }
                         cache.take_in(entry, self.ctx.now());
                     }
                 }
@@ -450,11 +453,8 @@ impl ApiServer {
     ) {
         let ctx = &self.ctx;
         let RequestInfo { client, resource, audience, .. } = info;
-        let _counted = self
-            .limits
-            .as_ref()
-            .zip(audience)
-            .map(|(limits, namespace)| limits.count_watcher(&resource, namespace));
+        let _counted =
+            self.limits.as_ref().map(|limits| limits.count_watcher(&resource, audience.as_deref()));
 
         let timeout = match start.timeout_s {
             Some(seconds) => Duration::from_secs(seconds),
@@ -519,10 +519,13 @@ impl ApiServer {
             let after = send_initial_events(&watcher, &start, initial.as_ref());
             let is_kept = cache.after(after).is_some() && !expired;
             if is_kept {
-                for event in cache.after(after).expect("just looked") {
-                    watcher.replay(event);
-                }
+                watcher.replay(cache.after(after).expect("just looked"));
                 cache.feed(&watcher);
+                if let Some(selection) = &audience {
+                    let channel =
+                        cache.events_per_second().clamp(WATCHER_CHANNEL_MIN, channel_capacity(&resource));
+                    self.join_fan_out(&watcher, selection, after, channel);
+                }
                 self.next_bookmark.update(|next| next.min(watcher.next_bookmark()));
             } else {
                 // The error waits behind a pause like every other event.

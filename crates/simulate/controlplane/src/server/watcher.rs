@@ -3,6 +3,7 @@
 use super::driver::RequestDriver;
 use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
 use crate::costs::{Backlog, QueueKind};
+use crate::edition::Correction;
 use crate::faults::FaultId;
 use crate::idle::next_tick;
 use crate::receipt::Receipt;
@@ -132,6 +133,11 @@ pub(super) struct Watcher {
     next_batch: Cell<Instant>,
     /// The revision of the last bookmark.
     bookmarked: Cell<u64>,
+    /// The revision up to which a server with a capacity has had the CPU time to send its events.
+    sent_until: Cell<u64>,
+    /// Set if the client reads at once, and queues the events itself. This is how long the watch holds each event to
+    /// imitate that queue: zero for a simulated informer, which has its own, but a real program takes no time.
+    client_queue: Option<Duration>,
 }
 
 impl Watcher {
@@ -143,6 +149,15 @@ impl Watcher {
     ) -> Rc<Self> {
         let before_deadline = config.deadline - BOOKMARK_BEFORE_DEADLINE;
         let first_bookmark = before_deadline.min(ctx.now() + BOOKMARK_PERIOD);
+        let model = world.capacity.get().filter(|_| world.edition.applies(Correction::InformerBacklog));
+        let client_queue = model.map(|model| {
+            if config.window.is_limited() {
+                model.informer_event(&config.client, &config.resource)
+            } else {
+                Duration::ZERO
+            }
+        });
+
         Rc::new(Self {
             ctx: ctx.clone(),
             world: world.clone(),
@@ -161,6 +176,8 @@ impl Watcher {
             batch: RefCell::default(),
             next_batch: Cell::new(Instant::START),
             bookmarked: Cell::new(0),
+            sent_until: Cell::new(u64::MAX),
+            client_queue,
         })
     }
 
@@ -176,8 +193,40 @@ impl Watcher {
         self.end();
     }
 
+    /// Closes a watch that has fallen behind. Its client goes on from the last event that was sent.
+    pub(super) fn close_behind(&self) {
+        let sent_until = self.sent_until.get();
+        if self.config.is_silent {
+            self.push(self.config.filter.bookmark(sent_until));
+        }
+        self.force_close();
+        self.sent_until.set(sent_until);
+    }
+
+    /// Holds back the events after a revision.
+    pub(super) fn send_until(&self, revision: u64) {
+        if !self.over.get() && self.sent_until.replace(revision) < revision && !self.config.is_silent {
+            self.config.window.changed.notify_one();
+        }
+    }
+
+    fn is_unsent(&self, event: &WatchEvent) -> bool {
+        let sent_until = self.sent_until.get();
+        let has_object = !matches!(event.kind, WatchEventKind::Bookmark | WatchEventKind::Error);
+        sent_until != u64::MAX && has_object && event.object.revision() > sent_until
+    }
+
+    pub(super) fn client(&self) -> &Text {
+        &self.config.client
+    }
+
+    pub(super) fn resource(&self) -> &Text {
+        &self.config.resource
+    }
+
     /// Ends the watch.
     pub(super) fn end(&self) {
+        self.sent_until.set(u64::MAX);
         self.note_end();
         self.config.window.changed.notify_one();
     }
@@ -346,14 +395,20 @@ impl Watcher {
         if self.world.faults.borrow_mut().drops_bookmark(&self.config.client, &self.config.resource) {
             return;
         }
+
+        // Other clients get their events before the bookmark.
+        let revision = if self.config.is_silent { revision.min(self.sent_until.get()) } else { revision };
         if self.bookmarked.replace(revision) != revision || !self.takes_shortcuts() {
             self.push(self.config.filter.bookmark(revision));
         }
     }
 
-    /// Adds a historical event, ignoring the buffer's capacity.
-    pub(super) fn replay(&self, event: &Event) {
-        if let Some(event) = self.select(event) {
+    /// Adds historical events, ignoring the buffer's capacity.
+    pub(super) fn replay<'a>(&self, events: impl Iterator<Item = &'a Event>) {
+        if self.config.is_silent {
+            return;
+        }
+        for event in events.filter_map(|event| self.select(event)) {
             self.push(event);
         }
     }
@@ -365,9 +420,8 @@ impl Watcher {
 
         loop {
             // Events that a slow client has not acknowledged keep the rest in the bounded buffer.
-            let is_behind = self.world.work.costs.get().is_some()
-                && !self.is_paused()
-                && pending.front().is_some_and(|(due, _)| *due <= self.ctx.now());
+            let is_behind =
+                self.world.work.costs.get().is_some() && self.client_queue.is_none() && self.is_due(&pending);
             if pending.is_empty() || (self.config.window.is_open() && !is_behind) {
                 self.take_into(&mut pending);
             }
@@ -376,6 +430,14 @@ impl Watcher {
                 break;
             }
             let now = self.ctx.now();
+
+            // What waits in the client's queue outlasts the watch.
+            let has_queue = self.client_queue.is_some_and(|each| !each.is_zero());
+            if has_queue && now >= self.deadline.get() && self.is_due(&pending) {
+                self.end();
+                self.deadline.set(now + self.lasts.max(PAUSE_POLL));
+            }
+
             if now >= self.deadline.get() || self.cut.get() || (self.over.get() && pending.is_empty()) {
                 let _ = self.connection.send(ServerFrame::End { id: self.config.stream }, "watch-end");
                 break;
@@ -393,8 +455,8 @@ impl Watcher {
                     self.ctx.sleep_until(wake).await;
                 }
                 // A client that is still too slow at the end never gets the rest.
-                Some(_) if !self.config.window.is_open() && self.over.get() => pending.clear(),
-                Some(_) if !self.config.window.is_open() => {
+                Some((_, event)) if self.must_wait(event) && self.over.get() => pending.clear(),
+                Some((_, event)) if self.must_wait(event) => {
                     let left = self.deadline.get().since(now);
                     let _ = self.ctx.timeout(left, self.config.window.changed.notified()).await;
                 }
@@ -440,16 +502,32 @@ impl Watcher {
         }
     }
 
+    /// Returns whether an event is waiting that no fault holds back.
+    fn is_due(&self, pending: &VecDeque<(Instant, WatchEvent)>) -> bool {
+        !self.is_paused() && pending.front().is_some_and(|(due, _)| *due <= self.ctx.now())
+    }
+
+    /// Returns whether an event waits for the client to read, or for the server's cores.
+    fn must_wait(&self, event: &WatchEvent) -> bool {
+        !self.config.window.is_open() || self.is_unsent(event)
+    }
+
     /// Waits for an event's turn and for the client to process it. `behind` more events wait outside the
     /// buffer.
     async fn take_time(&self, behind: usize) {
         self.world.holds.turn(&self.ctx, &self.config.client, "sees", &self.config.resource).await;
         let Some(costs) = self.world.work.costs.get() else { return };
+        let each = match self.client_queue {
+            Some(Duration::ZERO) => return,
+            Some(each) => each,
+            None => costs.client_event,
+        };
+
         let now = self.ctx.now();
         let length = 1 + behind + self.buffer.borrow().len();
         self.config.cores.borrow_mut().add(now, costs.object / costs.cores);
-        self.world.work.measure(QueueKind::Client, now, length, costs.client_event * length as u32);
-        self.ctx.sleep(costs.client_event).await;
+        self.world.work.measure(QueueKind::Client, now, length, each * length as u32);
+        self.ctx.sleep(each).await;
     }
 
     /// Moves the buffer's events to where faults hold them back.

@@ -3,7 +3,7 @@
 use super::Loader;
 use controlplane::{Capacity, Costs, EtcdCapacity, Population, ServerCapacity, Traffic};
 use document::{Document, Fields, Node, Read};
-use object::Quantity;
+use object::{Quantity, Value};
 use schema::Verb;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -17,6 +17,8 @@ const CAPACITY_FIELDS: [&str; 4] = ["profile", "apiserver", "etcd", "objects"];
 /// etcd's limit on the size of a request.
 const OBJECT_BYTES_MAX: u64 = 3 << 19;
 const BACKGROUND_MAX: u32 = 10_000_000;
+const NAMESPACES_MAX: usize = 10_000;
+const WATCH_BYTES_MAX: u64 = 1 << 30;
 /// A memory limit or quota below this range lacks its unit.
 const LIMIT_BYTES: RangeInclusive<u64> = 1 << 20..=1 << 50;
 
@@ -90,16 +92,49 @@ fn read_fields(mut fields: Fields<'_>, costs: &mut Costs, capacity: &mut Capacit
         read_etcd(node.fields()?, &mut capacity.etcd)?;
     }
     for (resource, node) in fields.get("objects").map_or(Ok(Vec::new()), |node| node.entries())? {
-        let mut fields = node.fields()?;
-        let size = fields.maybe("size", |node| bytes(node, 1..=OBJECT_BYTES_MAX))?;
-        let background = fields.or("background", 0, |node| node.count(BACKGROUND_MAX))? as u64;
-        fields.finish()?;
-        if size.is_none() && background > 0 {
-            return Err(node.error("background objects need a size, such as `size: 8Ki`"));
-        }
-        capacity.objects.insert(resource.to_owned(), Population { size, background });
+        capacity.objects.insert(resource.to_owned(), read_population(&node)?);
     }
     fields.finish()
+}
+
+fn read_population(node: &Node<'_>) -> Read<Population> {
+    let mut fields = node.fields()?;
+    let population = Population {
+        size: fields.maybe("size", |node| bytes(node, 1..=OBJECT_BYTES_MAX))?,
+        background: fields.or("background", 0, |node| node.count(BACKGROUND_MAX))? as u64,
+        namespaces: fields.or("namespaces", Vec::new(), read_namespaces)?,
+        labels: fields.or("labels", Value::Null, read_labels)?,
+        controller_event: fields.maybe("controllerEvent", short)?,
+    };
+    fields.finish()?;
+
+    if population.size.is_none() && population.background > 0 {
+        return Err(node.error("background objects need a size, such as `size: 8Ki`"));
+    }
+    Ok(population)
+}
+
+fn read_namespaces(node: &Node<'_>) -> Read<Vec<String>> {
+    let read = |item: &Node<'_>| {
+        let name = item.text()?;
+        match object::names::dns1123_label_errors(name).first() {
+            Some(error) => Err(item.error(format!("invalid namespace {name:?}: {error}"))),
+            None => Ok(name.to_owned()),
+        }
+    };
+
+    let items = node.items()?;
+    if !(1..=NAMESPACES_MAX).contains(&items.len()) {
+        return Err(node.error(format!("expected 1 to {NAMESPACES_MAX} namespaces")));
+    }
+    items.iter().map(read).collect()
+}
+
+fn read_labels(node: &Node<'_>) -> Read<Value> {
+    for (_, value) in node.entries()? {
+        value.text()?;
+    }
+    Ok(node.value.clone())
 }
 
 fn read_server(mut fields: Fields<'_>, server: &mut ServerCapacity) -> Read<()> {
@@ -113,10 +148,19 @@ fn read_server(mut fields: Fields<'_>, server: &mut ServerCapacity) -> Read<()> 
         ("scan", &mut server.scan),
         ("watchEvent", &mut server.watch_event),
         ("watchEventPerKiB", &mut server.watch_event_per_kib),
+        ("watchFilter", &mut server.watch_filter),
         ("startup", &mut server.startup),
     ];
     read_times(&mut fields, times)?;
     server.memory = fields.maybe("memory", |node| bytes(node, LIMIT_BYTES))?.or(server.memory);
+    server.watch_memory =
+        fields.or("watchMemory", server.watch_memory, |node| bytes(node, 0..=WATCH_BYTES_MAX))?;
+    for (name, percent) in [
+        ("protobufTimePercent", &mut server.protobuf_time_percent),
+        ("protobufSizePercent", &mut server.protobuf_size_percent),
+    ] {
+        *percent = fields.or(name, (*percent).into(), |node| node.int(1, 1_000))? as u32;
+    }
     server.priority_and_fairness =
         fields.or("priorityAndFairness", server.priority_and_fairness, Node::bool)?;
     for (name, seats) in [

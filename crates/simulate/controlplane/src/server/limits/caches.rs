@@ -1,6 +1,7 @@
-//! The work of watch caches: their initial lists, and each event with its fan-out to the watchers.
+//! The work of watch caches: their initial lists, and the decoding of each event.
 
 use super::cores::TURN;
+use super::fan_out::FAN_OUT;
 use super::{Limits, Memory};
 use crate::capacity::{Account, Measure, per_kib, times};
 use crate::costs::QueueKind;
@@ -11,9 +12,13 @@ use object::{GroupResource, Text};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The names under which this work is reported, beside the clients.
+/// The name under which this work is reported, beside the clients.
 const CACHE: &str = "(watch cache)";
-const FAN_OUT: &str = "(watch events)";
+/// The `Retry-After` of a cache that is not ready grows exponentially with its downtime, since Kubernetes 1.33
+/// (`calculateRetryAfterForUnreadyCache` in `storage/cacher/util.go`).
+const RETRY_AFTER_GROWS_SINCE: u32 = 33;
+const RETRY_AFTER_GROWTH_PER_SECOND: f64 = 0.06;
+const RETRY_AFTER_MAX_S: f64 = 30.0;
 
 impl ApiServer {
     /// Initializes all watch caches. The first start of a run is free, because the cluster has been running before.
@@ -25,6 +30,19 @@ impl ApiServer {
                 fill_cache(limits, resource.into(), bytes);
             }
         }
+        limits.unlinked_at.set(None);
+    }
+
+    /// Returns the seconds of the `Retry-After` with which a watch cache that is not ready rejects a request.
+    pub(in crate::server) fn cold_retry_after_s(&self, resource: &str) -> u32 {
+        let grows = u32::from(self.config.api.version().minor()) >= RETRY_AFTER_GROWS_SINCE;
+        let Some(limits) = self.limits.as_ref().filter(|limits| limits.is_corrected && grows) else {
+            return 1;
+        };
+
+        let since = limits.cold.borrow().get(resource).copied().or(limits.unlinked_at.get());
+        let downtime = since.map_or(Duration::ZERO, |since| self.ctx.now().since(since));
+        (RETRY_AFTER_GROWTH_PER_SECOND * downtime.as_secs_f64()).exp().min(RETRY_AFTER_MAX_S) as u32
     }
 
     /// Works on the events that are due, for one turn. Returns how many entries that completed.
@@ -50,7 +68,15 @@ impl ApiServer {
                 entries += 1;
             }
         });
-        limits.work(cpu, &Account::new(model, &CACHE.into(), Verb::Watch, &name)).await;
+
+        let account = Account::new(model, &CACHE.into(), Verb::Watch, &name);
+        if limits.is_corrected {
+            limits.work_ahead(cpu, &account).await;
+            return entries;
+        }
+
+        // In the first edition, the cache's next turn waits until every watcher has got these events.
+        limits.work(cpu, &account).await;
         if deliveries > 0 {
             let cpu = times(server.watch_event + per_kib(server.watch_event_per_kib, size), deliveries);
             limits.cores.borrow_mut().reserve_spread(self.ctx.now(), cpu, deliveries);
@@ -84,9 +110,12 @@ impl ApiServer {
 }
 
 fn fill_cache(limits: &Rc<Limits>, resource: Text, bytes: u64) {
-    if !limits.cold.borrow_mut().insert(resource.clone()) {
+    if limits.is_cold(&resource) {
         return;
     }
+
+    let since = limits.unlinked_at.get().unwrap_or(limits.ctx.now());
+    limits.cold.borrow_mut().insert(resource.clone(), since);
     let limits = limits.clone();
     limits.ctx.clone().spawn("cache-init", async move {
         limits.read_etcd(bytes).await;

@@ -33,6 +33,12 @@ impl Cores {
         }
     }
 
+    /// Reserves work that many goroutines share evenly, and returns when all of it is done.
+    pub(super) fn reserve_parallel(&mut self, now: Instant, work: Duration, goroutines: usize) -> Instant {
+        let parts = goroutines.min(self.0.len()) as u32;
+        (0..parts).map(|_| self.reserve(now, work / parts)).max().unwrap_or(now)
+    }
+
     /// Returns how long a goroutine would wait for its turn.
     pub(super) fn wait(&self, now: Instant) -> Duration {
         self.0.peek().map_or(Duration::ZERO, |free| free.0.since(now))

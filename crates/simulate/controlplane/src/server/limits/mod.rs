@@ -2,22 +2,26 @@
 
 mod caches;
 mod cores;
+mod fan_out;
 mod reads;
 mod request;
+mod selection;
 
 pub(super) use request::Ticket;
+pub(super) use selection::Selection;
 
 use super::ApiServer;
-use crate::World;
-use crate::capacity::{Account, CapacityModel, Measure, per_kib};
+use crate::capacity::{Account, CapacityModel, Encoding, Measure, per_kib};
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::costs::QueueKind;
 use crate::flow_control::FlowControl;
+use crate::{Correction, World};
 use cores::{Cores, TURN};
+use fan_out::FanOut;
 use object::Text;
 use sim::{Ctx, Instant};
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -31,7 +35,11 @@ const BORROWING_PERIOD_S: u64 = 10;
 pub(super) struct Limits {
     ctx: Ctx,
     model: Rc<CapacityModel>,
+    /// Whether the run has [`Correction::ServerCapacity`]. Every watch and every request of a component depends on it.
+    is_corrected: bool,
     cores: RefCell<Cores>,
+    /// The number of lists that are using the cores.
+    lists: Cell<u32>,
     flow_control: RefCell<FlowControl>,
     /// The bytes of the process at rest, and of the lists in flight.
     resident: Cell<u64>,
@@ -39,8 +47,14 @@ pub(super) struct Limits {
     is_killed: Cell<bool>,
     /// The numbers of watches that receive the events of many objects, by resource and namespace.
     watchers: RefCell<BTreeMap<Text, BTreeMap<Text, u64>>>,
-    /// The resources whose watch cache is initializing.
-    cold: RefCell<BTreeSet<Text>>,
+    /// The number of all open watches.
+    watches: Cell<u64>,
+    /// By resource.
+    fan_outs: RefCell<BTreeMap<Text, FanOut>>,
+    /// The resources whose watch cache is initializing, and since when it has not been ready.
+    cold: RefCell<BTreeMap<Text, Instant>>,
+    /// Since when the server has had no connection to etcd.
+    unlinked_at: Cell<Option<Instant>>,
 }
 
 impl Limits {
@@ -49,13 +63,18 @@ impl Limits {
         Some(Rc::new(Self {
             ctx: ctx.clone(),
             model: model.clone(),
+            is_corrected: world.edition.applies(Correction::ServerCapacity),
+            lists: Cell::new(0),
             cores: RefCell::new(Cores::new(model.costs.cores)),
             flow_control: RefCell::new(FlowControl::new(ctx, &model.capacity.server)),
             resident: Cell::new(BASE_BYTES),
             in_flight: Cell::new(0),
             is_killed: Cell::new(false),
             watchers: RefCell::default(),
+            watches: Cell::new(0),
+            fan_outs: RefCell::default(),
             cold: RefCell::default(),
+            unlinked_at: Cell::new(None),
         }))
     }
 
@@ -90,6 +109,20 @@ impl Limits {
         }
     }
 
+    /// Runs one turn of a watch cache. It overtakes requests and watchers, which soon block, but not lists, which use
+    /// their whole turns.
+    async fn work_ahead(&self, cpu: Duration, account: &Account) {
+        if cpu.is_zero() {
+            return;
+        }
+
+        let now = self.ctx.now();
+        let wait = self.cores.borrow().wait(now).min(TURN * self.lists.get() / self.model.costs.cores);
+        self.cores.borrow_mut().reserve(now, cpu);
+        self.ctx.sleep(wait + cpu).await;
+        account.worked(self.ctx.now(), cpu);
+    }
+
     async fn read_etcd(&self, bytes: u64) {
         if bytes > 0 {
             let cost = per_kib(self.model.capacity.etcd.read_per_kib, bytes);
@@ -99,7 +132,7 @@ impl Limits {
     }
 
     fn is_cold(&self, resource: &str) -> bool {
-        self.cold.borrow().contains(resource)
+        self.cold.borrow().contains_key(resource)
     }
 
     /// Returns the number of watches that receive an event in a namespace.
@@ -111,7 +144,12 @@ impl Limits {
     }
 
     /// Counts a watch until the result is dropped.
-    pub(super) fn count_watcher(self: &Rc<Self>, resource: &Text, namespace: Text) -> CountedWatcher {
+    pub(super) fn count_watcher(
+        self: &Rc<Self>,
+        resource: &Text,
+        wide: Option<&Selection>,
+    ) -> CountedWatcher {
+        let namespace = wide.map(|selection| selection.namespace.clone());
         let watcher = CountedWatcher { limits: self.clone(), resource: resource.clone(), namespace };
         watcher.change(1);
         watcher
@@ -119,7 +157,9 @@ impl Limits {
 
     /// Records the memory. Above the limit the process is killed, and restarted with the kubelet's backoff.
     fn check_memory(&self) {
-        let bytes = self.resident.get() + self.in_flight.get();
+        let watches = if self.is_corrected { self.watches.get() } else { 0 };
+        let bytes =
+            self.resident.get() + self.in_flight.get() + watches * self.model.capacity.server.watch_memory;
         let now = self.ctx.now();
         let name = self.ctx.process_name();
         let limit = self.model.capacity.server.memory.unwrap_or(u64::MAX);
@@ -148,14 +188,17 @@ impl Limits {
 pub(super) struct CountedWatcher {
     limits: Rc<Limits>,
     resource: Text,
-    namespace: Text,
+    /// `None` if an index narrows the watch to one object or one node.
+    namespace: Option<Text>,
 }
 
 impl CountedWatcher {
     fn change(&self, by: i64) {
+        self.limits.watches.update(|count| count.saturating_add_signed(by));
+
+        let Some(namespace) = &self.namespace else { return };
         let mut watchers = self.limits.watchers.borrow_mut();
-        let count =
-            watchers.entry(self.resource.clone()).or_default().entry(self.namespace.clone()).or_default();
+        let count = watchers.entry(self.resource.clone()).or_default().entry(namespace.clone()).or_default();
         *count = count.saturating_add_signed(by);
     }
 }
@@ -191,6 +234,16 @@ impl Drop for Memory<'_> {
 }
 
 impl ApiServer {
+    /// Returns the encoding in which a client gets a resource. Custom resources have no protobuf.
+    fn encoding(&self, limits: &Limits, client: &str, resource: &str) -> Encoding {
+        let accepts_protobuf = limits.is_corrected && limits.model.identity(client).protobuf;
+        if accepts_protobuf && self.config.api.schema().find(resource).is_some() {
+            Encoding::Protobuf
+        } else {
+            Encoding::Json
+        }
+    }
+
     /// Once a second, follows the cluster's configuration and size, and records the queues.
     pub(super) async fn keep_limits(self: Rc<Self>, limits: Rc<Limits>) {
         for second in 0_u64.. {
@@ -201,6 +254,8 @@ impl ApiServer {
                 limits
                     .resident
                     .set(BASE_BYTES + CACHED_COPIES * limits.model.bytes(&state, now).values().sum::<u64>());
+            } else {
+                limits.unlinked_at.update(|at| at.or(Some(now)));
             }
             limits.check_memory();
             let mut queued = 0;

@@ -1,10 +1,11 @@
 //! Where a list is read from, and the seats, CPU time and memory that it needs.
 
 use super::Limits;
-use crate::capacity::{per_kib, times};
+use super::selection::{Scope, Selection};
+use crate::capacity::{CapacityModel, Encoding, per_kib, times};
 use crate::feature_gates::FeatureGates;
 use apiserver::{Request, Verb};
-use object::{FieldSelector, ObjectExt, Selector, Text};
+use object::{ObjectExt, Selector};
 use sim::Instant;
 use std::time::Duration;
 use store::Snapshot;
@@ -31,25 +32,6 @@ pub(super) enum Source {
     Etcd,
 }
 
-/// The objects that the selectors of a request narrow it to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
-    One,
-    Node(Text),
-    Many,
-}
-
-impl Scope {
-    pub(super) fn of(request: &Request) -> Self {
-        let Ok(fields) = FieldSelector::parse(&request.options.field_selector) else { return Self::One };
-        match fields.exact("spec.nodeName").filter(|node| !node.is_empty() && &*request.resource == "pods") {
-            _ if !request.name.is_empty() || fields.exact("metadata.name").is_some() => Self::One,
-            Some(node) => Self::Node(node.into()),
-            None => Self::Many,
-        }
-    }
-}
-
 /// A list, or a watch that begins with all objects.
 pub(super) struct Listing {
     pub source: Source,
@@ -57,11 +39,78 @@ pub(super) struct Listing {
     is_watch: bool,
     has_selectors: bool,
     limit: Option<u64>,
-    /// The objects of the resource, those in the request's namespace, and those in the response.
+    /// The objects of the resource.
     stored: u64,
-    in_namespace: u64,
-    returned: u64,
+    counts: Counts,
     size: u64,
+}
+
+/// The numbers of objects in a request's namespace, on its node, and in its response.
+#[derive(Default)]
+struct Counts {
+    in_namespace: u64,
+    on_node: u64,
+    returned: u64,
+}
+
+impl Counts {
+    fn of(request: &Request, resource: &str, scope: &Scope, model: &CapacityModel, state: &Snapshot) -> Self {
+        let selection = Selection::of(request);
+        let Selection { namespace, labels, fields, .. } = &selection;
+        let population = model.capacity.objects.get(resource);
+
+        let simulated =
+            if namespace.is_empty() { state.count(resource) } else { state.count_in(resource, namespace) };
+        let in_namespace =
+            simulated as u64 + population.map_or(0, |it| it.selected(namespace, &Selector::everything()));
+
+        let background = population.map_or(0, |it| it.matching(namespace, labels, fields));
+        let matching = || selection.filter().initial(state).count() as u64;
+        let per_node = |count: u64| count.div_ceil(model.count("nodes", state).max(1));
+        let (on_node, returned) = match scope {
+            Scope::One => (0, 1),
+            Scope::Node(node) => {
+                let on_node = state.on_node(node).count() as u64 + per_node(model.background(resource));
+                (on_node, matching() + per_node(background))
+            }
+            Scope::Many if labels.is_everything() && fields.is_everything() => (0, in_namespace),
+            Scope::Many => (0, matching() + background),
+        };
+        Self { in_namespace, on_node, returned }
+    }
+
+    /// The first edition ignores most field selectors, and its background objects have no namespace and match no labels.
+    fn of_first_edition(
+        request: &Request,
+        resource: &str,
+        scope: &Scope,
+        model: &CapacityModel,
+        state: &Snapshot,
+    ) -> Self {
+        let namespace = Some(&*request.namespace).filter(|namespace| !namespace.is_empty());
+        let in_namespace = namespace
+            .map_or(model.count(resource, state), |namespace| state.count_in(resource, namespace) as u64);
+        let returned = match (scope, &*request.options.label_selector) {
+            (Scope::One, _) => 1,
+            (Scope::Node(node), _) => {
+                let background = model.background(resource).div_ceil(model.count("nodes", state).max(1));
+                in_namespace.min(state.on_node(node).count() as u64 + background)
+            }
+            (Scope::Many, "") => in_namespace,
+            (Scope::Many, labels) => Selector::parse(labels).map_or(0, |selector| {
+                state.list(resource, namespace).filter(|object| selector.matches(object.labels())).count()
+                    as u64
+            }),
+        };
+        Self { in_namespace, on_node: returned, returned }
+    }
+}
+
+impl CapacityModel {
+    /// Returns the number of objects that a list selects, including background objects.
+    pub(crate) fn selected(&self, request: &Request, state: &Snapshot) -> u64 {
+        Counts::of(request, &request.group_resource().to_string(), &Scope::of(request), self, state).returned
+    }
 }
 
 /// What serving a list takes.
@@ -105,35 +154,31 @@ impl Listing {
 
         let model = &limits.model;
         let scope = Scope::of(request);
-        let namespace = Some(&*request.namespace).filter(|namespace| !namespace.is_empty());
-        let stored = model.count(resource, state);
-        let in_namespace = namespace.map_or(stored, |namespace| state.count_in(resource, namespace) as u64);
-        let matching = match (&scope, &*options.label_selector) {
-            (Scope::One, _) => 1,
-            (Scope::Node(node), _) => {
-                let background = model.background(resource).div_ceil(model.count("nodes", state).max(1));
-                in_namespace.min(state.on_node(node).count() as u64 + background)
-            }
-            (Scope::Many, "") => in_namespace,
-            (Scope::Many, labels) => Selector::parse(labels).map_or(0, |selector| {
-                state.list(resource, namespace).filter(|object| selector.matches(object.labels())).count()
-                    as u64
-            }),
-        };
+        let count = if limits.is_corrected { Counts::of } else { Counts::of_first_edition };
+        let mut counts = count(request, resource, &scope, model, state);
 
+        // A read at any revision ignores the limit.
         let limit = is_paged.then_some(options.limit as u64);
+        let most = limit.filter(|_| source != Source::Cache).unwrap_or(u64::MAX);
+        counts.returned = counts.returned.min(most);
+        counts.on_node = counts.on_node.min(most);
+
         Some(Self {
             source,
             scope,
             is_watch,
             has_selectors: !options.label_selector.is_empty() || !options.field_selector.is_empty(),
             limit,
-            stored,
-            in_namespace,
-            // A read at any revision ignores the limit.
-            returned: matching.min(limit.filter(|_| source != Source::Cache).unwrap_or(u64::MAX)),
+            stored: model.count(resource, state),
+            counts,
             size: model.size(resource, state, now),
         })
+    }
+
+    /// Removes the objects, so that only the cost of the request remains.
+    pub(super) fn make_free(&mut self) {
+        self.stored = 0;
+        self.counts = Counts::default();
     }
 
     /// Returns the seats that Priority and Fairness estimates. The estimate ignores namespaces, indexes and snapshots.
@@ -154,35 +199,52 @@ impl Listing {
         }
     }
 
-    /// Returns whether etcd serves it while the watch cache is initializing (KEP-4568).
-    pub(super) fn is_cheap_for_etcd(&self) -> bool {
-        !self.is_watch && self.limit.is_some() && !self.has_selectors
+    /// Returns whether etcd serves it while the watch cache is initializing (`CacheDelegator.GetList`). Since KEP-4568,
+    /// only cheap lists go there.
+    pub(super) fn bypasses_cold_cache(
+        &self,
+        request: &Request,
+        limits: &Limits,
+        gates: &FeatureGates,
+    ) -> bool {
+        if self.is_watch {
+            false
+        } else if limits.is_corrected && !gates.enabled("ResilientWatchCacheInitialization") {
+            matches!(&*request.options.resource_version, "" | "0")
+        } else {
+            self.limit.is_some() && !self.has_selectors
+        }
     }
 
-    pub(super) fn work(&self, limits: &Limits, gates: &FeatureGates) -> ListWork {
+    pub(super) fn work(&self, limits: &Limits, gates: &FeatureGates, encoding: Encoding) -> ListWork {
+        let Counts { in_namespace, on_node, returned } = self.counts;
         let costs = &limits.model.costs;
         let server = &limits.model.capacity.server;
         let is_cached = self.source != Source::Etcd;
         // Only the watch cache has an index by node.
         let scanned = match self.scope {
-            Scope::Node(_) if is_cached => self.returned,
-            Scope::Node(_) | Scope::Many if self.has_selectors => self.in_namespace,
-            _ => self.returned,
+            Scope::Node(_) if is_cached => on_node,
+            Scope::Node(_) | Scope::Many if self.has_selectors => in_namespace,
+            _ => returned,
         };
         let etcd_bytes = if is_cached { 0 } else { scanned * self.size };
-        let response_bytes = self.returned * self.size;
-        let each = costs.object + if self.is_watch { server.watch_event } else { Duration::ZERO };
+        let response_bytes = returned * self.size;
+        let encode = times(costs.object, returned) + per_kib(server.encode_per_kib, response_bytes);
+        let send = if self.is_watch { times(server.watch_event, returned) } else { Duration::ZERO };
         let is_streamed = self.is_watch || gates.enabled("StreamingCollectionEncodingToJSON");
         ListWork {
             cpu: times(server.scan, scanned)
-                + times(each, self.returned)
+                + send
                 + per_kib(server.decode_per_kib, etcd_bytes)
-                + per_kib(server.encode_per_kib, response_bytes),
+                + encoding.time(server, encode),
             memory: DECODED_COPIES * etcd_bytes
                 + match (self.is_watch, is_streamed) {
                     (true, _) => response_bytes.min(STREAMED_BYTES),
                     (false, true) => LISTED_COPIES * response_bytes,
-                    (false, false) => (LISTED_COPIES + ENCODED_COPIES) * response_bytes,
+                    (false, false) => {
+                        LISTED_COPIES * response_bytes
+                            + ENCODED_COPIES * encoding.bytes(server, response_bytes)
+                    }
                 },
             etcd_bytes,
             is_streamed: is_streamed && is_cached,
