@@ -208,6 +208,10 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     }
 
     draft.notes.extend(search.notes);
+    draft.gaps = scenario::simulation::ignored_input(
+        &file.resolve(&settings).map_err(scenario::RunError::from)?,
+        &settings,
+    );
     let report = explore::search_report::report(&path, draft, &progress);
     output.keep(&report, console)?;
     Ok(CommandOutput::Report(Box::new(report)))

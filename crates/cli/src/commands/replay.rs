@@ -122,7 +122,8 @@ fn repeat(
     };
 
     if format == Format::Json {
-        return Ok(CommandOutput::Rendered { text: versioned_json(&replayed.result)?, code });
+        let result = campaign_report::WithCoverage::new(&replayed.result, file, &key.settings)?;
+        return Ok(CommandOutput::Rendered { text: versioned_json(&result)?, code });
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
@@ -153,6 +154,11 @@ fn repeat(
     );
 
     text += &properties_and_measurements(file, &key.settings, &replayed.result)?;
+    let coverage = campaign_report::describe_coverage(file, &key.settings)?;
+    if !coverage.is_empty() {
+        let _ = writeln!(text, "\n{}", coverage.join("\n"));
+    }
+
     let _ = writeln!(text, "\nReplayed seed {}: {outcome}", replayed.result.seed);
     Ok(CommandOutput::Rendered { text, code })
 }

@@ -214,3 +214,28 @@ fn scenario_file_errors_include_the_line() {
     ran.exits(2);
     assert!(ran.transcript().contains("mine.yaml:4"), "{}", ran.transcript());
 }
+
+#[test]
+fn ignored_input_is_in_every_format_and_keeps_the_exit_code() {
+    let cli = cli();
+    let scenario = "apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {name: mine}\n\
+                    topology: {controllers: [], schedulers: 0, kubelets: false, provisioner: false}\n\
+                    properties: [{rule: holds, parameters: {kind: Namespace, expression: 'true'}}]\n";
+    let policy = "objects: [{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}]";
+    cli.write("plain.yaml", scenario);
+    cli.write("mine.yaml", format!("{scenario}{policy}"));
+
+    for command in [["simulate", "mine.yaml", "--seeds", "1"], ["replay", "mine@1", "--file", "mine.yaml"]] {
+        let run = |format| cli.run(command.into_iter().chain(["--format", format])).exits(0).to_owned();
+        for format in ["text", "junit"] {
+            let text = run(format);
+            assert!(text.contains("not simulated: NetworkPolicy default/deny"), "{text}");
+        }
+
+        let gap = &json(&run("json"))["coverage"]["gaps"][0];
+        assert_eq!(gap["kind"], "not_simulated");
+        assert_eq!(gap["subject"], "NetworkPolicy default/deny");
+    }
+
+    assert!(!cli.run(["simulate", "plain.yaml", "--seeds", "1"]).exits(0).contains("Coverage"));
+}

@@ -90,7 +90,7 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         quoted(&directory.join(SCENARIO_FILE)),
         quoted(directory)
     ));
-    draft.conclude()
+    crate::campaign_report::conclude(draft)
 }
 
 fn strategy_table(progress: &SearchState) -> Table {

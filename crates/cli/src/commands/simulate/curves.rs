@@ -86,5 +86,5 @@ pub(super) fn run(
         Headline::default().passed(&curves.headline)
     };
     draft.chapters.push(curves);
-    Ok(CommandOutput::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(explore::campaign_report::conclude(draft))))
 }

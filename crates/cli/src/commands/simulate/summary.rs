@@ -1,8 +1,8 @@
 //! The text output of `seaworthy simulate`.
 
 use explore::campaign_report::{
-    applied_fix, describe_gates, describe_loops, first_failing_run, format_figure, headline, replay_command,
-    share_of_runs, suggest_fix,
+    applied_fix, describe_coverage, describe_gates, describe_loops, first_failing_run, format_figure,
+    headline, replay_command, share_of_runs, suggest_fix,
 };
 use report::duration::approximate;
 use report::plural;
@@ -51,6 +51,7 @@ pub(super) fn describe(
     }));
     paragraphs.extend(applied_fix(file, settings).map(|fix| vec![format!("Fix applied: {fix}")]));
 
+    paragraphs.push(describe_coverage(file, settings)?);
     paragraphs.push(vec![headline(&scenario, result)]);
     let paragraphs = paragraphs.iter().filter(|lines| !lines.is_empty());
     Ok(paragraphs.map(|lines| lines.join("\n") + "\n").collect::<Vec<_>>().join("\n"))

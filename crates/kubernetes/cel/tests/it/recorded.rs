@@ -7,7 +7,7 @@ use object::{Value, json, value};
 use std::fmt::Write;
 
 /// The known differences, each with its reason.
-const DIFFERENT: [(&str, &str); 5] = [
+const DIFFERENT: [(&str, &str); 4] = [
     ("*", "upstream's parser complains once more about where it goes on"),
     ("a.in", "upstream's parser complains once more about where it goes on"),
     (
@@ -18,7 +18,6 @@ const DIFFERENT: [(&str, &str); 5] = [
         "string(timestamp('2020-01-01T00:00:00.5+02:00'))",
         "a moment does not know in which zone it was written",
     ),
-    ("Foo{a: 1}", "there are no messages to be made"),
 ];
 
 #[test]

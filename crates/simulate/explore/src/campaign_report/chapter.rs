@@ -32,6 +32,7 @@ impl ChapterBuilder<'_> {
         let mut chapter = Chapter::new(&scenario.name, title);
         chapter.headline = self.headline();
         chapter.prose = self.prose();
+        chapter.gaps = scenario::simulation::ignored_input(scenario, self.settings);
         chapter.figures = self.figures();
         chapter.tables.extend(self.figure_table());
         chapter.tables.extend(self.seed_table());

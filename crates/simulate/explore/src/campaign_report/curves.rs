@@ -31,6 +31,7 @@ pub fn chapter(
         for finding in of_checks.chain(&mut chapter.findings) {
             finding.title = format!("at {axis} = {text}, {}", finding.title);
         }
+        curves.gaps.append(&mut chapter.gaps);
         curves.checks.append(&mut chapter.checks);
         curves.findings.append(&mut chapter.findings);
     }

@@ -5,11 +5,13 @@
 
 mod chapter;
 mod charts;
+mod coverage;
 pub mod curves;
 mod load;
 mod phrases;
 
 pub use charts::queue_waits;
+pub use coverage::{WithCoverage, conclude, describe_coverage};
 pub use load::describe_loops;
 pub use phrases::{applied_fix, describe_fix, describe_gates, format_figure, headline, share_of_runs};
 
@@ -46,7 +48,7 @@ pub fn report(
     draft.notes.extend(applied_fix(file, settings).map(|fix| format!("the known fix is applied: {fix}")));
     let last_line = headline(&scenario, result);
     draft.headline = Headline::default().passed(&last_line).failed(&last_line);
-    Ok(draft.conclude())
+    Ok(conclude(draft))
 }
 
 /// Adds the charts of one run, and its load.
