@@ -4,18 +4,23 @@
 //! request at a time. [`compare`] then overloads a new server with three mixed workloads that were not used for the profile,
 //! simulates the same requests, and reports how the two differ.
 //!
+//! [`ObservedLoad`] derives the clients and objects of a scenario from the metrics or the audit log of a user's cluster.
+//!
 //! # Invariants
 //!
 //! - Requests go only to the server that this crate has started, on loopback. No kubeconfig is read.
 //! - Every load is bounded in time and in its number of requests.
+//! - Of an audit log, only counts, resource names and a short name of each client reach any output.
 
 mod client;
 mod cluster;
 mod comparison;
+mod observed;
 mod profile;
 mod workloads;
 
 pub use comparison::compare;
+pub use observed::{ObservedError, ObservedLoad};
 pub use profile::{Profile, measure};
 
 use real_control_plane::{ControlPlaneError, ServerBinaries};

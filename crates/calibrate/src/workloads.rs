@@ -181,14 +181,11 @@ pub(crate) fn simulate(
         };
 
         if workload.watchers > 0 {
-            // The real watches start at a revision. These select no pod, so their initial list is as cheap.
+            // The real watches start at a revision, without a list.
             let watchers =
                 timed(format!("step-{index}-watchers"), "watch").with(&["replicas"], workload.watchers);
-            clients.push(
-                watchers
-                    .with(&["labelSelector"], "none")
-                    .with(&["from"], span(from.saturating_sub(PAUSE / 2))),
-            );
+            clients
+                .push(watchers.with(&["synced"], true).with(&["from"], span(from.saturating_sub(PAUSE / 2))));
         }
 
         for part in &workload.parts {

@@ -1,12 +1,13 @@
 //! Reads the scenarios and run keys that the command line names, and the flags that override a scenario.
 
+use calibrate::ObservedLoad;
 use clap::Args;
 use explore::bug_report::{KEY_FILE, SCENARIO_FILE};
 use host::files::{ReadError, read_text};
 use pipeline::failure::Failure;
 use pipeline::files;
 use rules::RuleSet;
-use scenario::{Key, LoadError, ScenarioFile, Settings, library};
+use scenario::{Key, LoadError, ScenarioFile, Settings, library, observed_files};
 use std::path::{Path, PathBuf};
 
 /// The maximum size of a scenario file.
@@ -91,13 +92,27 @@ fn pair<'a>(option: &str, text: &'a str, form: &str) -> Result<(&'a str, &'a str
     })
 }
 
-/// Reads a scenario from a file, or a built-in one by name.
+/// Returns the name of a scenario if a later command needs it as `--file`; `None` for a built-in scenario.
+pub(crate) fn path_of(name: &str) -> Option<&str> {
+    (Path::new(name).exists() || observed_files(name).is_some()).then_some(name)
+}
+
+/// Reads a scenario from a file, a built-in one by name, or that of an observed load.
 pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     read_with_rules(name, RuleSet::default())
 }
 
 /// Like [`read`], with rules that are checked in addition to the scenario's properties.
 pub(crate) fn read_with_rules(name: &str, rules: RuleSet) -> Result<ScenarioFile, Failure> {
+    if let Some(files) = observed_files(name) {
+        let load =
+            ObservedLoad::read(Path::new(""), &files).map_err(|error| Failure::usage(error.to_string()))?;
+        return load
+            .scenario(name)
+            .map(|file| file.with_rules(rules))
+            .map_err(|error| Failure::usage(error.to_string()));
+    }
+
     let path = Path::new(name);
     if !path.exists() {
         return library::scenario(name).map(|file| file.with_rules(rules)).ok_or_else(|| not_found(name));
@@ -106,8 +121,12 @@ pub(crate) fn read_with_rules(name: &str, rules: RuleSet) -> Result<ScenarioFile
     // The scenario of a search can contain a cluster's objects, including Secrets.
     redact::learn(&object::yaml::parse(&text).unwrap_or_default());
     let directory = path.parent().unwrap_or(Path::new(".")).to_owned();
-    let load =
-        |beside: &str| manifests(&directory.join(beside)).map_err(|error| LoadError::Read(error.into()));
+    let load = |beside: &str| match observed_files(beside) {
+        Some(files) => ObservedLoad::read(&directory, &files)
+            .map(|load| load.text())
+            .map_err(|error| LoadError::Read(error.into())),
+        None => manifests(&directory.join(beside)).map_err(|error| LoadError::Read(error.into())),
+    };
     ScenarioFile::parse_with_rules(name, &text, &load, rules).map_err(|error| {
         Failure::usage(error.to_string()).hint("the file format is described in docs/simulation/scenarios.md")
     })

@@ -7,7 +7,7 @@ mod summary;
 mod twin;
 
 use super::programs;
-use super::scenario_input::{Changes, ScenarioRules, read_with_rules};
+use super::scenario_input::{Changes, ScenarioRules, path_of, read_with_rules};
 use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
@@ -23,7 +23,6 @@ use scenario::{Campaign, CampaignResult, SharedPrefix};
 use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 const EXAMPLES: &str = "\
@@ -36,6 +35,8 @@ Examples:
   seaworthy simulate k8s-129795 --control-plane real --binaries ~/k8s
   # Run your own scenario with 200 seeds and write an HTML report
   seaworthy simulate scenario.yaml --seeds 200 -o report.html
+  # Find how far the load in two scrapes of /metrics can grow
+  seaworthy simulate observed:before.txt,after.txt --find-limit scale
   # Find the cluster size at which an agent overloads the control plane
   seaworthy simulate overload-node-agent --find-limit nodes -o limit.html";
 
@@ -49,7 +50,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct SimulateArgs {
-    /// A scenario file, or the name of a built-in scenario such as k8s-129795
+    /// A scenario file, or the name of a built-in scenario such as k8s-129795. To simulate the load of your own cluster,
+    /// pass observed:FILE,FILE with two saved scrapes of /metrics, or with an audit log
     #[arg(value_name = "SCENARIO")]
     file: String,
 
@@ -150,7 +152,7 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         return twin::run(&campaign, format, &bar);
     }
 
-    let path = Path::new(&args.file).exists().then_some(args.file.as_str());
+    let path = path_of(&args.file);
     if let Some(parameter) = &args.find_limit {
         return find_limit(parameter, &campaign, path, console);
     }

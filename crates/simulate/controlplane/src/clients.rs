@@ -81,6 +81,9 @@ pub enum Rate {
 }
 
 impl Clients {
+    /// The label of the objects that clients create.
+    pub const CREATED_LABEL: &str = "seaworthy.dev/created";
+
     /// Returns whether they must send a request for the run to be valid.
     pub fn has_work(&self) -> bool {
         !self.is_optional

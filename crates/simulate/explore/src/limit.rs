@@ -3,6 +3,8 @@
 //! The second value is lower than the first if the overload sustains itself. Both searches assume that more load never
 //! helps.
 
+mod growth;
+
 use crate::campaign_report::{self, ChapterBuilder};
 use controlplane::{Pace, Rate};
 use object::{Value, value};
@@ -55,6 +57,8 @@ struct Axis {
     is_duration: bool,
     /// The difference between neighbouring values.
     grain: f64,
+    /// Whether the parameter is the `scale` of an observed load, which is never better at a higher value.
+    is_scale: bool,
 }
 
 impl Axis {
@@ -150,7 +154,9 @@ impl LimitSearch<'_> {
             }
             None => match axis.walk(start, 2.0, &mut fails)? {
                 // For a period or a number of cores, less is worse.
-                (_, None) => axis.walk(start, 0.5, &mut fails).map(|(good, bad)| (Some(good), bad))?,
+                (_, None) if !axis.is_scale => {
+                    axis.walk(start, 0.5, &mut fails).map(|(good, bad)| (Some(good), bad))?
+                }
                 (good, bad) => (Some(good), bad),
             },
         };
@@ -177,7 +183,13 @@ impl LimitSearch<'_> {
             ),
             (None, None) => format!("No property fails at any tested value of {span}"),
         };
-        if let Some((good, bad)) = bounds {
+        if let Some(observed) = scenario.observed.as_ref().filter(|_| axis.is_scale) {
+            // A search for the recovery would simulate ten minutes of the whole cluster's requests for each value.
+            let (good, bad) = bounds.map_or((good, bad), |(good, bad)| (Some(good), Some(bad)));
+            let failing =
+                results.iter().find(|(value, _)| Some(*value) == bad).map(|(value, runs)| (*value, runs));
+            chapter.headline = growth::headline(observed, good, failing);
+        } else if let Some((good, bad)) = bounds {
             let (sentence, recovery) = self.recovery(axis, good, bad, &mut trials)?;
             chapter.figures.extend(recovery.map(|value| figure("recoversAt", value)));
             chapter.headline = format!("{}. {sentence}", chapter.headline);
@@ -193,11 +205,9 @@ impl LimitSearch<'_> {
             let settings = self.settings(axis, shown);
             let record = RecordOptions::default();
             let scenario = file.resolve(&settings).map_err(RunError::from)?;
-            campaign_report::add_run(
-                &mut chapter,
-                &scenario,
-                &scenario::run(file, &settings, run.seed, &record)?,
-            );
+            let mut plotted = scenario::run(file, &settings, run.seed, &record)?;
+            plotted.result.name_feedback_loops(file)?;
+            campaign_report::add_run(&mut chapter, &scenario, &plotted);
         }
         let mut draft = Draft::new("simulate", Source::new("simulation", file.name()));
         draft.headline = Headline::default().passed(&chapter.headline).failed(&chapter.headline);
@@ -210,7 +220,7 @@ impl LimitSearch<'_> {
             "each value was tested with up to {}",
             plural(self.campaign.seeds.clone().count(), "seed")
         ));
-        Ok(draft.conclude())
+        Ok(campaign_report::conclude(draft))
     }
 
     /// Returns the axis, the starting value and the range.
@@ -239,15 +249,30 @@ impl LimitSearch<'_> {
             None => None,
         };
         let (one, other) = range.unwrap_or((start, start));
-        let is_whole = !is_duration && [start, one, other].iter().all(|value| value.fract() == 0.0);
+        let is_scale = !is_duration && self.scale_at(start / 2.0) == Some(start / 2.0);
+        let is_whole =
+            !is_duration && !is_scale && [start, one, other].iter().all(|value| value.fract() == 0.0);
         let grain = if is_whole {
             1.0
         } else if start.min(one).min(other) < 0.1 {
             1e-6
+        } else if is_scale {
+            0.01
         } else {
             1e-3
         };
-        Ok((Axis { is_duration, grain }, start, range))
+        Ok((Axis { is_duration, grain, is_scale }, start, range))
+    }
+
+    /// Returns the scale of the scenario's observed load at a value of the parameter, if that value changes it.
+    fn scale_at(&self, value: f64) -> Option<f64> {
+        let Campaign { file, settings, .. } = self.campaign;
+        let scale = |settings: &Settings| Some(file.resolve(settings).ok()?.observed?.scale);
+        let configured = scale(settings)?;
+
+        let mut changed = settings.clone();
+        changed.parameters.insert(self.parameter.to_owned(), value.to_string());
+        scale(&changed).filter(|scale| *scale != configured)
     }
 
     fn settings(&self, axis: Axis, value: f64) -> Settings {

@@ -1,6 +1,6 @@
 //! The requests of a group of clients, and the pages of their lists.
 
-use super::Group;
+use super::{Clients, Group};
 use crate::machinery::{ListScope, Transport};
 use apiserver::{Body, PatchType, Request, Verb};
 use object::{ObjectExt, Selector, Value, value};
@@ -8,8 +8,6 @@ use std::rc::Rc;
 
 /// The annotation that patches change.
 const ANNOTATION: &str = "seaworthy.dev/load";
-/// The label of the objects that clients create.
-const CREATED_LABEL: &str = "seaworthy.dev/created";
 
 impl Group {
     /// Returns the next request; `None` if it needs an object and there is none.
@@ -75,7 +73,7 @@ impl Group {
         let mut metadata = value!({"name": name});
         metadata.set_or_omit(&["namespace"], object.namespace());
         metadata.set_or_omit(&["labels"], object["metadata"]["labels"].clone());
-        metadata.set(&["labels", CREATED_LABEL], "true");
+        metadata.set(&["labels", Clients::CREATED_LABEL], "true");
 
         object.set(&["metadata"], metadata);
         object.remove(&["status"]);

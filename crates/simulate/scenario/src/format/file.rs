@@ -5,7 +5,7 @@ use super::model::Scenario;
 use super::read::{read_metadata, read_scenario};
 use super::substitute::Substitution;
 use super::{API_VERSION, LoadError, Loader};
-use super::{components, rewrite, user_rules};
+use super::{components, observed, rewrite, user_rules};
 use controlplane::Component;
 use document::{Document, DocumentError as ScenarioError, Node, Read, unknown};
 use object::Value;
@@ -158,6 +158,12 @@ impl ScenarioFile {
         let (_, _, used) = read.read(&Settings::default(), &remember)?;
         read.reject_unused(&used)?;
         read.included = included.into_inner();
+
+        // A run key must not replay with another recording.
+        for (_, load) in read.included.iter().filter(|(name, _)| observed::observed_files(name).is_some()) {
+            read.digest = object::fnv::extend(read.digest, load.as_bytes());
+        }
+
         read.matrix = read.read_matrix()?;
         Ok(read)
     }
@@ -271,7 +277,8 @@ impl ScenarioFile {
         let (mut scenario, mut written, _) = self.read(settings, &load)?;
         if settings.faultless || settings.load.is_some() {
             rewrite::extend(&mut written, &scenario, settings);
-            scenario = read_scenario(&self.document, &written, scenario.parameters, &load)?;
+            let extended = read_scenario(&self.document, &written, scenario.parameters, &load)?;
+            scenario = Scenario { observed: scenario.observed, ..extended };
         }
         scenario.steps.extend(self.steps.iter().cloned());
 
@@ -394,7 +401,8 @@ impl ScenarioFile {
         }
         let used = substitution.used;
         user_rules::append(&mut value, &self.added_rules, true);
-        let scenario = read_scenario(&self.document, &value, values, load)?;
+        let observed = observed::expand(&self.document, &mut value, load)?;
+        let scenario = Scenario { observed, ..read_scenario(&self.document, &value, values, load)? };
         Ok((scenario, value, used))
     }
 

@@ -14,6 +14,7 @@ mod fault_kind;
 mod figure;
 mod file;
 mod model;
+mod observed;
 mod read;
 mod references;
 pub mod rewrite;
@@ -39,6 +40,7 @@ pub use model::{
     BehaviourRule, Deadlines, Expectation, FigureKind, FigureSpec, ObjectSelector, ProgramConfig,
     PropertySpec, Scenario, Topology,
 };
+pub use observed::{ObservedSummary, observed_files};
 pub use rewrite::scenario_text;
 pub use run_rule::{RUN_RULES, RunRule, write_mask};
 pub(crate) use setup::ObjectImporter;

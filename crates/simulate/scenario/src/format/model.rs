@@ -28,6 +28,8 @@ pub struct Scenario {
     /// The wall-clock time at the start, if the objects come from a real cluster.
     pub start_time: Option<object::Time>,
     pub topology: Topology,
+    /// The load of a real cluster, whose clients and objects are among those of this scenario.
+    pub observed: Option<super::ObservedSummary>,
     /// Objects that exist from the start.
     pub objects: Vec<Value>,
     /// How simulated containers behave.

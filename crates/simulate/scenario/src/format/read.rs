@@ -108,6 +108,7 @@ pub(crate) fn read_scenario(
         gates,
         start_time,
         topology,
+        observed: None,
         objects,
         behaviours,
         accepted_problems,

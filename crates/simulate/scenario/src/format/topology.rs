@@ -73,6 +73,8 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     let (costs, capacity) = fields.maybe("costs", |node| read_costs(node, load))?.unzip();
     // They are read once the custom resources are known.
     fields.get("clients");
+    // It has been expanded already, and is named here for the suggestion after a typo.
+    fields.get("observed");
     let apiservers = fields.or("apiservers", default.apiservers, |node| {
         node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
     })?;

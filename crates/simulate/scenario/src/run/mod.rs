@@ -28,7 +28,7 @@ pub use idle::{SkipIdle, is_activity};
 pub use load::{FeedbackLoop, LoadSummary, RequestSummary};
 pub use outages::ServiceOutage;
 pub use result::{
-    FaultReport, Figure, Finding, FindingKind, ProgramExit, RunResult, Writes, describe_outcome,
+    FaultReport, Figure, Finding, FindingKind, Latency, ProgramExit, RunResult, Writes, describe_outcome,
 };
 pub use running_copy::RunningCopy;
 

@@ -1,0 +1,28 @@
+apiVersion: seaworthy.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: observed-load
+  title: The load of a real cluster on a simulated control plane
+
+parameters:
+  scale: {default: 1, meaning: The factor by which every request rate is multiplied.}
+  apiservers: {default: 1, meaning: The API servers that share the load.}
+  cores: {default: CORES, meaning: CPU cores of each API server.}
+  memory: {default: 1Ti, meaning: Memory limit of each API server.}
+
+topology:
+  observed: {files: [recording], scale: "${scale}"}
+  apiservers: ${apiservers}
+  costs:
+    cores: ${cores}
+    apiserver: {memory: "${memory}"}
+
+deadlines: {liveness: 90s}
+
+properties:
+- rule: meets-latency-slos
+- rule: leaves-overload
+
+figures:
+- {name: memory, load: memory}
+- {name: rejected, load: rejected}

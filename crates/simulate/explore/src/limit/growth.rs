@@ -1,0 +1,35 @@
+//! Says how far the load of a real cluster can grow, for a search over its `scale`.
+
+use report::quantity;
+use scenario::{CampaignResult, ObservedSummary};
+
+/// Returns the result of a search. `good` is the highest scale that passed, and `bad` the lowest that failed, with its runs.
+pub(super) fn headline(
+    observed: &ObservedSummary,
+    good: Option<f64>,
+    bad: Option<(f64, &CampaignResult)>,
+) -> String {
+    let rate = |scale: f64| {
+        format!("{} requests per second", quantity((scale * observed.requests_per_second).round(), ""))
+    };
+
+    let failure = bad.map(|(scale, result)| {
+        let verdicts = result.violated().flat_map(|run| &run.verdicts);
+        let violation = verdicts.filter_map(|verdict| verdict.violation.as_ref()).next();
+        format!("at {scale} times, {}", violation.map_or("a property fails", |it| it.observed.as_str()))
+    });
+
+    match (good, failure) {
+        (Some(good), Some(failure)) if good >= 1.0 => {
+            format!("This load can grow to {good} times its rate ({}); {failure}", rate(good))
+        }
+        (Some(good), Some(failure)) => {
+            format!("This load must drop to {good} times its rate ({}); {failure}", rate(good))
+        }
+        (Some(good), None) => format!(
+            "No property fails up to {good} times the rate of this load ({}), the most that was tested",
+            rate(good)
+        ),
+        (None, failure) => format!("This load fails at every tested rate; {}", failure.unwrap_or_default()),
+    }
+}

@@ -1,0 +1,98 @@
+//! Expands `topology.observed` into the clients, costs and objects of a real cluster's load.
+//!
+//! This crate reads no files, so the loader derives those fields, and returns them as a part of a scenario in JSON.
+
+use super::Loader;
+use super::costs::PER_SECOND_MAX;
+use document::{Document, Node, Read};
+use object::{Value, json};
+
+/// What precedes the files of a load, where they stand for a scenario or are requested from a loader.
+const PREFIX: &str = "observed:";
+/// The lowest rate of a client, in requests per second.
+const RATE_MIN: f64 = 0.001;
+
+/// The real load that a scenario simulates.
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedSummary {
+    /// The rate of the real cluster, and the factor by which the scenario multiplies it.
+    pub requests_per_second: f64,
+    pub scale: f64,
+    /// A few lines that describe the load.
+    pub description: Vec<String>,
+    /// What the simulation leaves out: a subject and a reason.
+    #[serde(skip)]
+    pub ignored: Vec<(String, String)>,
+}
+
+/// Returns the files of a name such as `observed:before.txt,after.txt`; `None` for any other name.
+pub fn observed_files(name: &str) -> Option<Vec<&str>> {
+    Some(name.strip_prefix(PREFIX)?.split(',').collect())
+}
+
+/// Replaces `topology.observed` with the fields that it stands for.
+pub(super) fn expand(
+    document: &Document,
+    scenario: &mut Value,
+    load: Loader<'_>,
+) -> Read<Option<ObservedSummary>> {
+    let Some(value) = scenario.remove(&["topology", "observed"]) else { return Ok(None) };
+    let node = Node { document, value: &value, pointer: "/topology/observed".to_owned() };
+
+    let mut fields = node.fields()?;
+    let files = fields.require("files")?;
+    let scale = fields.or("scale", 1.0, |node| {
+        Some(node.number()?)
+            .filter(|scale| *scale > 0.0)
+            .ok_or_else(|| node.error("scale must be more than 0"))
+    })?;
+    fields.finish()?;
+
+    let names = files.items()?.iter().map(Node::text).collect::<Read<Vec<&str>>>()?;
+    if names.is_empty() || names.iter().any(|name| name.contains(',')) {
+        return Err(
+            files.error("expected two scrapes of /metrics or an audit log, with no comma in their names")
+        );
+    }
+    let text =
+        load(&format!("{PREFIX}{}", names.join(","))).map_err(|error| files.error(error.to_string()))?;
+    let mut derived = json::parse(text.as_bytes()).map_err(|error| files.error(error.to_string()))?;
+
+    let scaled = |client: &Value| match client["perSecond"].as_f64() {
+        Some(rate) => client.clone().with(&["perSecond"], (rate * scale).max(RATE_MIN)),
+        None => client.clone(),
+    };
+    let clients: Value = derived["topology"]["clients"].items().iter().map(scaled).collect();
+    if clients.items().iter().any(|client| client["perSecond"].as_f64() > Some(PER_SECOND_MAX.into())) {
+        return Err(node.error(format!(
+            "at scale {scale}, a client would send more than {PER_SECOND_MAX} requests per second"
+        )));
+    }
+    derived.set(&["topology", "clients"], clients);
+
+    let summary = derived.remove(&["summary"]).unwrap_or_default();
+    *scenario = merge(scenario, &derived);
+
+    let gap = |gap: &Value| (gap["subject"].str().to_owned(), gap["reason"].str().to_owned());
+    Ok(Some(ObservedSummary {
+        requests_per_second: summary["perSecond"].as_f64().unwrap_or_default(),
+        scale,
+        description: summary["lines"].items().iter().map(|line| line.str().to_owned()).collect(),
+        ignored: summary["gaps"].items().iter().map(gap).collect(),
+    }))
+}
+
+/// Adds derived fields to those that the user wrote, which take precedence and keep their position in a list.
+fn merge(written: &Value, derived: &Value) -> Value {
+    match (written, derived) {
+        (Value::Null, _) => derived.clone(),
+        (Value::Map(_), Value::Map(_)) => derived.entries().fold(written.clone(), |merged, (key, value)| {
+            merged.with(&[key.as_str()], merge(&written[key.as_str()], value))
+        }),
+        (Value::List(_), Value::List(_)) => written.items().iter().chain(derived.items()).cloned().collect(),
+        // `objects` can be a single entry.
+        (_, Value::List(_)) => std::iter::once(written).chain(derived.items()).cloned().collect(),
+        _ => written.clone(),
+    }
+}
