@@ -30,6 +30,7 @@ mod operator_health;
 mod probe;
 mod real_cluster;
 mod real_control_plane;
+mod real_run;
 mod real_upgrade;
 mod scheduler;
 mod servers;

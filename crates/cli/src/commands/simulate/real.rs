@@ -11,6 +11,7 @@ use pipeline::upgrade::binaries_failure;
 use real_run::{Options, PrepareError, RealRun};
 use scenario::{Key, RecordOptions, ScenarioFile, Settings};
 use std::path::PathBuf;
+use std::time::Duration;
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Real control plane")]
@@ -70,8 +71,14 @@ pub(crate) fn confirm(
     let bar = console.progress("real control plane, seconds");
     bar.set_length(real.length().as_secs());
     let shown = bar.clone();
-    let confirmation =
-        real.confirm(&simulated, runtime::handle(), move |time| shown.set_position(time.as_secs()));
+    let progress = move |time: Duration| {
+        // The time in which the control plane started would distort the estimate of the rest.
+        if shown.position() == 0 {
+            shown.reset_elapsed();
+        }
+        shown.set_position(time.as_secs());
+    };
+    let confirmation = real.confirm(&simulated, runtime::handle(), progress);
     bar.finish_and_clear();
 
     Ok(match output {

@@ -4,6 +4,7 @@
 
 mod database;
 mod log;
+mod memory;
 mod population;
 
 pub(crate) use log::{Account, Stopwatch};

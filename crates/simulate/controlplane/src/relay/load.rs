@@ -2,15 +2,13 @@
 
 use super::http;
 use super::session::Call;
-use crate::capacity::{Account, Measure, Stopwatch};
-use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
+use crate::capacity::{Account, Stopwatch};
 use crate::costs::QueueKind;
 use crate::world::World;
 use apiserver::{HttpRequest, Verb};
 use object::{ObjectExt, Value, json, value};
 use sim::{Ctx, Instant};
 use std::cell::Cell;
-use std::time::Duration;
 
 /// The label of background objects, which simulated components do not see.
 pub const BACKGROUND_LABEL: &str = "seaworthy.dev/background";
@@ -115,29 +113,4 @@ pub fn padded(mut object: Value, bytes: u64, gets_managed_fields: bool) -> Value
         object.set(&["metadata", "annotations", "seaworthy.dev/padding"], "x".repeat(missing as usize));
     }
     object
-}
-
-/// Records the memory. Above the limit the process is killed, and restarted with the kubelet's backoff.
-pub(super) fn check_memory(ctx: &Ctx, world: &World, bytes: u64) {
-    let Some(model) = world.capacity.get() else { return };
-    let now = ctx.now();
-    let name = ctx.process_name();
-    let limit = model.capacity.server.memory.unwrap_or(u64::MAX);
-    model.log.borrow_mut().record(Measure::Memory, &name, now, bytes.min(limit) as f64);
-    if bytes <= limit {
-        return;
-    }
-
-    let mut kills = model.kills.borrow_mut();
-    let recent = kills.get(&*name).filter(|(at, _)| now.since(*at) < CONTAINER_BACKOFF_RESET);
-    let delay = recent.map_or(Duration::ZERO, |(_, delay)| *delay);
-    kills.insert(
-        name.to_string(),
-        (now + delay, (delay * 2).clamp(CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_MAX)),
-    );
-    model.log.borrow_mut().oom_kills.push(now.elapsed());
-
-    world.work.refuse(now + delay + model.capacity.server.startup);
-    let process = ctx.process();
-    ctx.control().after(Duration::ZERO, move |control| control.restart(process, delay));
 }

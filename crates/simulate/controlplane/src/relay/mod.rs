@@ -140,9 +140,13 @@ async fn accept(ctx: Ctx, mirror: Rc<Mirror>, server: Rc<dyn RealServer>) {
 /// Enforces the server's memory limit, and returns why the server has exited.
 async fn supervise(ctx: &Ctx, world: &World, server: &dyn RealServer) -> Box<dyn Error> {
     loop {
-        match server.check() {
-            Ok(bytes) => load::check_memory(ctx, world, bytes),
+        let bytes = match server.check() {
+            Ok(bytes) => bytes,
             Err(error) => return error,
+        };
+
+        if let Some(model) = world.capacity.get().filter(|model| model.record_memory(ctx, bytes)) {
+            model.oom_kill(ctx, bytes);
         }
         ctx.sleep(SUPERVISION_PERIOD).await;
     }

@@ -12,7 +12,6 @@ pub(super) use selection::Selection;
 
 use super::ApiServer;
 use crate::capacity::{Account, CapacityModel, Encoding, Measure, per_kib};
-use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::costs::QueueKind;
 use crate::flow_control::FlowControl;
 use crate::{Correction, World};
@@ -160,28 +159,9 @@ impl Limits {
         let watches = if self.is_corrected { self.watches.get() } else { 0 };
         let bytes =
             self.resident.get() + self.in_flight.get() + watches * self.model.capacity.server.watch_memory;
-        let now = self.ctx.now();
-        let name = self.ctx.process_name();
-        let limit = self.model.capacity.server.memory.unwrap_or(u64::MAX);
-        self.model.log.borrow_mut().record(Measure::Memory, &name, now, bytes.min(limit) as f64);
-        if bytes <= limit || self.is_killed.replace(true) {
-            return;
+        if self.model.record_memory(&self.ctx, bytes) && !self.is_killed.replace(true) {
+            self.model.oom_kill(&self.ctx, bytes);
         }
-        let mut kills = self.model.kills.borrow_mut();
-        let recent = kills.get(&*name).filter(|(at, _)| now.since(*at) < CONTAINER_BACKOFF_RESET);
-        let delay = recent.map_or(Duration::ZERO, |(_, delay)| *delay);
-        kills.insert(
-            name.to_string(),
-            (now + delay, (delay * 2).clamp(CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_MAX)),
-        );
-        self.model.log.borrow_mut().oom_kills.push(now.elapsed());
-        self.ctx
-            .trace("oom-killed", &name, || format!("{} MiB; restart in {}s", bytes >> 20, delay.as_secs()));
-        let world = self.ctx.world::<World>();
-        let process = self.ctx.process();
-        world.count("kube-apiserver", "oom_kills");
-        world.work.refuse(now + delay + self.model.capacity.server.startup);
-        self.ctx.control().after(Duration::ZERO, move |control| control.restart(process, delay));
     }
 }
 
