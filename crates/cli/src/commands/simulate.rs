@@ -16,10 +16,9 @@ use crate::sources::parse_duration;
 use pipeline::failure::Failure;
 
 use clap::Args;
-use clap::builder::ArgPredicate;
-use explore::campaign_report;
+use explore::campaign_report::{self, WithCoverage};
 use explore::limit::{LimitError, LimitSearch};
-use scenario::{Campaign, CampaignResult, SharedPrefix};
+use scenario::{Campaign, CampaignResult, SharedPrefix, observed_files};
 use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -55,9 +54,10 @@ pub(crate) struct SimulateArgs {
     #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// How many times to run the simulation, each time with a different random seed
-    #[arg(long, value_name = "N|A..B", default_value = "20", default_value_if("find_limit", ArgPredicate::IsPresent, "2"), value_parser = seeds)]
-    seeds: Range<u64>,
+    /// How many times to run the simulation, each time with a different random seed [default: 20, or 2 with
+    /// --find-limit or an observed load]
+    #[arg(long, value_name = "N|A..B", value_parser = seeds)]
+    seeds: Option<Range<u64>>,
 
     #[command(flatten)]
     changes: Changes,
@@ -92,8 +92,7 @@ pub(crate) struct SimulateArgs {
     over: Option<String>,
 
     /// Search for the value of a scenario parameter at which a property first fails, and for the value to which the load
-    /// must then drop until the control plane recovers. Add a range, as in period=5m..10s, if a lower value is worse.
-    /// --seeds defaults to 2
+    /// must then drop until the control plane recovers. Add a range, as in period=5m..10s, if a lower value is worse
     #[arg(long, value_name = "NAME[=A..B]", conflicts_with_all = ["twin", "over", "load", "fork_at", "binaries"])]
     find_limit: Option<String>,
 
@@ -125,9 +124,13 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
     let format = args.output.format();
     let file = read_with_rules(&args.file, args.rules.read()?)?;
     let mut settings = args.changes.settings(&file)?;
+
+    // Each run of a search or of a whole cluster's load is expensive.
+    let is_expensive = args.find_limit.is_some() || observed_files(&args.file).is_some();
+    let seeds = args.seeds.clone().unwrap_or(if is_expensive { 1..3 } else { 1..21 });
     settings.past = args.fork_at.map(|at| {
         let until = Duration::from_millis(u64::try_from(at.as_millis()).unwrap_or(u64::MAX));
-        SharedPrefix { until, seed: args.seeds.start }
+        SharedPrefix { until, seed: seeds.start }
     });
     let real = args.real.prepare(&file, &settings)?;
     programs::load(&file, &mut settings, console)?;
@@ -141,11 +144,11 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
     let campaign = Campaign {
         file: &file,
         settings,
-        seeds: args.seeds.clone(),
+        seeds: seeds.clone(),
         jobs,
         stop_at_violation: args.stop_at_violation,
     };
-    bar.set_length(args.seeds.end - args.seeds.start);
+    bar.set_length(seeds.end - seeds.start);
     sim::quiet_panics();
 
     if args.twin {
@@ -181,7 +184,10 @@ fn render(
 ) -> Result<CommandOutput, Failure> {
     let code = campaign_report::exit_code(result);
     match format {
-        Format::Json => Ok(CommandOutput::Rendered { text: versioned_json(result)?, code }),
+        Format::Json => Ok(CommandOutput::Rendered {
+            text: versioned_json(&WithCoverage::new(result, campaign.file, &campaign.settings)?)?,
+            code,
+        }),
         Format::Text => {
             let text = summary::describe(campaign, path, result, elapsed)?;
             Ok(CommandOutput::Rendered { text, code })

@@ -31,6 +31,7 @@ mod impact;
 mod inputs;
 mod logging;
 mod notify;
+mod observed_load;
 mod operators;
 mod overload;
 mod probe;

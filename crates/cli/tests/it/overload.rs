@@ -17,7 +17,7 @@ topology:
   provisioner: false
   costs: {profile: profile.yaml, cores: '${cores}'}
   clients:
-  - {name: agent, verb: '${verb}', resource: configmaps, perSecond: '${rate}', retries: '${retries}', timeout: 2s, from: 1s}
+  - {name: agent, verb: '${verb}', resource: configmaps, perSecond: '${rate}', appRetries: '${retries}', timeout: 2s, from: 1s}
 objects: [{file: dump.yaml}]
 deadlines: {liveness: 1m}
 properties: [{rule: leaves-overload}]
@@ -57,14 +57,14 @@ fn the_limit_is_the_capacity_and_the_exit_code_is_that_of_the_starting_value() {
 
 #[test]
 #[ignore = "slow"]
-fn retries_lower_the_rate_at_which_the_server_recovers_and_the_report_names_them() {
+fn retries_lower_the_rate_at_which_the_server_recovers_and_the_report_names_the_client() {
     let cli = with_scenario();
     let without = limits(&cli, "--find-limit rate", 0);
     let with = limits(&cli, "--find-limit rate --param retries=3", 0);
     assert!(with[1] == without[1] && with[2] < without[2], "{with:?} {without:?}");
     let page = cli.read("limit.html");
     for part in [
-        "The retries of agent feed priority level workload-low",
+        "The requests of agent overload priority level workload-low",
         "Requests by client",
         "Queue wait times",
         "Watch cache lag by resource",

@@ -12,6 +12,7 @@
 pub mod bug_report;
 pub mod campaign_report;
 pub mod limit;
+pub mod load_report;
 pub mod search;
 pub mod search_report;
 pub mod story;

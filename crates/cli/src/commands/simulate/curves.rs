@@ -58,7 +58,7 @@ pub(super) fn run(
     }
 
     points.iter_mut().try_for_each(|point| programs::load(file, &mut point.settings, console))?;
-    bar.set_length((args.seeds.end - args.seeds.start).saturating_mul(points.len() as u64));
+    bar.set_length((campaign.seeds.end - campaign.seeds.start).saturating_mul(points.len() as u64));
     let mut results = Vec::new();
     for point in &points {
         let campaign = Campaign { settings: point.settings.clone(), ..campaign.clone() };
@@ -70,7 +70,7 @@ pub(super) fn run(
         points.last().filter(|_| args.output.format() == crate::output::Format::Html)
     {
         let mut wait_chart =
-            queue_waits(&scenario::run(file, settings, args.seeds.start, &RecordOptions::default())?);
+            queue_waits(&scenario::run(file, settings, campaign.seeds.start, &RecordOptions::default())?);
         if let Some(chart) = &mut wait_chart {
             chart.title += &format!(" at {axis} = {text}");
         }

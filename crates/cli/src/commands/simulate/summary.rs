@@ -4,6 +4,7 @@ use explore::campaign_report::{
     applied_fix, describe_coverage, describe_gates, describe_loops, first_failing_run, format_figure,
     headline, replay_command, share_of_runs, suggest_fix,
 };
+use explore::load_report::{describe_latency, describe_observed, overload_remedies};
 use report::duration::approximate;
 use report::plural;
 use rules::property::Outcome;
@@ -21,19 +22,25 @@ pub(super) fn describe(
     let settings = &campaign.settings;
     let scenario = file.resolve(settings)?;
 
+    let shown = result.violated().next().or(result.runs.first());
+    let of_shown = |title: &str, describe: &dyn Fn(&RunResult) -> Vec<String>| {
+        titled(title, shown.into_iter().flat_map(describe).map(|line| format!("  {line}")).collect())
+    };
+    let seed = shown.map_or(0, |run| run.seed);
+
     let mut paragraphs = vec![
         header(&scenario, result, elapsed),
+        of_shown("Observed load", &|run| describe_observed(&scenario, run)),
         titled("Properties", properties(result)),
         titled("Measurements", measurements(&scenario, result)),
+        of_shown(&format!("Latency of the slowest write, get and list (seed {seed})"), &describe_latency),
     ];
     paragraphs.extend(result.violated().next().map(violations));
 
-    if let Some((seed, load)) =
-        result.violated().next().or(result.runs.first()).and_then(|run| Some((run.seed, run.load.as_ref()?)))
-    {
-        let loops = describe_loops(load).into_iter().map(|line| format!("  {line}"));
-        paragraphs.push(titled(&format!("Overload (seed {seed})"), loops.collect()));
-    }
+    paragraphs.push(of_shown(&format!("Overload (seed {seed})"), &|run| {
+        run.load.iter().flat_map(describe_loops).collect()
+    }));
+    paragraphs.push(of_shown("How to fix", &|run| overload_remedies(&scenario, &scenario.properties, run)));
     paragraphs.extend(result.findings.iter().map(|finding| {
         let marker = if finding.kind == FindingKind::RuleFailed { "ERROR" } else { "FAIL" };
         vec![format!("{marker} {}", finding.message)]

@@ -77,6 +77,11 @@ impl Group {
 
         object.set(&["metadata"], metadata);
         object.remove(&["status"]);
+
+        // These fields are generated for one object, and would be rejected in another.
+        if object.kind() == "Job" {
+            object.set(&["spec", "manualSelector"], true);
+        }
         if object.kind() == "Service" && object["spec"]["clusterIP"].str() != "None" {
             object.remove(&["spec", "clusterIP"]);
             object.remove(&["spec", "clusterIPs"]);

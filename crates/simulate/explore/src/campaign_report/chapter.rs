@@ -4,6 +4,7 @@ use super::phrases::{
     describe_gates, describe_property, describe_settings, format_figure, share_of_runs, unit_of,
 };
 use super::replay_command;
+use crate::load_report::{describe_observed, overload_remedies};
 use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, ScenarioFile, Settings};
@@ -74,6 +75,11 @@ impl ChapterBuilder<'_> {
         }
         if !self.scenario.gates.is_empty() {
             prose.push(format!("Feature gates: {}", describe_gates(&self.scenario.gates)));
+        }
+        let observed =
+            self.result.runs.first().map_or(Vec::new(), |run| describe_observed(self.scenario, run));
+        if !observed.is_empty() {
+            prose.push(format!("Observed load: {}.", observed.join(". ")));
         }
         let changes = describe_settings(self.settings);
         if !changes.is_empty() {
@@ -196,6 +202,10 @@ impl ChapterBuilder<'_> {
         }
         for fact in &first.evidence {
             finding = finding.evidence(Evidence::new("", fact.clone()));
+        }
+
+        for remedy in overload_remedies(self.scenario, std::slice::from_ref(property), run) {
+            finding = finding.remedy(remedy);
         }
 
         let trace = format!("{} --trace --kind commit", replay_command(run, self.file, self.path));

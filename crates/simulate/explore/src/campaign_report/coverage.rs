@@ -3,7 +3,7 @@
 //! A result without such input has no record, because "no gaps" would claim that the simulator has no other limits.
 
 use report::{Coverage, Draft, Report, Source};
-use scenario::{RunError, ScenarioFile, Settings};
+use scenario::{ObservedSummary, RunError, ScenarioFile, Settings};
 use serde::Serialize;
 
 /// Returns the finished report, with a coverage record if the draft has gaps.
@@ -36,10 +36,16 @@ pub struct WithCoverage<'a, T> {
     result: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
     coverage: Option<Coverage>,
+    #[serde(rename = "observedLoad", skip_serializing_if = "Option::is_none")]
+    observed_load: Option<ObservedSummary>,
 }
 
 impl<'a, T> WithCoverage<'a, T> {
     pub fn new(result: &'a T, file: &ScenarioFile, settings: &Settings) -> Result<Self, RunError> {
-        Ok(Self { result, coverage: coverage(file, settings)? })
+        Ok(Self {
+            result,
+            coverage: coverage(file, settings)?,
+            observed_load: file.resolve(settings)?.observed,
+        })
     }
 }

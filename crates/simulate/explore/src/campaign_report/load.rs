@@ -11,7 +11,8 @@ const MARKS_MAX: usize = 3;
 const GIB: f64 = (1 << 30) as f64;
 
 /// Each chart with its title, its unit, and the value of one unit.
-const CHARTS: [(Measure, &str, &str, f64); 8] = [
+const CHARTS: [(Measure, &str, &str, f64); 9] = [
+    (Measure::Latency, "Longest latency by verb", "seconds", 1.0),
     (Measure::Requests, "Requests by client", "requests per second", 1.0),
     (Measure::Cpu, "API server CPU by client", "cores", 1.0),
     (Measure::Queued, "Queued requests by priority level", "requests", 1.0),
@@ -47,6 +48,7 @@ pub(crate) fn add_to(chapter: &mut Chapter, scenario: &Scenario, run: &Run) {
             [row.requests, row.rejected, row.retries, row.relists].map(|count| quantity(count as f64, ""));
         table.row(names.into_iter().chain(counts).chain([quantity(row.cpu_seconds, "s")]));
     }
+    chapter.tables.extend(crate::load_report::latency_table(&run.result));
     chapter.tables.push(table);
     for (measure, title, unit, scale) in CHARTS {
         let total = |series: &TimeSeries| series.points.iter().map(|(_, value)| value).sum::<f64>();

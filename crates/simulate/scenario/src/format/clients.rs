@@ -52,8 +52,8 @@ pub(super) fn read(node: &Node<'_>, topology: &Topology, context: &StepContext<'
 
 fn find_resource<'a>(name: &str, context: &StepContext<'a>) -> Result<&'a Resource, String> {
     let all = || context.schema.resources().iter().chain(context.custom_resources);
-    let called =
-        context.schema.find(name).or_else(|| context.custom_resources.iter().find(|it| it.is_called(name)));
+    let is_called = |it: &&Resource| it.is_called(name) || it.group_resource().to_string() == name;
+    let called = context.schema.find(name).or_else(|| context.custom_resources.iter().find(is_called));
     match called {
         Some(found) if found.group_resource().to_string() == name => Ok(found),
         Some(found) => {

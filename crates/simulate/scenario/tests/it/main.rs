@@ -3,6 +3,7 @@
 mod autoscalers;
 mod campaigns;
 mod capacity;
+mod clients;
 mod codes;
 mod copied_pods;
 mod corrections;

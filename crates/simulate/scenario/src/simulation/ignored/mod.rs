@@ -58,7 +58,10 @@ enum Unless {
 
 /// Returns what a scenario contains but its runs ignore. Such input does not change the exit code.
 pub fn ignored_input(scenario: &Scenario, settings: &Settings) -> Vec<Gap> {
-    let survey = Survey { scenario, settings, objects: InputObject::all_of(scenario) };
+    // The objects of an observed load are only targets for its requests, and are not the user's input.
+    let mut objects = InputObject::all_of(scenario);
+    objects.retain(|object| scenario.observed.is_none() || !object.value.name().starts_with("observed-"));
+    let survey = Survey { scenario, settings, objects };
 
     let entries = table::TABLE.iter().filter(|entry| !entry.unless.iter().any(|unless| survey.holds(unless)));
     let mut gaps: Vec<Gap> =
@@ -75,6 +78,8 @@ pub fn ignored_input(scenario: &Scenario, settings: &Settings) -> Vec<Gap> {
         ));
     }
 
+    let unobserved = scenario.observed.iter().flat_map(|observed| &observed.ignored);
+    gaps.extend(unobserved.map(|(subject, reason)| Gap::new(GapKind::NotSimulated, subject, reason)));
     gaps
 }
 
