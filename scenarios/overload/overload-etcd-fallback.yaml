@@ -39,7 +39,7 @@ topology:
   - {name: agents, verb: list, scope: node, replicas: "${agents}", every: "${period}", consistent: "${consistent}", from: 10s}
   - {name: operator, verb: patch, namespace: batch, perSecond: "${updates}", from: 10s}
   # A fraction of the kubelets' heartbeats is enough to keep the revision moving.
-  - {name: heartbeats, verb: patch, resource: leases.coordination.k8s.io, namespace: batch, perSecond: 25, from: 10s}
+  - {name: heartbeats, verb: patch, resource: leases.coordination.k8s.io, namespace: batch, every: 40ms, from: 10s}
 
 objects:
 - apiVersion: v1

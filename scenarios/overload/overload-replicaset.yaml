@@ -31,7 +31,7 @@ topology:
   provisioner: false
   costs:
     cores: ${cores}
-    objects: {pods: {size: 8Ki, background: "${pods}", controllerEvent: "${event}"}}
+    objects: {pods: {size: 8Ki, background: "${pods}", namespaces: [default], controllerEvent: "${event}"}}
     etcd: {quota: 8Gi}
   clients:
   - {name: agents, verb: watch, namespace: batch, replicas: "${watchers}", rollout: 10s}

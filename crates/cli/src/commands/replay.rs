@@ -95,13 +95,18 @@ fn repeat(
     args.limit.watch(&mut key.settings, &bar);
     let replayed = replay(file, &key, level);
     bar.finish_and_clear();
-    let replayed = replayed.map_err(|error| match error {
+    let mut replayed = replayed.map_err(|error| match error {
         // The same key must produce the same run, so this is a bug in Seaworthy.
         ReplayError::Diverged(_) => Failure::internal(error.to_string()),
         ReplayError::Changed { .. } => Failure::usage(error.to_string())
             .hint("if the original run used --rules, pass the same rule files with --rules"),
         _ => Failure::usage(error.to_string()),
     })?;
+
+    // The text shows no load.
+    if format != Format::Text {
+        replayed.result.name_feedback_loops(file)?;
+    }
 
     // A bug may also be a program that fails, or a step that never ends.
     let is_bug = std::path::Path::new(&args.key).exists();

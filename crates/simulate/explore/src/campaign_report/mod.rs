@@ -33,7 +33,11 @@ pub fn report(
     let mut chapter = ChapterBuilder { scenario: &scenario, settings, file, path, result }.chapter();
     let charted = result.violated().next().or(result.runs.first()).filter(|run| !run.is_timed_out());
     if let Some(charted) = charted {
-        let run = scenario::run(file, &charted.key.settings, charted.seed, &RecordOptions::default())?;
+        let mut run = scenario::run(file, &charted.key.settings, charted.seed, &RecordOptions::default())?;
+
+        // The caller may have tested the feedback loops already.
+        run.result.load.clone_from(&charted.load);
+        run.result.name_feedback_loops(file)?;
         add_run(&mut chapter, &scenario, &run);
     }
     chapter.charts.extend(charts::by_seed(&scenario, result));

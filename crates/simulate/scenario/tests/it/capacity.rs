@@ -1,5 +1,7 @@
 //! The capacity model: Priority and Fairness, the source of lists, memory, etcd's size, and clients.
 
+mod mechanisms;
+
 use scenario::{FindingKind, LoadSummary, RequestSummary, RunResult, ScenarioFile};
 
 const POD: &str =
@@ -28,7 +30,8 @@ topology:
   {{controllerManagers: 0, schedulers: 0, kubelets: false, provisioner: false, costs: {{{costs}}}, clients: [{clients}]}}
 objects: [{POD}, {objects}]
 deadlines: {{runLength: {length}}}
-figures: [{{name: memory, load: memory}}, {{name: etcdSize, load: etcdSize}}, {{name: wait, load: wait}}]
+figures: [{{name: memory, load: memory}}, {{name: etcdSize, load: etcdSize}}, {{name: wait, load: wait}},
+  {{name: lag, load: watchLag}}, {{name: closed, counter: watches_closed}}]
 {rest}"
         )
     }
@@ -88,7 +91,10 @@ fn the_flow_schema_of_a_cluster_limits_its_client_and_retry_after_slows_the_retr
     // With a constant Retry-After of one second, there would be 12,000 requests.
     assert!(noisy.requests < 3_000, "{noisy:?}");
     let first = &load.loops[0];
-    assert_eq!((&*first.client, first.feedback, &*first.queue), ("noisy", "retries", "priority level small"));
+    assert_eq!(
+        (&*first.client, first.feedback, &*first.queue),
+        ("noisy", "requests", "priority level small")
+    );
 }
 
 #[test]
@@ -229,6 +235,8 @@ fn invalid_capacities_and_clients_are_explained() {
         (with_costs("objects: {pod: {size: 1Ki}}"), "did you mean \"pods\"?"),
         (with_costs("objects: {pods: {background: 5}}"), "background objects need a size"),
         (with_costs("objects: {pods: {size: 1Gi}}"), "expected a size from 1 to 1572864 bytes"),
+        (with_costs("objects: {pods: {namespaces: [Shop]}}"), "invalid namespace \"Shop\""),
+        (with_costs("objects: {pods: {namespaces: []}}"), "expected 1 to 10000 namespaces"),
         (with_costs("apiserver: {memroy: 1Gi}"), "memory"),
         (with_costs("apiserver: {memory: 8}"), "such as 8Ki or 16Gi"),
         (with_costs("cores: 2"), "clients need the capacity model"),

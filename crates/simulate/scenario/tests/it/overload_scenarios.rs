@@ -3,7 +3,7 @@
 use rules::property::Outcome;
 use scenario::{Key, RecordOptions, RunResult, library};
 
-/// Checks that a scenario violates `property` through the named loop, and passes with its fix and at low load.
+/// Checks that a scenario violates `property` for the named cause, and passes with its fix and at low load.
 #[track_caller]
 fn check(name: &str, property: &str, (client, feedback): (&str, &str), low_load: &str) {
     let file = library::scenario(name).unwrap();
@@ -12,8 +12,12 @@ fn check(name: &str, property: &str, (client, feedback): (&str, &str), low_load:
         assert!(result.findings.is_empty(), "{:?}", result.findings);
         result
     };
-    let broken = run(&scenario::Settings::default());
+    let mut broken = run(&scenario::Settings::default());
     assert_eq!(broken.verdict(property).unwrap().outcome, Outcome::Violated, "{:?}", broken.figures);
+
+    if !matches!(feedback, "requests" | "writes") {
+        broken.name_feedback_loops(&file).unwrap();
+    }
     let loops = broken.load.unwrap().loops;
     assert!(loops.iter().any(|it| it.client == client && it.feedback == feedback), "{loops:?}");
     for settings in [library::fix(&file), Key::parse(&format!("{name}@1+set.{low_load}")).unwrap().settings] {
@@ -37,13 +41,13 @@ fn pod_updates_make_a_daemonset_run_two_pods_on_a_node() {
 #[test]
 #[ignore = "slow"]
 fn lists_that_fall_back_to_etcd_exhaust_the_memory() {
-    check("overload-etcd-fallback", "no-oom-kill", ("agents", "fallbacks"), "updates=1");
+    check("overload-etcd-fallback", "no-oom-kill", ("agents", "fallbacks"), "pods=1000");
 }
 
 #[test]
 #[ignore = "slow"]
 fn an_agent_on_every_node_takes_down_only_a_large_cluster() {
-    check("overload-node-agent", "no-oom-kill", ("telemetry", "retries"), "nodes=50");
+    check("overload-node-agent", "no-oom-kill", ("telemetry", "requests"), "nodes=50");
 }
 
 #[test]
@@ -55,7 +59,7 @@ fn relists_kill_a_restarted_api_server() {
 #[test]
 #[ignore = "slow"]
 fn starved_heartbeats_cause_evictions() {
-    check("overload-heartbeats", "no-eviction", ("operator", "retries"), "updates=5");
+    check("overload-heartbeats", "no-eviction", ("operator", "requests"), "updates=5");
 }
 
 #[test]
