@@ -179,3 +179,30 @@ fn a_new_pod_does_not_get_the_address_of_a_copied_one() {
     let addresses: Vec<&str> = pods.iter().map(|pod| pod["status"]["podIP"].str()).collect();
     assert_eq!(addresses, ["100.64.0.1", "10.128.0.2"]);
 }
+
+#[test]
+fn a_copy_applies_a_mutating_policy_only_if_it_has_the_parameters() {
+    let starts_with = |params: Option<Value>| {
+        let rule = value!({"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]});
+        let expression = "[JSONPatch{op: 'add', path: '/spec/nodeSelector', value: params.data}]";
+        let policy = value!({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingAdmissionPolicy", "metadata": {"name": "pin"},
+            "spec": {
+                "paramKind": {"apiVersion": "v1", "kind": "ConfigMap"}, "reinvocationPolicy": "Never",
+                "matchConstraints": {"resourceRules": [rule]},
+                "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}],
+            },
+        });
+        let binding = value!({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingAdmissionPolicyBinding", "metadata": {"name": "pin"},
+            "spec": {"policyName": "pin", "paramRef": {"namespace": "default", "name": "pin", "parameterNotFoundAction": "Deny"}},
+        });
+        starts("app:1", value!([]), [policy, binding].into_iter().chain(params).collect())
+    };
+
+    let no_such_pool = value!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "pin", "namespace": "default"}, "data": {"pool": "none"},
+    });
+    assert!(!starts_with(Some(no_such_pool)));
+    assert!(starts_with(None));
+}

@@ -79,7 +79,9 @@ impl InputObject {
 
     /// Returns its kind and name. The API server has not yet validated a name in a step.
     pub(super) fn describe(&self) -> String {
-        format!("{} {}", self.value.kind(), self.value.full_name()).escape_debug().to_string()
+        let object = &self.value;
+        let generated = if object.name().is_empty() { object["metadata"]["generateName"].str() } else { "" };
+        format!("{} {}{generated}", object.kind(), object.full_name()).escape_debug().to_string()
     }
 }
 
