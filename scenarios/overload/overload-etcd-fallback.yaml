@@ -15,7 +15,8 @@ metadata:
 parameters:
   updates: {default: 2, meaning: Pod updates per second.}
   pods: {default: 100000, meaning: Pods in the cluster.}
-  agents: {default: 3000, meaning: "Nodes, each with an agent."}
+  nodes: {default: 3000, meaning: Nodes in the cluster.}
+  agents: {default: 3000, meaning: "Nodes that have an agent."}
   period: {default: 20s, meaning: Time between the lists of one agent.}
   consistent: {default: true, meaning: "Whether the agents ask for the latest state, instead of resourceVersion=0."}
   cores: {default: 8, meaning: CPU cores of the API server.}
@@ -30,16 +31,24 @@ topology:
   provisioner: false
   costs:
     cores: ${cores}
-    apiserver: {memory: "${memory}"}
+    # Large clusters raise the limits on requests in flight.
+    apiserver: {memory: "${memory}", maxRequestsInflight: 3000, maxMutatingRequestsInflight: 1000}
     etcd: {quota: 8Gi}
     objects:
       pods: {size: 10Ki, background: "${pods}"}
-      nodes: {size: 10Ki, background: "${agents}"}
+      nodes: {size: 10Ki, background: "${nodes}"}
   clients:
   - {name: agents, verb: list, scope: node, replicas: "${agents}", every: "${period}", consistent: "${consistent}", from: 10s}
   - {name: operator, verb: patch, namespace: batch, perSecond: "${updates}", from: 10s}
   # A fraction of the kubelets' heartbeats is enough to keep the revision moving.
-  - {name: heartbeats, verb: patch, resource: leases.coordination.k8s.io, namespace: batch, every: 40ms, from: 10s}
+  - name: heartbeats
+    verb: patch
+    resource: leases.coordination.k8s.io
+    namespace: batch
+    every: 40ms
+    from: 10s
+    user: system:node:node-1
+    groups: [system:nodes]
 
 objects:
 - apiVersion: v1
@@ -59,7 +68,7 @@ faults:
 - {name: second-stall, at: 35060ms, for: 4s, pause: {process: etcd}}
 - {name: third-stall, at: 50090ms, for: 4s, pause: {process: etcd}}
 
-deadlines: {liveness: 40s}
+deadlines: {liveness: 30s}
 
 properties:
 - {name: no-oom-kill, rule: figure-at-most, parameters: {figure: oomKills, max: 0}}
