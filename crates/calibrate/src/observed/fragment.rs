@@ -151,7 +151,7 @@ fn add_objects(fragment: &mut Value, load: &mut Load, served: &BTreeMap<String, 
     if !assumed.is_empty() {
         let names = abbreviate(assumed.iter().map(|resource| summary::short(resource)), 4);
         load.gap(
-            "object sizes",
+            "real object sizes",
             format!("they are assumed for {names}; set them under topology.costs.objects"),
         );
     }

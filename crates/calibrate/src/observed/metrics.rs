@@ -61,9 +61,23 @@ pub(super) fn load(scrapes: &[Scrape]) -> Result<Load, ObservedError> {
     Ok(load)
 }
 
-/// Returns the resource of a series. Before 1.34, several metrics have no label `group`, or name a prefix in etcd.
+/// Returns the resource of a kind. That of a custom kind is a guess, which is right for regular English plurals.
+fn resource_of_kind(kind: &str, group: &str) -> String {
+    let kind = kind.to_lowercase();
+    let plural = match kind.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
+        Some(stem) => format!("{stem}ies"),
+        None if kind == "endpoints" => kind,
+        None if kind.ends_with(['s', 'x']) => format!("{kind}es"),
+        None => format!("{kind}s"),
+    };
+    resource_name(&plural, group)
+}
+
+/// Returns the resource of a series. Before 1.34, several metrics have no label `group`, or name a kind or a prefix in
+/// etcd instead.
 fn resource_of(labels: &Labels) -> String {
     match labels.get("resource_prefix").trim_start_matches('/') {
+        "" if !labels.get("kind").is_empty() => resource_of_kind(labels.get("kind"), labels.get("group")),
         "" => resource_name(labels.get("resource"), labels.get("group")),
         "minions" => "nodes".to_owned(),
         "services/specs" => "services".to_owned(),
@@ -208,7 +222,7 @@ impl<'a> Interval<'a> {
         }
         self.add_watches(&mut load, &writes);
         load.gap(
-            "clients",
+            "the identities of clients",
             "scrapes do not name them, so all requests use JSON and the priority level workload-low",
         );
         Ok(load)
@@ -284,12 +298,15 @@ impl<'a> Interval<'a> {
             || self.after.series(scrape::LONG_RUNNING).filter(|(labels, _)| labels.get("verb") == "WATCH");
         let of_collections = totals(open().filter(|(labels, _)| labels.get("scope") != "resource"));
         let sent = totals(self.increases(scrape::SENT_EVENTS));
-        let counts_events = self.after.has(scrape::SENT_EVENTS);
+        let ever_sent = totals(self.after.series(scrape::SENT_EVENTS));
 
         for (resource, open) in totals(open()) {
             let most = of_collections.get(&resource).copied().unwrap_or(0.0).max(open.min(1.0));
             let per_event = match writes.get(&resource) {
-                Some(writes) if counts_events => most.min(sent.get(&resource).unwrap_or(&0.0) / writes),
+                Some(writes) if ever_sent.contains_key(&resource) => {
+                    most.min(sent.get(&resource).unwrap_or(&0.0) / writes)
+                }
+                // Without the metric, assume the worst.
                 Some(_) => most,
                 None => 0.0,
             };

@@ -17,12 +17,15 @@ topology:
     cores: ${cores}
     apiserver: {memory: "${memory}"}
 
-deadlines: {liveness: 90s}
+deadlines: {liveness: 60s}
 
 properties:
 - rule: meets-latency-slos
 - rule: leaves-overload
+# A server without idle CPU time falls further behind, even if a short run still meets the SLOs.
+- {name: has-idle-cpu, rule: figure-at-most, parameters: {figure: cpuPercent, max: 95}}
 
 figures:
+- {name: cpuPercent, load: cpu}
 - {name: memory, load: memory}
 - {name: rejected, load: rejected}

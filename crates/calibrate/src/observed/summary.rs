@@ -40,7 +40,7 @@ fn line(title: &str, entries: impl IntoIterator<Item = (String, f64)>) -> Option
 pub(super) fn of(load: &Load) -> Value {
     let gaps = skipped(load).into_iter().chain(load.gaps.iter().cloned());
     let gaps: Value = gaps.map(|(subject, reason)| value!({"subject": subject, "reason": reason})).collect();
-    value!({"perSecond": load.all_requests() / load.seconds, "lines": lines(load), "gaps": gaps})
+    value!({"perSecond": load.all_requests() / load.seconds, "usedCores": load.server.used_cores, "lines": lines(load), "gaps": gaps})
 }
 
 fn lines(load: &Load) -> Vec<String> {

@@ -3,6 +3,8 @@
 use report::{Table, quantity};
 use scenario::{Latency, RunResult, Scenario};
 
+/// The model is reported as too cheap if the real server needs this multiple of its CPU time.
+const CPU_RATIO_MAX: f64 = 1.5;
 const COLUMNS: [&str; 6] = ["request", "count", "p50", "p99", "SLO", "result"];
 
 /// Returns a few lines about the load of `topology.observed`, and what it cost in a run.
@@ -20,6 +22,12 @@ pub fn describe_observed(scenario: &Scenario, run: &RunResult) -> Vec<String> {
         format!("{} times this rate", observed.scale)
     };
     lines.push(format!("At {rate}, the simulation used {used:.2} of {}", quantity(cores, "cores")));
+
+    // An overloaded run does not do all of its work, so its CPU time is not comparable.
+    let ratio = observed.used_cores.map(|real| real * observed.scale / used).filter(|_| !run.is_violated());
+    lines.extend(ratio.filter(|ratio| ratio.is_finite() && *ratio > CPU_RATIO_MAX).map(|ratio| {
+        format!("The real server needs {ratio:.1} times as much CPU time, so it may reach its limit that much sooner")
+    }));
     lines
 }
 

@@ -56,7 +56,8 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
          longest wait in a queue, in seconds. `recovery`: seconds from the end of the faults until no queue is overloaded. \
          `requestAmplification`: requests sent, including retries, per intended request. With the capacity model also `memory` and \
          `etcdSize`: the peak in GiB. `watchLag`: the longest lag of a watch cache, in seconds. `rejected`: the percentage of \
-         requests that got status 429. `oomKills`: the number of OOM-killed API servers. `writeP50`, `writeP99`, `getP50`, \
+         requests that got status 429. `oomKills`: the number of OOM-killed API servers. `cpu`: the percentage of their \
+         cores in use during the second half of the run. `writeP50`, `writeP99`, `getP50`, \
          `getP99`, `listP50`, `listP99`: that percentile of the latency in seconds, for the slowest verb and resource",
     ),
 ];
@@ -81,6 +82,8 @@ pub enum LoadFigure {
     /// The percentage of requests that got status 429.
     Rejected,
     OomKills,
+    /// The percentage of the API servers' cores that was in use during the second half of the run.
+    Cpu,
     /// The median and the 99th percentile of the latency, in seconds, for the slowest verb and resource of a class.
     LatencyP50(RequestClass),
     LatencyP99(RequestClass),
@@ -97,12 +100,13 @@ pub enum RequestClass {
 }
 
 /// The figures that need the capacity model.
-pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 11] = [
+pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 12] = [
     ("memory", LoadFigure::Memory),
     ("etcdSize", LoadFigure::EtcdSize),
     ("watchLag", LoadFigure::WatchLag),
     ("rejected", LoadFigure::Rejected),
     ("oomKills", LoadFigure::OomKills),
+    ("cpu", LoadFigure::Cpu),
     ("writeP50", LoadFigure::LatencyP50(RequestClass::Write)),
     ("writeP99", LoadFigure::LatencyP99(RequestClass::Write)),
     ("getP50", LoadFigure::LatencyP50(RequestClass::Get)),

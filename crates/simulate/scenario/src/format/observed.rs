@@ -19,6 +19,9 @@ pub struct ObservedSummary {
     /// The rate of the real cluster, and the factor by which the scenario multiplies it.
     pub requests_per_second: f64,
     pub scale: f64,
+    /// The cores that the real API server used, if the recording shows that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub used_cores: Option<f64>,
     /// A few lines that describe the load.
     pub description: Vec<String>,
     /// What the simulation leaves out: a subject and a reason.
@@ -78,6 +81,7 @@ pub(super) fn expand(
     Ok(Some(ObservedSummary {
         requests_per_second: summary["perSecond"].as_f64().unwrap_or_default(),
         scale,
+        used_cores: summary["usedCores"].as_f64(),
         description: summary["lines"].items().iter().map(|line| line.str().to_owned()).collect(),
         ignored: summary["gaps"].items().iter().map(gap).collect(),
     }))

@@ -48,6 +48,7 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
         LoadFigure::EtcdSize => peak(Measure::EtcdSize)? / GIB,
         LoadFigure::WatchLag => peak(Measure::WatchLag)?,
         LoadFigure::OomKills => world.load_log()?.oom_kills.len() as f64,
+        LoadFigure::Cpu => cpu_percent(world, run_length)?,
         LoadFigure::Rejected => {
             let add = |(rejected, all), (_, stats): (_, RequestStats)| {
                 (rejected + stats.rejected, all + stats.requests)
@@ -66,6 +67,21 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
         LoadFigure::Amplification => count("load_sent")? / count("load_wanted")?,
     };
     Some((value * 1000.0).round() / 1000.0)
+}
+
+/// Returns the percentage of the API servers' cores that was in use during the second half of a run.
+fn cpu_percent(world: &World, run_length: Duration) -> Option<f64> {
+    let log = world.load_log()?;
+    let seconds = run_length.as_secs() / 2..run_length.as_secs();
+    let values = log.series(Measure::Cpu).flat_map(|(_, values)| values);
+    let used = values
+        .filter(|(second, _)| seconds.contains(second))
+        .map(|(_, cpu)| *cpu)
+        .reduce(|sum, cpu| sum + cpu)?;
+
+    // Every API server that has run has recorded its memory.
+    let cores = log.series(Measure::Memory).count() as f64 * f64::from(world.work.costs.get()?.cores);
+    Some(100.0 * used / (cores.max(1.0) * (seconds.end - seconds.start) as f64))
 }
 
 /// Returns the longest wait of each second, for each kind of queue, up to the `end` of the run.

@@ -10,9 +10,9 @@ fn body(costs: &str, clients: &str, rest: &str) -> String {
         "topology:
   {{controllerManagers: 0, schedulers: 0, kubelets: false, provisioner: false, costs: {{{costs}}}, clients: [{clients}]}}
 objects: [{{apiVersion: v1, kind: ConfigMap, metadata: {{name: settings}}}}]
-deadlines: {{faultsStop: 25s, liveness: 5s}}
+deadlines: {{faultsStop: 25s, liveness: 5s, runLength: 30s}}
 properties: [{{rule: meets-latency-slos}}]
-figures: [{{name: p50, load: getP50}}, {{name: p99, load: getP99}}]
+figures: [{{name: cpu, load: cpu}}, {{name: p99, load: getP99}}]
 {rest}"
     )
 }
@@ -53,6 +53,17 @@ fn a_paginated_list_sends_one_request_for_each_page() {
     let tenths = |row: &RequestSummary| (10.0 * row.cpu_seconds / whole.cpu_seconds).round() as u32;
     assert_eq!([tenths(&paged), tenths(&first_page)], [10, 1]);
     assert!(lists("protobuf: true").cpu_seconds < whole.cpu_seconds / 2.0);
+}
+
+#[test]
+fn a_client_can_name_a_custom_resource() {
+    let text = body("apiserver: {}", "{name: a, verb: list, resource: widgets.example.com, every: 10s}", "");
+    let definition = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: widgets.example.com},
+  spec: {group: example.com, scope: Cluster, names: {plural: widgets, kind: Widget},
+    versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}";
+
+    let run = super::run(&text.replace("objects: [", &format!("objects: [{definition}, ")), 1);
+    assert_eq!(row(&run, "a", "list").served, 3);
 }
 
 #[test]
@@ -117,6 +128,14 @@ fn the_latency_includes_requests_that_time_out_and_plots_end_with_the_run() {
 
     let times = overloaded.waits.iter().flat_map(|series| &series.points).map(|(at, _)| at.as_secs());
     assert_eq!(times.max(), Some(29));
+}
+
+#[test]
+fn the_cpu_figure_is_the_share_of_the_cores_in_use() {
+    let clients = "{name: a, verb: get, resource: configmaps, perSecond: 5}";
+    let cpu = run("cores: 2, request: 100ms, apiserver: {}", clients, "").result.figure("cpu").unwrap();
+
+    assert!((24.0..26.0).contains(&cpu), "{cpu}");
 }
 
 #[test]
