@@ -169,7 +169,11 @@ pub(super) fn plain_load(rows: &[RequestSummary], log: &LoadLog, world: &World) 
         feedback,
         queue,
     };
-    let writers = || rows.iter().filter(|row| !matches!(row.verb, "get" | "list" | "watch"));
+
+    // Kubelets answer each update of a pod with a patch that changes nothing.
+    let writers = || {
+        rows.iter().filter(|row| !matches!(row.verb, "get" | "list" | "watch") && row.client != "kubelets")
+    };
     let writer_of =
         |resource: &str| writers().filter(|row| row.resource == resource).max_by_key(|row| row.served);
     let closed = world.counters().get(&("kube-apiserver".into(), "watches_closed")).copied().unwrap_or(0);
