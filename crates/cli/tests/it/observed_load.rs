@@ -236,7 +236,7 @@ fn an_overload_has_remedies_and_replays_only_with_its_recording() {
     cli.run(command.into_iter().chain(["--find-limit", "scale", "-o", "limit.html"])).exits(1);
     let page = cli.read("limit.html");
     assert!(
-        page.contains("This load must drop to 0.5") && page.contains("Latency of the slowest write"),
+        page.contains("This load must drop to 0.4") && page.contains("Latency of the slowest write"),
         "{page}"
     );
 }

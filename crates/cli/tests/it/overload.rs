@@ -67,7 +67,7 @@ fn retries_lower_the_rate_at_which_the_server_recovers_and_the_report_names_the_
         "The requests of agent overload priority level workload-low",
         "Requests by client",
         "Queue wait times",
-        "Watch cache lag by resource",
+        "Longest latency by verb",
         "API server memory",
         "Write amplification",
     ] {

@@ -14,9 +14,14 @@ pub(super) fn headline(
     };
 
     let failure = bad.map(|(scale, result)| {
-        let verdicts = result.violated().flat_map(|run| &run.verdicts);
-        let violation = verdicts.filter_map(|verdict| verdict.violation.as_ref()).next();
-        format!("at {scale} times, {}", violation.map_or("a property fails", |it| it.observed.as_str()))
+        let mut verdicts = result.violated().flat_map(|run| &run.verdicts);
+        let violated = verdicts.find_map(|verdict| Some((&verdict.property, verdict.violation.as_ref()?)));
+        match violated {
+            Some((property, violation)) => {
+                format!("at {scale} times, {property} fails: {}", violation.observed)
+            }
+            None => format!("at {scale} times, a property fails"),
+        }
     });
 
     match (good, failure) {
