@@ -73,23 +73,6 @@ fn the_bugs_found_in_kubernetes_replay_with_their_keys() {
     }
 }
 
-#[test]
-fn corpus_scenarios_marked_as_real_code_fail_with_it() {
-    use scenario::library::{self, Evidence};
-
-    for file in library::corpus().filter_map(library::scenario) {
-        let scenario = file.resolve(&scenario::Settings::default()).unwrap();
-        let Evidence::RealCode { version } = library::evidence(&scenario) else { continue };
-
-        // Scenarios that name their own guests are verified with the whole corpus.
-        if scenario.topology.components.is_empty() {
-            let manager = format!("controller-manager=guest:kubernetes@{version}");
-            let ran = with_programs().run(["simulate", file.name(), "--component", &manager, "--seeds", "1"]);
-            assert!(ran.exits(1).contains("1 with a violation"), "{}", ran.transcript());
-        }
-    }
-}
-
 /// Scenarios in which the results legitimately differ.
 const DIFFER: &[&str] = &[
     // Which writes an etcd restore loses depends on the other writers, and real controllers write a little

@@ -243,7 +243,7 @@ original report, and the last column says how much it proves:
 | Evidence | Meaning |
 |---|---|
 | confirmed on real binaries | The same property was violated on a [real control plane](../simulation/real-binaries.md) of that version. With \"also the fix\", the run with `--fixed` passed there. The kubelets are always simulated. |
-| real code in simulation | The component that has the bug is upstream's code of that version, but the API server, etcd and the kubelets are models. If the scenario has simulated controllers, add `--component controller-manager=guest:kubernetes@VERSION`. |
+| real code in simulation | The component that has the bug is upstream's code of that version, but the API server, etcd and the kubelets are models. |
 | model only | Only Seaworthy's imitation of Kubernetes has shown the bug, often because the affected version is too old to build. The scenario illustrates the report, but is no evidence for it. |
 
 ";

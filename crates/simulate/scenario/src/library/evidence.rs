@@ -6,11 +6,20 @@ use std::fmt;
 
 /// The scenarios that `simulate NAME --control-plane real` has confirmed: the name, the version of the binaries, and whether
 /// the run with `--fixed` passed on them too.
-const CONFIRMED: &[(&str, &str, bool)] = &[];
-
-/// The scenarios that run models by default, but also fail with the real kube-controller-manager of this version as a guest.
-/// `cargo xtask guests` checks that.
-const FAIL_WITH_GUEST: &[(&str, &str)] = &[];
+const CONFIRMED: &[(&str, &str, bool)] = &[
+    ("k8s-57167", "1.36.3", false),
+    ("k8s-72320", "1.34.3", false),
+    ("k8s-120328", "1.34.3", false),
+    ("k8s-121793", "1.34.3", false),
+    ("k8s-125331", "1.34.3", false),
+    ("k8s-129795", "1.36.3", true),
+    ("k8s-134773", "1.36.3", false),
+    ("k8s-134937", "1.36.3", false),
+    ("k8s-137210", "1.36.3", false),
+    ("k8s-137254", "1.36.3", false),
+    ("k8s-137308", "1.34.3", false),
+    ("k8s-137409", "1.36.3", false),
+];
 
 /// The strongest evidence that a scenario shows a bug of Kubernetes, and not one of the simulator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,8 +44,7 @@ pub fn evidence(scenario: &Scenario) -> Evidence {
 
     let mut programs = scenario.topology.components.values();
     let named = programs.find_map(|program| program.split_once(KUBERNETES)?.1.split(' ').next());
-    let listed = FAIL_WITH_GUEST.iter().find(|(name, _)| *name == scenario.name).map(|(_, version)| *version);
-    named.or(listed).map_or(Evidence::Model, |version| Evidence::RealCode { version: version.to_owned() })
+    named.map_or(Evidence::Model, |version| Evidence::RealCode { version: version.to_owned() })
 }
 
 impl Evidence {
@@ -69,14 +77,9 @@ mod tests {
 
     #[test]
     fn evidence_is_listed_once_and_only_for_the_corpus() {
-        let confirmed = CONFIRMED.iter().map(|(name, ..)| *name);
-        let listed: Vec<&str> = confirmed.chain(FAIL_WITH_GUEST.iter().map(|(name, _)| *name)).collect();
-
-        for name in &listed {
-            assert!(library::corpus().any(|known| known == *name), "{name}");
-            assert_eq!(listed.iter().filter(|other| *other == name).count(), 1, "{name}");
-        }
         for (name, _, with_fix) in CONFIRMED {
+            assert!(library::corpus().any(|known| known == *name), "{name}");
+            assert_eq!(CONFIRMED.iter().filter(|(other, ..)| other == name).count(), 1, "{name}");
             assert!(!(*with_fix && library::is_open(name)), "{name} has no fix");
         }
     }
