@@ -1,26 +1,16 @@
-//! An HTTP/2 client for the local API server. Like client-go it sends all requests on one connection, but it has no
-//! rate limit and no retries.
+//! The requests of one user to the local API server.
 
 use crate::{CalibrationError, Result};
-use host::tls::{self, Trust};
 use http::header::{AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use http::{Method, Request, Response};
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
-use hyper::client::conn::http2::{Builder, SendRequest};
-use hyper_util::rt::{TokioExecutor, TokioIo};
 use object::{Value, json};
-use real_control_plane::LocalApiServer;
+use real_control_plane::{Http2Connection, LocalApiServer};
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
-/// The flow control windows of Go's HTTP/2 client.
-const STREAM_WINDOW: u32 = 4 << 20;
-const CONNECTION_WINDOW: u32 = 1 << 30;
 /// Longer than the server's own timeout.
 const TIMEOUT: Duration = Duration::from_secs(70);
 
@@ -51,7 +41,7 @@ impl Call {
 
 #[derive(Clone)]
 pub(crate) struct Client {
-    sender: SendRequest<Full<Bytes>>,
+    sender: Http2Connection,
     address: SocketAddr,
     authorization: String,
 }
@@ -63,19 +53,8 @@ fn broken(error: impl std::fmt::Display) -> CalibrationError {
 impl Client {
     /// Connects as one of the server's users, or else as its administrator.
     pub(crate) async fn connect(server: &LocalApiServer, user: Option<&str>) -> Result<Self> {
-        let trust = Trust { ca_bundle: Some(server.certificate().into()), insecure_skip_verify: false };
-        let mut config = Arc::unwrap_or_clone(tls::client(&trust, None).map_err(broken)?);
-        config.alpn_protocols = vec![b"h2".to_vec()];
+        let sender = server.connect().await.map_err(broken)?;
         let address = server.address();
-        let stream = TcpStream::connect(address).await.map_err(broken)?;
-        stream.set_nodelay(true).map_err(broken)?;
-        let name = rustls::pki_types::ServerName::from(address.ip());
-        let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await.map_err(broken)?;
-        let mut builder = Builder::new(TokioExecutor::new());
-        builder.initial_stream_window_size(STREAM_WINDOW).initial_connection_window_size(CONNECTION_WINDOW);
-        let (sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(broken)?;
-        // It ends when the last sender is dropped.
-        tokio::spawn(connection);
         Ok(Self { sender, address, authorization: format!("Bearer {}", server.token(user).expose()) })
     }
 

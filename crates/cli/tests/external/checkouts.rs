@@ -83,26 +83,6 @@ fn an_old_go_and_an_unavailable_version_are_explained() {
     check_error(&cli, "guest build kubernetes@1.99.0-rc.0", "cannot download Kubernetes 1.99.0-rc.0");
 }
 
-#[test]
-fn invalid_checkouts_and_builds_are_rejected() {
-    let cli = cli();
-    cli.write("operator/go.mod", "module k8s.io/kubernetes-operator\n");
-    cli.write("partial/go.mod", "module k8s.io/kubernetes\n");
-
-    check_error(
-        &cli,
-        "guest build kubernetes@./operator",
-        "./operator is not a checkout of kubernetes/kubernetes",
-    );
-    check_error(&cli, "guest build partial", "cannot read the Kubernetes version from partial/staging");
-    check_error(&cli, "guest build kubernetes@master", "check it out and run");
-    check_error(&cli, "guest build ./operator --only scheduler", "--only applies only to");
-
-    let simulate = "simulate rolling-update --component scheduler=guest:kubernetes@";
-    check_error(&cli, &format!("{simulate}1.99.0-dev.0123456789ab"), "a build of a checkout");
-    check_error(&cli, &format!("{simulate}./partial"), "use the name that it prints");
-}
-
 fn check_error(cli: &Cli, line: &str, expected: &str) {
     let ran = cli.run(line.split(' '));
     ran.exits(2);

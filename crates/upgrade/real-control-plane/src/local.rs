@@ -3,6 +3,7 @@
 use crate::binaries::ServerBinaries;
 use crate::error::Result;
 use crate::flags::{Component, Flags};
+use crate::http2::{self, Http2Connection};
 use crate::processes::{Admission, ApiServer, Sandbox};
 use redact::Secret;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -33,9 +34,8 @@ impl LocalApiServer {
         (Ipv4Addr::LOCALHOST, self.server.port).into()
     }
 
-    /// Returns the serving certificate in PEM.
-    pub fn certificate(&self) -> &str {
-        &self.sandbox.certificate
+    pub async fn connect(&self) -> std::io::Result<Http2Connection> {
+        http2::connect(self.address(), &self.sandbox.certificate).await
     }
 
     /// Returns the token of a user, or else of the administrator.

@@ -33,6 +33,7 @@ pub(super) struct Mirror {
     advanced: Notify,
     writes: RefCell<Vec<Weak<OpenWrite>>>,
     answered: Notify,
+    requested: Notify,
     /// The last client that sent a write, for requests that were cancelled before they were committed.
     last_writers: RefCell<BTreeMap<GroupResource, Text>>,
 }
@@ -72,12 +73,21 @@ impl Mirror {
             advanced: Notify::named("mirror-advanced"),
             writes: RefCell::default(),
             answered: Notify::named("write-answered"),
+            requested: Notify::named("etcd-requested"),
             last_writers: RefCell::default(),
         }
     }
 
     pub(super) async fn run(self: Rc<Self>, ctx: Ctx) {
         ctx.spawn("direct-writes", self.clone().write_directly(ctx.clone()));
+
+        // A pause counts as having an effect once it holds up a task of this process.
+        let mirror = self.clone();
+        ctx.spawn("requests", async move {
+            loop {
+                mirror.requested.notified().await;
+            }
+        });
 
         loop {
             let change = self.real.next_change().await;
@@ -112,6 +122,13 @@ impl Mirror {
                 self.catch_up(&ctx).await;
             }
         }
+    }
+
+    /// Records that a request is on its way to etcd, and so waits if etcd is paused or stalled.
+    pub(super) fn note_request(&self) {
+        let etcd = &self.world.etcd;
+        etcd.held_up.update(|count| count + u64::from(etcd.stalled.get()));
+        self.requested.notify_one();
     }
 
     /// Records that a client is sending a write, until the result is dropped.

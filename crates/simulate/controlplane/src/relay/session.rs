@@ -158,9 +158,8 @@ impl Call {
     /// Sends the request to the real server. The response to a write is returned once that write has been copied.
     async fn forward(&self, http: HttpRequest, meter: &Meter) -> Option<Forwarded> {
         let Session { ctx, mirror, upstream, .. } = &*self.session;
-        let etcd = &self.world().etcd;
-        if etcd.stalled.get() {
-            etcd.held_up.update(|count| count + 1);
+        if self.request.verb != Verb::Watch && &*self.request.options.resource_version != "0" {
+            mirror.note_request();
         }
 
         let write = self.is_write().then(|| mirror.begin_write(&self.request.user_agent, &self.request));
