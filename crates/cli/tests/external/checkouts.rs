@@ -1,6 +1,5 @@
 //! `seaworthy guest build` with a checkout of Kubernetes, here a tiny one with the same layout.
 
-use crate::common::cli;
 use crate::go_operators::cli_with_go;
 use std::path::{Path, PathBuf};
 use testkit::Cli;

@@ -113,6 +113,8 @@ impl Go {
 
 /// Recognizes an error such as `go.work requires go >= 1.27.0 (running go 1.26.8; GOTOOLCHAIN=local)`.
 fn old_go(output: &str) -> Option<BuildError> {
+    // Go's JSON output escapes `>`.
+    let output = output.replace("\\u003e", ">");
     let (_, versions) = output.split_once("requires go >= ")?;
     let (required, rest) = versions.split_once(" (running go ")?;
     let (installed, _) = rest.split_once([';', ')'])?;
@@ -137,7 +139,16 @@ fn flag_in<'a>(mut flags: &'a str, name: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use super::flag_in;
+    use super::{flag_in, old_go};
+
+    #[test]
+    fn an_old_go_is_recognized_in_json_output() {
+        let output =
+            r#"{"Error": "k8s.io/kubernetes@v1.38.0-rc.0 requires go \u003e= 1.27.0 (running go 1.26.8)"}"#;
+
+        let error = old_go(output).unwrap();
+        assert_eq!(error.to_string(), "this code requires Go 1.27.0 or later, but Go 1.26.8 is installed");
+    }
 
     #[test]
     fn goflags_are_read_as_go_reads_them() {

@@ -338,7 +338,7 @@ fn follow(objects: Vec<Value>, steps: &str) -> Vec<Finding> {
 #[test]
 fn a_rollback_loses_new_fields_unless_they_are_undone_first() {
     let policy = "{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicy, metadata: {name: new}, spec: {\
-        reinvocationPolicy: Never, mutations: [{patchType: JSONPatch, jsonPatch: {expression: '[]'}}], \
+        reinvocationPolicy: Never, mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: 'Object{}'}}], \
         matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], resources: [pods], operations: [CREATE]}]}}}";
     let driver = "{apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: new}, spec: {preventPodSchedulingIfMissing: true}}";
     let upgrade = |back: &str| {
