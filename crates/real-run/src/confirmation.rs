@@ -97,7 +97,10 @@ impl Confirmation {
         let (result, reason) = conclude(scenario, simulated, &real);
         let RunResult { verdicts, figures, faults, findings, mut load, .. } = real.result;
         // Feedback loops are inferred from CPU times, which a real server does not report by client.
-        load.iter_mut().for_each(|load| load.loops.clear());
+        if let Some(load) = &mut load {
+            load.loops.clear();
+        }
+
         let run = Some(RealResult { verdicts, figures, faults, findings, load });
         Self { result, notes, run, ..Self::not_possible(simulated, Some(binaries), &reason) }
     }

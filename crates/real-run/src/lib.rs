@@ -22,10 +22,12 @@ mod obstacles;
 mod output;
 mod plan;
 mod proxy;
+mod run;
 mod servers;
 mod storage;
 mod webhooks;
 
 pub use confirmation::{Conclusion, Confirmation};
 pub use error::PrepareError;
-pub use plan::{Options, RealRun};
+pub use plan::Options;
+pub use run::RealRun;

@@ -31,7 +31,7 @@ const LOG_LINES: usize = 10;
 #[derive(Default)]
 pub(crate) struct Processes {
     running: Mutex<BTreeMap<String, Running>>,
-    /// The clients among them, each with the times of its first and last request if it runs from the start.
+    /// The clients among them, each with how far it has started.
     clients: Mutex<BTreeMap<String, Startup>>,
 }
 

@@ -4,7 +4,7 @@ use crate::clock::{Bridge, Clock};
 use crate::error::{RealError, Result};
 use crate::etcd::Etcd;
 use crate::native::Processes;
-use crate::storage::{Changes, Storage};
+use crate::storage::{Changes, Objects, Storage};
 use apiserver::HttpRequest;
 use controlplane::{Change, RealConnection, RealResponse, RealServer, RealServers, World, etcd};
 use futures_util::future::LocalBoxFuture;
@@ -55,7 +55,7 @@ pub(crate) struct Setup<'a> {
     pub storage: Storage,
     pub api_servers: &'a [String],
     /// The objects that the scenario sees.
-    pub objects: Vec<(GroupResource, Value)>,
+    pub objects: Objects,
     pub hidden_objects: Box<dyn Iterator<Item = (GroupResource, Value)> + 'a>,
     /// Receives the time since the start of the scenario.
     pub progress: Arc<dyn Fn(Duration) + Send + Sync>,

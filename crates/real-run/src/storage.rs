@@ -25,6 +25,8 @@ const BOOKKEEPING: [&str; 4] = ["ipaddresses", "masterleases", "peerserverleases
 pub(crate) const BACKGROUND_KINDS: [(&str, &str); 4] =
     [("configmaps", "ConfigMap"), ("nodes", "Node"), ("pods", "Pod"), ("secrets", "Secret")];
 
+pub(crate) type Objects = Vec<(GroupResource, Value)>;
+
 /// The encoding of a run's objects.
 #[derive(Clone, Copy)]
 pub(crate) struct Storage {

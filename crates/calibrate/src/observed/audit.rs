@@ -168,7 +168,7 @@ impl Log {
             match kind {
                 Ok((client, verb, resource, shape)) => {
                     let selected = load.count(&resource) * share(&load, &resource, shape.scope);
-                    let returned = shape.limit.map_or(selected, |limit| selected.min(limit as f64)).max(1.0);
+                    let returned = shape.limit.map_or(selected, |limit| selected.min(limit.into())).max(1.0);
                     let is_consistent = !shape.is_stale;
                     load.requests.push(Requests {
                         client: Some(client),
