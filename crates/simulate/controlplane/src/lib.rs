@@ -21,8 +21,9 @@
 //! # Invariants
 //!
 //! A simulated component learns cluster state only from messages. Only the etcd process touches the disk, and
-//! only tests, properties and scenarios read cluster state from [`World`]. The one exception is the scheduler, which
-//! reads Namespaces and the objects of CSI drivers from there, because more informers would change every trace.
+//! only tests, properties and scenarios read cluster state from [`World`]. The exceptions exist because more
+//! informers would change every trace: the scheduler reads Namespaces and the objects of CSI drivers from there, and a
+//! kubelet its Node, unless a fault disturbs that watch.
 //!
 //! This crate knows nothing of scenarios, properties or reports. Time, randomness and names come from the
 //! kernel, never from the operating system.

@@ -22,7 +22,7 @@ use store::{Event, EventKind, ObjectKey};
 /// How often a watch looks at the faults while it holds events back, and otherwise.
 const HELD_POLL: Duration = Duration::from_millis(100);
 const IDLE_POLL: Duration = Duration::from_secs(1);
-/// How often a client that ignores objects is told its resourceVersion.
+/// How often a client that ignores objects gets its resourceVersion in a bookmark.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
 /// A watch that holds more events than this is closed.
 const HELD_MAX: usize = 1_000_000;
