@@ -30,7 +30,7 @@ Examples:
   seaworthy guest build ./cmd --check
   # Compile kube-controller-manager and kube-scheduler (about 10 minutes)
   seaworthy guest build kubernetes@1.36.3
-  # Compile kube-controller-manager from your checkout, with its uncommitted changes
+  # Compile kube-controller-manager from your checkout, with your changes
   seaworthy guest build ~/src/kubernetes --only controller-manager";
 
 const LIST_EXAMPLES: &str = "\
