@@ -172,8 +172,8 @@ fn capacity(capacity: &Capacity) -> Option<Obstacle> {
 pub(crate) fn is_measured(scenario: &Scenario, figure: &str) -> bool {
     scenario.figures.iter().filter(|spec| spec.name == figure).all(|spec| match spec.of {
         FigureKind::Load(LoadFigure::EtcdSize | LoadFigure::Length(_)) => false,
-        // With the capacity model, the counters include those of the simulated API server.
-        FigureKind::Counter(_) => scenario.topology.capacity.is_none(),
+        // Only the metrics of controller managers and schedulers are read, not those of API servers or operators.
+        FigureKind::Counter(_) => scenario.topology.capacity.is_none() && scenario.topology.places.is_empty(),
         _ => true,
     })
 }
@@ -194,4 +194,29 @@ pub(crate) fn arguments(process: &str, arguments: &[String]) -> Option<Obstacle>
 
     let flag = flags.find(|flag| ADDRESS_FLAGS.iter().chain(of_component).any(|word| flag.contains(word)))?;
     Some(Obstacle::Argument { process: process.to_owned(), flag: flag.to_owned() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use scenario::ScenarioFile;
+
+    fn obstacle(topology: &str) -> Option<Obstacle> {
+        let text = format!(
+            "apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: count}}\ntopology: {topology}\n\
+             figures: [{{name: errors, counter: errors_total}}]\n\
+             properties: [{{rule: figure-at-most, parameters: {{figure: errors, max: 0}}}}]"
+        );
+        let file = ScenarioFile::parse("count.yaml", &text, &scenario::no_files).unwrap();
+
+        find(&file.resolve(&Settings::default()).unwrap(), &Settings::default())
+    }
+
+    #[test]
+    fn a_limit_on_the_counter_of_an_operator_cannot_pass_unmeasured() {
+        let with_operator = obstacle("{components: {operator: 'guest:operator.wasm'}}");
+
+        assert!(matches!(with_operator, Some(Obstacle::NotMeasured { .. })), "{with_operator:?}");
+        assert!(obstacle("{nodes: 1}").is_none());
+    }
 }
