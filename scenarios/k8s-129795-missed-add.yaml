@@ -44,7 +44,8 @@ faults:
   refuse: {client: kube-controller-manager-0, resource: pods, verb: watch, code: 429}
 - name: pod-watch-has-expired
   at: 5s
-  for: ${outage + 15s}
+  # The informer backs off for up to a minute, and must still find its watch expired.
+  for: ${outage + 65s}
   expireWatch: {client: kube-controller-manager-0, resource: pods}
 
 steps:
@@ -93,7 +94,7 @@ expect:
     podsAtEnd: ${replicas}
     podsCreated: ${replicas * 2}
     # Five minutes after the first creation; the outage has passed meanwhile.
-    timeToRecover: {atLeast: "${5m - outage - 15s}", atMost: 5m}
+    timeToRecover: {atLeast: "${5m - outage - 65s}", atMost: 5m}
   properties:
     replicaset-pods-bounded: held
     replicas-converge: held

@@ -18,7 +18,7 @@ fn the_replicaset_stalls_for_five_minutes_with_the_gate_off_and_on() {
             let result = once(settings, seed);
             assert!(!result.is_violated() && result.findings.is_empty(), "{settings:?} {seed}: {result:#?}");
             let stall = result.figure("timeToRecover").unwrap();
-            assert!((150.0..=300.0).contains(&stall), "{settings:?}: {stall}");
+            assert!((100.0..=300.0).contains(&stall), "{settings:?}: {stall}");
         }
     }
 }
