@@ -273,7 +273,14 @@ fn released_keys_give_the_same_trace() {
         "rolling-update~fbe00860@1:520cefad6294fbee",
     ] {
         let key = Key::parse(text).unwrap();
-        let file = scenario::library::scenario(&key.scenario).expect("the library has it");
+        let file = if key.scenario == "k8s-129795-missed-add" {
+            // The built-in scenario has changed, so its key needs the released file.
+            let released = include_str!("../fixtures/released-missed-add.yaml");
+            scenario::ScenarioFile::parse("released.yaml", released, &scenario::no_files).unwrap()
+        } else {
+            scenario::library::scenario(&key.scenario).expect("the library has it")
+        };
+
         let again = replay(&file, &key, TraceLevel::Off).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(again.result.key.to_string(), text);
     }
