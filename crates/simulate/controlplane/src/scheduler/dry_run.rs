@@ -116,7 +116,7 @@ impl DryRun {
     fn explain(&self, filter: &PreFilter<'_>) -> String {
         let nodes = self.cache.in_order();
         if nodes.is_empty() {
-            return super::NO_NODES.to_owned();
+            return super::failure::NO_NODES.to_owned();
         }
 
         let mut reasons = Reasons::default();

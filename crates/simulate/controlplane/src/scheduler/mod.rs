@@ -4,8 +4,10 @@
 //! API.
 
 mod affinity;
+mod bind;
 mod cache;
 mod dry_run;
+mod failure;
 mod features;
 mod filter;
 mod limits;
@@ -22,23 +24,18 @@ mod spread;
 mod topology;
 mod volumes;
 
-use crate::constants::{NODE_BURST, NODE_QPS, VOLUME_BIND_TIMEOUT};
+use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::edition::Correction;
 use crate::kinds::{
     BUDGETS, CLAIMS, NODES, PODS, REPLICASETS, SERVICES, STATEFULSETS, STORAGECLASSES, VOLUMES,
 };
-use crate::machinery::{
-    ApiError, Client, DeleteOptions, EventType, Informer, ListScope, Lister, Notification, Transport,
-    is_pod_terminal, with_condition,
-};
-use crate::volumes::SELECTED_NODE;
+use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport, is_pod_terminal};
 use crate::world::World;
-use apiserver::{Request, Verb};
 use cache::SchedulerCache;
 use filter::{PreFilter, Reasons};
 use lookup::{Lookup, StorageListers};
 use node::{NodeId, NodeInfo};
-use object::{GroupVersionResource, ObjectExt, Selector, Time, Value, value};
+use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use preempt::Candidate;
 use queue::{Change, SchedulingQueue};
 use schema::KubernetesVersion;
@@ -46,7 +43,6 @@ use sim::Ctx;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::time::Duration;
 use volumes::{VolumeBinding, VolumeView};
 
 pub use dry_run::DryRun;
@@ -59,31 +55,9 @@ pub use volumes::claim_names;
 
 /// The `schedulerName` of this scheduler.
 const NAME: &str = "default-scheduler";
-const NO_NODES: &str = "no nodes available to schedule pods";
-/// How often a PVC that is being provisioned is polled.
-const CLAIM_POLL: Duration = Duration::from_millis(100);
-
-/// Why a pod could not be bound, in the words of the scheduling framework.
-#[derive(Debug, thiserror::Error)]
-enum BindError {
-    #[error("running PreBind plugin \"VolumeBinding\": binding volumes: context deadline exceeded")]
-    VolumesTimedOut,
-    #[error("running PreBind plugin \"VolumeBinding\": {0}")]
-    Volumes(#[source] ApiError),
-    #[error("running Bind plugin \"DefaultBinder\": {0}")]
-    Pod(#[source] ApiError),
-}
 
 /// Pods that wait for capacity that is reserved for them, by nominated node.
 type Nominated = BTreeMap<NodeId, Vec<Value>>;
-
-/// What becomes of `status.nominatedNodeName` when a pod is not scheduled.
-#[derive(Clone, Copy)]
-enum Nomination<'a> {
-    Keep,
-    Clear,
-    Set(&'a str),
-}
 
 fn nominated_node(pod: &Value) -> &str {
     pod["status"]["nominatedNodeName"].str()
@@ -417,221 +391,5 @@ impl Scheduler {
             selector.set(&["matchLabels", key.as_str()], value);
         }
         Selector::from_label_selector(&selector).ok().filter(|s| !s.is_everything())
-    }
-
-    // ----- binding -----
-
-    async fn bind(self: Rc<Self>, pod: Value, node: String, bindings: Vec<VolumeBinding>, moves: u64) {
-        if let Err(error) = self.try_bind(&pod, &node, &bindings).await {
-            self.ctx.trace("bind-failed", &pod.full_name(), || error.to_string());
-            self.cache.borrow_mut().remove_pod(pod.uid());
-            let known = self.pods.get(pod.namespace(), pod.name());
-            let Some(known) =
-                known.filter(|known| known.uid() == pod.uid() && !crate::bugs::has(&self.ctx, "k8s-49314"))
-            else {
-                return self.queue.remove(pod.uid());
-            };
-            self.queue.put(&pod);
-            self.queue.park(pod.uid(), moves.wrapping_sub(1));
-            let nomination =
-                if self.clears_nomination(&known) { Nomination::Clear } else { Nomination::Keep };
-            self.write_failure(&pod, "SchedulerError", &error.to_string(), nomination).await;
-        } else {
-            let message = format!("Successfully assigned {} to {node}", pod.full_name());
-            self.client.record(&pod, "", EventType::Normal, "Scheduled", message);
-            self.queue.remove(pod.uid());
-        }
-    }
-
-    /// Binds a pod after binding its volumes.
-    async fn try_bind(&self, pod: &Value, node: &str, bindings: &[VolumeBinding]) -> Result<(), BindError> {
-        let volumes = self.bind_volumes(pod, node, bindings).await;
-        volumes.map_err(|error| match error {
-            ApiError::TimedOut => BindError::VolumesTimedOut,
-            other => BindError::Volumes(other),
-        })?;
-        let body = value!({
-            "apiVersion": "v1", "kind": "Binding",
-            "metadata": {"name": pod.name(), "namespace": pod.namespace(), "uid": pod.uid()},
-            "target": {"apiVersion": "v1", "kind": "Node", "name": node},
-        });
-        let request = Request::new(Verb::Create, &PODS, pod.namespace()).named(pod.name());
-        let bound = self.client.request(request.with_subresource("binding").with_body(body)).await;
-        bound.map(|_| ()).map_err(BindError::Pod)
-    }
-
-    async fn bind_volumes(
-        &self,
-        pod: &Value,
-        node: &str,
-        bindings: &[VolumeBinding],
-    ) -> Result<(), ApiError> {
-        if !bindings.is_empty() {
-            // The wait may be long, so others must see that the capacity is reserved.
-            let patch = value!({"metadata": {"uid": pod.uid()}, "status": {"nominatedNodeName": node}});
-            self.client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await?;
-        }
-        for binding in bindings {
-            self.write_binding(binding, node).await?;
-        }
-        for binding in bindings {
-            let (VolumeBinding::Provision(claim) | VolumeBinding::Claim(claim, _)) = binding;
-            self.wait_until_bound(claim).await?;
-        }
-        Ok(())
-    }
-
-    async fn write_binding(&self, binding: &VolumeBinding, node: &str) -> Result<(), ApiError> {
-        match binding {
-            VolumeBinding::Provision(claim) => {
-                let patch = value!({"metadata": {
-                    "resourceVersion": &claim["metadata"]["resourceVersion"],
-                    "annotations": {SELECTED_NODE: node},
-                }});
-                self.client.merge_patch(&CLAIMS, claim.namespace(), claim.name(), "", patch).await.map(|_| ())
-            }
-            VolumeBinding::Claim(claim, volume) => {
-                let mut next = volume.clone();
-                next.set(
-                    &["spec", "claimRef"],
-                    value!({
-                        "kind": "PersistentVolumeClaim", "apiVersion": "v1", "namespace": claim.namespace(),
-                        "name": claim.name(), "uid": claim.uid(),
-                    }),
-                );
-                next.set(&["metadata", "annotations", "pv.kubernetes.io/bound-by-controller"], "yes");
-                self.client.update(&VOLUMES, &next).await.map(|_| ())
-            }
-        }
-    }
-
-    async fn wait_until_bound(&self, claim: &Value) -> Result<(), ApiError> {
-        let deadline = self.ctx.now() + VOLUME_BIND_TIMEOUT;
-        while self.ctx.now() < deadline {
-            let present = self.storage.claims.get(claim.namespace(), claim.name());
-            if present.is_some_and(|c| c.annotation("pv.kubernetes.io/bind-completed").is_some()) {
-                return Ok(());
-            }
-            self.ctx.sleep(CLAIM_POLL).await;
-        }
-        Err(ApiError::TimedOut)
-    }
-
-    // ----- failing -----
-
-    async fn fail(self: &Rc<Self>, pod: &Value, failure: Unschedulable, moves: u64) {
-        let total = self.cache.borrow().in_order().len();
-        let mut message = if total == 0 {
-            NO_NODES.to_owned()
-        } else {
-            format!("0/{total} nodes are available: {}.", failure.message)
-        };
-        let finds_no_victims =
-            matches!(failure.preemption, Some(Err(_))) && pod["spec"]["preemptionPolicy"] != "Never";
-        let mut nominated = None;
-        match failure.preemption {
-            Some(Ok(candidate)) => nominated = Some(candidate),
-            _ if pod["spec"]["preemptionPolicy"] == "Never" => {
-                message.push_str(" preemption: not eligible due to preemptionPolicy=Never.");
-            }
-            Some(Err(reasons)) if total > 0 => message.push_str(&format!(
-                " no new claims to deallocate, preemption: 0/{total} nodes are available: {reasons}."
-            )),
-            _ => {}
-        }
-        if failure.awaits_detach {
-            self.queue.back_off(pod.uid());
-        } else {
-            self.queue.park(pod.uid(), moves);
-        }
-
-        let nomination = match &nominated {
-            Some(candidate) => Nomination::Set(&candidate.node),
-            None if finds_no_victims && self.clears_nomination(pod) => Nomination::Clear,
-            None => Nomination::Keep,
-        };
-        self.write_failure(pod, "Unschedulable", &message, nomination).await;
-        if let Some(candidate) = nominated {
-            for victim in &candidate.victims {
-                self.evict(victim).await;
-            }
-            self.clear_lower_nominations(pod, &candidate.node).await;
-        }
-    }
-
-    /// Clears the nomination of lower-priority pods on a node. They may no longer fit, and would block each
-    /// other on every node (`getLowerPriorityNominatedPods`).
-    async fn clear_lower_nominations(&self, pod: &Value, node: &str) {
-        let priority = pod["spec"]["priority"].int();
-        let nominated = self.pods.nominated().into_iter();
-        let lower = nominated.filter(|other| {
-            other["status"]["nominatedNodeName"] == node && other["spec"]["priority"].int() < priority
-        });
-        for other in lower.collect::<Vec<Value>>() {
-            self.patch_status(&other, value!({"nominatedNodeName": null})).await;
-            self.queue.retry(|waiting, _| waiting.uid() == other.uid());
-        }
-    }
-
-    /// Returns whether preemption victims are still terminating on the pod's nominated node.
-    fn victims_are_leaving(&self, pod: &Value) -> bool {
-        let nominated = pod["status"]["nominatedNodeName"].str();
-        let cache = self.cache.borrow();
-        let Some(node) = cache.node(nominated) else { return false };
-        node.pods.iter().any(|info| info.priority < pod["spec"]["priority"].int() && info.pod().is_deleting())
-    }
-
-    async fn write_failure(&self, pod: &Value, reason: &str, message: &str, nomination: Nomination<'_>) {
-        self.client.record(pod, "", EventType::Warning, "FailedScheduling", message);
-        let present = pod.condition("PodScheduled");
-        let is_known = present["status"] == "False" && present["message"] == message;
-        let keeps_node = match nomination {
-            Nomination::Keep => true,
-            Nomination::Clear => false,
-            Nomination::Set(node) => nominated_node(pod) == node,
-        };
-        if is_known && keeps_node {
-            return;
-        }
-        let now = Time::from_nanos(self.ctx.wall());
-        let since =
-            if present["status"] == "False" { present["lastTransitionTime"].clone() } else { now.into() };
-        let condition = value!({
-            "type": "PodScheduled", "observedGeneration": pod.generation(), "status": "False",
-            "lastProbeTime": null, "lastTransitionTime": since, "reason": reason, "message": message,
-        });
-        let mut status = value!({"conditions": with_condition(&pod["status"]["conditions"], &condition)});
-        match nomination {
-            Nomination::Keep => {}
-            Nomination::Clear => status.set(&["nominatedNodeName"], Value::Null),
-            Nomination::Set(node) => status.set(&["nominatedNodeName"], node),
-        }
-        self.patch_status(pod, status).await;
-    }
-
-    async fn evict(&self, victim: &Value) {
-        let now = Time::from_nanos(self.ctx.wall());
-        let condition = value!({
-            "type": "DisruptionTarget", "observedGeneration": victim.generation(), "status": "True",
-            "lastProbeTime": null, "lastTransitionTime": now, "reason": "PreemptionByScheduler",
-            "message": format!("{NAME}: preempting to accommodate a higher priority pod"),
-        });
-        self.patch_status(
-            victim,
-            value!({"conditions": with_condition(&victim["status"]["conditions"], &condition)}),
-        )
-        .await;
-        let options = DeleteOptions { uid: Some(victim.uid().into()), ..DeleteOptions::default() };
-        if let Err(error) = self.client.delete(&PODS, victim.namespace(), victim.name(), &options).await {
-            self.ctx.trace("preemption-failed", &victim.full_name(), || error.to_string());
-        }
-    }
-
-    async fn patch_status(&self, pod: &Value, status: Value) {
-        let patch = value!({"metadata": {"uid": pod.uid()}, "status": status});
-        if let Err(error) = self.client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await
-        {
-            self.ctx.trace("status-failed", &pod.full_name(), || error.to_string());
-        }
     }
 }
