@@ -2,7 +2,7 @@
 
 use crate::outcome::CommandOutput;
 use crate::output::Format;
-use explore::campaign_report::share_of_runs;
+use explore::campaign_report::{describe_coverage, share_of_runs};
 use indicatif::ProgressBar;
 use pipeline::failure::Failure;
 use scenario::{Campaign, MODEL, ScenarioFile, TwinRuns};
@@ -36,12 +36,16 @@ pub(super) fn run(
         Format::Json => {
             serde_json::to_string_pretty(&all).map_err(|error| Failure::internal(error.to_string()))? + "\n"
         }
-        _ => describe(file, &all),
+        _ => {
+            let coverage =
+                describe_coverage(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
+            describe(file, &all, &coverage)
+        }
     };
     Ok(CommandOutput::Rendered { text, code })
 }
 
-fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {
+fn describe(file: &ScenarioFile, all: &[TwinRuns], coverage: &[String]) -> String {
     let alike = all.iter().filter(|pair| pair.are_alike()).count();
     let mut out = format!("{}: simulated controllers compared with real controllers\n", file.name());
     // Writing to a string cannot fail.
@@ -68,6 +72,9 @@ fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {
         for line in pair.verdicts.iter().chain(&pair.differences) {
             let _ = writeln!(out, "  {line}");
         }
+    }
+    if !coverage.is_empty() {
+        let _ = writeln!(out, "\n{}", coverage.join("\n"));
     }
     let _ = match all.len() - alike {
         0 => writeln!(out, "\nSimulated and real controllers agree in {}", share_of_runs(alike, alike)),
