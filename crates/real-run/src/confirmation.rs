@@ -140,7 +140,7 @@ fn conclude(scenario: &Scenario, simulated: &Run, real: &Run) -> (Conclusion, St
     let same_violation =
         violated(expected).find(|property| is_violated_alike(scenario, property, simulated, real));
     let same_failure = shared.iter().find(|finding| is_failure(finding));
-    let same = same_violation.map(|property| format!("{property} was violated in both runs"));
+    let same = same_violation.map(|property| describe_violations(property, expected, got));
     let same = same.or(same_failure.map(|finding| format!("in both runs, {}", first_line(finding))));
 
     let other = violated(got).next().map(|property| format!("{property} was violated"));
@@ -164,6 +164,19 @@ fn conclude(scenario: &Scenario, simulated: &Run, real: &Run) -> (Conclusion, St
             Some(finding) => (Conclusion::NotPossible, format!("in both runs, {}", first_line(finding))),
             None => (Conclusion::Passed, "every property held in both runs".to_owned()),
         },
+    }
+}
+
+/// Says that both runs violated a property. Generated names differ, so only the reader can tell whether the objects match.
+fn describe_violations(property: &str, simulated: &RunResult, real: &RunResult) -> String {
+    let object = |run: &RunResult| Some(run.verdict(property)?.violation.as_ref()?.object.to_string());
+    let both = format!("{property} was violated in both runs");
+
+    match object(simulated).zip(object(real)) {
+        Some((simulated, real)) if simulated != real => {
+            format!("{both}, first by {simulated} in the simulation and by {real} in the real run")
+        }
+        _ => both,
     }
 }
 

@@ -41,6 +41,8 @@ pub(crate) enum RealError {
     NotConnected { process: String, limit: Duration },
     #[error("this machine was too busy: the run fell {} s behind the clock", .0.as_secs())]
     Behind(Duration),
+    #[error("{0} was suspended by something other than a fault")]
+    Suspended(String),
     #[error("the run without faults failed: {0}")]
     Faultless(String),
 }

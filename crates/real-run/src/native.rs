@@ -84,6 +84,13 @@ impl Processes {
         }
     }
 
+    /// Returns a process that something other than a fault has suspended.
+    pub(crate) fn suspended_from_outside(&self) -> Option<String> {
+        let running = lock(&self.running);
+        let mut unpaused = running.iter().filter(|(_, running)| !running.is_suspended);
+        unpaused.find(|(_, running)| running.process.is_suspended()).map(|(name, _)| name.clone())
+    }
+
     pub(crate) fn note_request(&self, name: &str, is_election: bool) {
         let now = Instant::now();
         match lock(&self.clients).get_mut(name) {

@@ -40,8 +40,8 @@ pub(crate) enum Obstacle {
     NoBinary(String),
     #[error("{process} has the argument {flag}, which could point it outside the local control plane")]
     Argument { process: String, flag: String },
-    #[error("no component of Kubernetes {version} has the feature gate {gate}")]
-    Gate { gate: String, version: String },
+    #[error("{program} {version} does not have the feature gate {gate}")]
+    Gate { gate: String, program: &'static str, version: String },
 }
 
 /// Returns the first obstacle that does not depend on the binaries.

@@ -145,11 +145,15 @@ fn launches(
     }
 
     // `WatchListClient` is a gate of client-go, which the simulated clients follow in any case.
-    let is_known = |gate: &str| {
-        gate == "WatchListClient" || binaries.components.values().any(|binary| binary.has_gate(gate))
-    };
-    if let Some((gate, _)) = scenario.gates.iter().find(|(gate, is_on)| **is_on && !is_known(gate)) {
-        return Err(Obstacle::Gate { gate: gate.clone(), version: binaries.api_server().version.clone() });
+    for (gate, _) in scenario.gates.iter().filter(|(gate, is_on)| **is_on && *gate != "WatchListClient") {
+        // Every component accepts the gates of all the others, so only the one that acts on a gate counts.
+        let name = Component::ControllerManager.name();
+        let manager = binaries.components.get(name).filter(|_| !controlplane::is_capacity_gate(gate));
+        let (program, binary) = manager.map_or((API_SERVER, binaries.api_server()), |binary| (name, binary));
+
+        if !binary.has_gate(gate) {
+            return Err(Obstacle::Gate { gate: gate.clone(), program, version: binary.version.clone() });
+        }
     }
 
     let counts = Component::ALL.into_iter().zip([topology.controller_managers, topology.schedulers]);

@@ -165,6 +165,14 @@ impl Servers {
             }
 
             if outcome != Outcome::TimeReached || sim.now() >= until {
+                // While nothing is written, no property is violated.
+                let frozen_etcd =
+                    (!is_stalled && self.shared.plane.etcd().is_suspended()).then(|| etcd::NAME.to_owned());
+                if let Some(process) = frozen_etcd.or_else(|| self.shared.processes.suspended_from_outside())
+                {
+                    return Err(RealError::Suspended(process));
+                }
+
                 (self.progress)(sim.now().elapsed());
                 return Ok(outcome);
             }

@@ -13,7 +13,7 @@ fn with_objects() -> Cli {
     cli
 }
 
-fn write_script(cli: &Cli, name: &str, body: &str) {
+pub(crate) fn write_script(cli: &Cli, name: &str, body: &str) {
     let path = cli.write(name, format!("#!/bin/sh\n{body}\n"));
     std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
 }

@@ -1,6 +1,7 @@
 //! `simulate --control-plane real`, as far as it needs no Kubernetes binaries.
 
 use crate::common::cli;
+use crate::real_control_plane::write_script;
 use testkit::RunOutput;
 
 /// Runs a scenario that passes in simulation, with more fields and more arguments.
@@ -61,4 +62,26 @@ fn wrong_binaries_are_reported_before_the_simulation() {
         let output = simulate("", arguments);
         assert!(output.exits(2).is_empty() && output.stderr.contains(message), "{}", output.transcript());
     }
+}
+
+#[test]
+fn a_gate_that_only_the_api_server_knows_is_not_dropped() {
+    let cli = cli();
+    let gate = "StaleControllerConsistencyReplicaSet";
+    for (program, version, help) in [
+        ("kube-apiserver", "1.36.3", format!("kube:{gate}=true|false")),
+        ("kube-controller-manager", "1.34.3", String::new()),
+        ("kube-scheduler", "1.36.3", String::new()),
+        ("etcd", "3.6.6", String::new()),
+    ] {
+        let script =
+            format!("case $1 in --version) echo Kubernetes v{version};; --help) echo '{help}';; esac");
+        write_script(&cli, &format!("build/{program}"), &script);
+    }
+
+    let command =
+        format!("simulate k8s-129795 --seeds 1 --gate {gate}=true --control-plane real --binaries build");
+    let output = cli.run(command.split(' '));
+    let reason = "kube-controller-manager v1.34.3 does not have the feature gate";
+    assert!(output.exits(3).contains(reason), "{}", output.transcript());
 }

@@ -15,6 +15,7 @@ const LAST_OUTPUT: Duration = Duration::from_secs(2);
 /// Ctrl-C does not reach another process group. This script leads the group, and ends it when its stdin closes, which happens
 /// however this process ends.
 const WATCHDOG: &str = "trap '' TERM; read _; kill -TERM 0; sleep 5; kill -KILL 0";
+const WATCHDOG_WITHOUT_GRACE: &str = "trap '' TERM; read _; kill -KILL 0";
 
 /// A running program. Dropping it before it has exited kills it and its descendants.
 #[derive(Debug)]
@@ -28,8 +29,17 @@ pub struct Child {
 impl Child {
     /// Starts a program in a new process group.
     pub fn spawn(command: &mut Command) -> io::Result<Self> {
+        Self::spawn_with(WATCHDOG, command)
+    }
+
+    /// Like [`Self::spawn`], for a program that has nothing to clean up. It is killed as soon as this process ends.
+    pub fn spawn_disposable(command: &mut Command) -> io::Result<Self> {
+        Self::spawn_with(WATCHDOG_WITHOUT_GRACE, command)
+    }
+
+    fn spawn_with(watchdog: &str, command: &mut Command) -> io::Result<Self> {
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", WATCHDOG]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        shell.args(["-c", watchdog]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         // A container image may have no shell.
         let mut watchdog = shell.process_group(0).spawn().ok();
         let leader = watchdog.as_ref().map(Pid::from_child);
@@ -279,6 +289,17 @@ mod tests {
         // The operating system does this when a process ends.
         drop(child.watchdog.as_mut().unwrap().stdin.take());
         assert_eq!(rest(), "");
+    }
+
+    #[test]
+    fn a_disposable_program_gets_no_time_to_clean_up() {
+        let script = "trap 'echo terminated' TERM; echo; sleep 20";
+        let mut child = Child::spawn_disposable(piped(Command::new("/bin/sh").args(["-c", script]))).unwrap();
+        let mut stdout = BufReader::new(child.take_stdout().unwrap());
+        stdout.read_line(&mut String::new()).unwrap();
+
+        drop(child.watchdog.as_mut().unwrap().stdin.take());
+        assert_eq!(io::read_to_string(stdout).unwrap(), "");
     }
 
     #[test]

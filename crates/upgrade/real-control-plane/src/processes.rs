@@ -86,7 +86,7 @@ impl Process {
             let mut command = Command::new(path);
             // Our own environment could name a proxy, a cluster or cloud credentials.
             command.args(arguments).env_clear().envs(environment.iter().cloned()).current_dir(directory);
-            Child::spawn(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file))
+            Child::spawn_disposable(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file))
         };
         let child = spawn().map_err(|source| ControlPlaneError::Spawn { program, source })?;
         Ok(Self { program, child, log })
@@ -96,11 +96,21 @@ impl Process {
         self.child.set_suspended(is_suspended);
     }
 
+    /// Returns whether a signal has stopped it. Only Linux reports that.
+    pub fn is_suspended(&self) -> bool {
+        self.status("State:").is_some_and(|state| state.starts_with('T'))
+    }
+
     /// Returns the bytes of memory that the kernel cannot reclaim. Only Linux reports them.
     pub fn memory(&self) -> Option<u64> {
+        let kib: u64 = self.status("RssAnon:")?.strip_suffix(" kB")?.parse().ok()?;
+        Some(kib << 10)
+    }
+
+    /// Returns a field of `proc_pid_status(5)`.
+    fn status(&self, field: &str) -> Option<String> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).ok()?;
-        let kib = status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.strip_suffix("kB"))?;
-        kib.trim().parse::<u64>().ok().map(|kib| kib << 10)
+        status.lines().find_map(|line| Some(line.strip_prefix(field)?.trim().to_owned()))
     }
 
     /// Fails if the program has exited.
@@ -351,6 +361,19 @@ pub(crate) fn write(directory: &Path, name: &str, text: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_suspended_process_is_recognized() {
+        let directory = host::files::temporary_directory("test").unwrap();
+        let sleep =
+            Process::spawn("sleep", Path::new("/bin/sleep"), directory.path(), &["600".into()], &[]).unwrap();
+
+        for is_suspended in [false, true, false] {
+            sleep.set_suspended(is_suspended);
+            testkit::poll(|| sleep.is_suspended(), |state| *state == is_suspended);
+        }
+    }
 
     #[test]
     fn the_reason_of_an_exit_is_found_in_the_log() {
