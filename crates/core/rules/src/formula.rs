@@ -1,5 +1,6 @@
 //! CEL expressions that users write about objects.
 
+use crate::{FieldError, KindName};
 use cel::{COST_MAX, Environment, EvalError, Issues, Program, Shape, Type, Val};
 use object::{ObjectExt, Value};
 use view::View;
@@ -31,6 +32,11 @@ impl Formula {
         matches!(formula.0.output(), Type::Bool | Type::Dyn)
             .then_some(formula)
             .ok_or(FormulaError::NotBoolean)
+    }
+
+    /// Fails if it reads a field that a built-in kind does not have, or compares one with a value of another type.
+    pub fn check_fields(&self, kind: KindName) -> Result<(), FieldError> {
+        kind.check_expression(self.0.syntax())
     }
 
     /// Evaluates it as a boolean. A missing field is an error.

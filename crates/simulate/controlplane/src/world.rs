@@ -289,8 +289,29 @@ impl World {
         self.writes.borrow().iter().filter(|(key, _)| counts(key)).map(|(_, count)| *count).sum()
     }
 
+    /// The counters of the simulated components.
+    pub const COUNTERS: [&str; 15] = [
+        "attachdetach_controller_forced_detaches",
+        "cache_restarts",
+        "daemonset_controller_stale_sync_skips_total",
+        "defragmentations",
+        "job_controller_stale_sync_skips_total",
+        "list_fallbacks",
+        "load_sent",
+        "load_wanted",
+        "multi_attach_errors",
+        "oom_kills",
+        "replicaset_controller_stale_sync_skips_total",
+        "requests_refused",
+        "statefulset_controller_stale_sync_skips_total",
+        "watches_closed",
+        "watches_expired",
+    ];
+
     /// Increments a counter that the real component exports, such as `stale_sync_skips_total`.
     pub fn count(&self, component: &str, what: &'static str) {
+        debug_assert!(Self::COUNTERS.contains(&what), "{what} is missing from COUNTERS");
+
         let mut counters = self.counters.borrow_mut();
         match counters.get_mut(component) {
             Some(counts) => *counts.entry(what).or_default() += 1,

@@ -3,7 +3,7 @@
 use object::Value;
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
-use super::field_uses::{FieldUse, JsonType, Step};
+use super::field_uses::{FieldUse, JsonType, Origin, Step, Tracer};
 use super::{KindName, path};
 
 /// Why a field can never have the value that an expression expects.
@@ -248,5 +248,14 @@ impl KindName {
 
         FieldUse { sources: [(self.clone(), steps)].into(), compared_with: None, constant: None }
             .check(|_| None)
+    }
+
+    /// Fails if the built-in schemas show that an expression misreads a field of `object`, which is of this kind.
+    pub(crate) fn check_expression(self, expression: &cel::ast::Expr) -> Result<(), FieldError> {
+        let mut tracer = Tracer::default();
+        tracer.variables.push(("object".to_owned(), Origin::object([self])));
+        tracer.trace(expression);
+
+        tracer.uses.iter().try_for_each(|(_, field)| field.check(|_| None))
     }
 }

@@ -96,6 +96,7 @@ pub(crate) fn read_scenario(
     }
     references::check_measures(&root, &topology, &properties, &figures)?;
     references::check_kinds(&root, &context)?;
+    references::check_expressions(&root, &properties, &context)?;
     references::check_accounts(&root, &topology, &objects, &steps)?;
 
     Ok(Scenario {

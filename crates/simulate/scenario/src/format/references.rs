@@ -5,6 +5,7 @@ use super::figure::CAPACITY_FIGURES;
 use super::{FigureKind, FigureSpec, PropertySpec, RunRule, Topology};
 use document::{Node, Read};
 use object::{ObjectExt, Value};
+use rules::property::{Formula, Kind};
 use steps::{Action, Step, StepContext};
 
 /// Rejects expressions, events and masks that name an unknown kind.
@@ -77,6 +78,32 @@ pub(super) fn check_measures(
         Some(index) => Err(root.document.error(&format!("/figures/{index}"), NO_COSTS)),
         None => Ok(()),
     }
+}
+
+/// Rejects a `never` whose expression cannot be true. A missing field counts as false, so the property could not fail.
+pub(super) fn check_expressions(
+    root: &Node<'_>,
+    properties: &[PropertySpec],
+    context: &StepContext<'_>,
+) -> Read<()> {
+    for (index, property) in properties.iter().enumerate() {
+        let kind = property.parameters["kind"].str();
+        let is_custom = context.custom_resources.iter().any(|resource| *resource.kind == *kind);
+        if property.kind != Kind::Never || property.rule != "holds" || is_custom {
+            continue;
+        }
+        let Ok(formula) = Formula::new(property.parameters["expression"].str()) else { continue };
+
+        // Two groups have the kind Event, and the expression may be about either.
+        let resources = context.schema.resources().iter().filter(|resource| *resource.kind == *kind);
+        let kinds = resources
+            .map(|resource| rules::KindName { group: resource.group.to_string(), kind: kind.to_owned() });
+        if let Some(Err(error)) = kinds.map(|kind| formula.check_fields(kind)).reduce(Result::or) {
+            let pointer = format!("/properties/{index}/parameters/expression");
+            return Err(root.document.error(&pointer, error.to_string()));
+        }
+    }
+    Ok(())
 }
 
 /// Rejects programs whose ServiceAccount is never created, because their Deployment would get no pod.

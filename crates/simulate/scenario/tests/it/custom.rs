@@ -83,6 +83,16 @@ fn errors_about_custom_kinds_include_a_fix() {
     check("crds: [nowhere]", "nowhere could not be read");
     let holds = |parameters: &str| format!("properties: [{{rule: holds, parameters: {parameters}}}]");
     check(&holds("{kind: Pot, expression: 'true'}"), "unknown kind \"Pot\"; did you mean \"Pod\"?");
+    let never = |expression: &str| {
+        format!(
+            "properties: [{{rule: holds, kind: never, parameters: {{kind: Pod, expression: \"{expression}\"}}}}]"
+        )
+    };
+    check(&never("object.status.phaze == 'Running'"), "status of Pod has no field \"phaze\"");
+    check(&never("object.metadata.name > 3"), "is a string, but is compared with a number");
+    crate::scenario(&never("object.status.phase == 'Running'"))
+        .resolve(&scenario::Settings::default())
+        .unwrap();
     check("figures: [{name: a, value: {kind: Frigate, expression: '1'}}]", "add its CRD");
     let program =
         |more: &str| format!("topology: {{components: {{a: {{program: 'guest:a.wasm', {more}}}}}}}");

@@ -87,6 +87,43 @@ fn a_custom_resource_needs_a_controller() {
 }
 
 #[test]
+fn a_field_that_its_kind_does_not_have_is_named() {
+    let step = |field: &str| {
+        let spec = format!("{{{field}: {{a: b}}, containers: [{{name: c, image: i}}]}}");
+        format!("steps: [{{create: {{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {spec}}}}}]")
+    };
+    check(&step("nodeSelecter"), &["nodeSelecter of Pod default/a"]);
+    check(&step("nodeSelector"), &[]);
+}
+
+#[test]
+fn a_behaviour_that_selects_no_container_is_named() {
+    let body = with_pods("hostname: a", "");
+    for (selector, expected) in [
+        ("image: typo", &["rule 1 of behaviours"][..]),
+        ("namePrefix: b", &["rule 1 of behaviours"]),
+        ("image: i, namePrefix: a-, namespace: default", &[]),
+    ] {
+        check(&format!("{body}behaviours: [{{pods: {{{selector}}}, readyAfter: never}}]"), expected);
+    }
+}
+
+#[test]
+fn measurements_of_what_does_not_exist_are_named() {
+    let body = |namespace: &str, resource: &str, counter: &str| {
+        format!(
+            "properties: [{{rule: pod-count, parameters: {{atMost: 0, namespace: {namespace}}}}}]
+figures: [{{name: a, writes: {{resource: {resource}}}}}, {{name: b, counter: {counter}}}]"
+        )
+    };
+    check(
+        &body("defualt", "deployments", "typo_total"),
+        &["the namespace of property pod-count", "figure a", "figure b"],
+    );
+    check(&body("default", "deployments.apps", "stale_sync_skips_total"), &[]);
+}
+
+#[test]
 fn built_in_scenarios_ignore_only_what_is_listed() {
     let mut lines = String::new();
     for name in library::names() {

@@ -67,11 +67,14 @@ impl Judge for Holds {
 
     fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let found = self.find(subject, moment).map(|object| self.formula.holds(object, moment.view));
+
+        // A true expression is a violation only for `kind: never`.
+        let allowed = if found == Some(Ok(true)) { format!("!({})", self.text) } else { self.text.clone() };
         let observed = match found {
             None => "the object was deleted".to_owned(),
             Some(Ok(holds)) => holds.to_string(),
             Some(Err(error)) => error.to_string(),
         };
-        Explanation { observed, allowed: self.text.clone(), evidence: Vec::new() }
+        Explanation { observed, allowed, evidence: Vec::new() }
     }
 }

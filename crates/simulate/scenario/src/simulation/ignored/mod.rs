@@ -2,6 +2,7 @@
 
 mod objects;
 mod table;
+mod unmatched;
 
 use crate::{MODEL, Scenario, Settings};
 use controlplane::{Clients, Component, Edition};
@@ -36,6 +37,8 @@ enum Input {
     Gates(fn(&str) -> bool),
     /// A setting, and whether the scenario has it.
     Setting(&'static str, fn(&Scenario) -> bool),
+    /// The names that a function finds to match nothing.
+    Unmatched(fn(&Survey<'_>) -> BTreeSet<String>),
 }
 
 enum Unless {
@@ -160,6 +163,7 @@ impl Survey<'_> {
                 let gates = self.scenario.gates.keys().filter(|name| is_meant(name));
                 gates.map(|name| format!("feature gate {name}")).collect()
             }
+            Input::Unmatched(find) => find(self),
             Input::Setting(name, is_set) => {
                 is_set(self.scenario).then(|| (*name).to_owned()).into_iter().collect()
             }

@@ -1,7 +1,9 @@
 //! The input that the simulator accepts and does not act on. `docs/DIVERGENCE.md` gives the background.
 
-use super::{Entry, Input, Unless};
-use Input::{CustomResources, Field, Gates, InitialObjectsOfPolicies, Kinds, Missing, Patched, Setting};
+use super::{Entry, Input, Unless, unmatched};
+use Input::{
+    CustomResources, Field, Gates, InitialObjectsOfPolicies, Kinds, Missing, Patched, Setting, Unmatched,
+};
 use Unless::{Account, Capacity, Controller, Holds, NoKubelets, Operator, Real, StandIns};
 use controlplane::Component::{ControllerManager, Scheduler};
 
@@ -94,6 +96,15 @@ pub(super) const TABLE: &[Entry] = &[
     entry(Field("Secret", "type=kubernetes.io/service-account-token"), &[], "no simulated controller adds the token"),
     entry(Field("Service", "spec.type=LoadBalancer"), &[Operator, StandIns], "no cloud provider gives it an address"),
     entry(Field("Service", "spec.trafficDistribution"), &[Real(ControllerManager)], "simulated EndpointSlices have no hints"),
+
+    // Names that match nothing.
+    entry(Unmatched(unmatched::fields), &[], "this Kubernetes version has no such field"),
+    entry(Unmatched(unmatched::behaviours), &[NoKubelets, Operator, StandIns, Unless::Kind("MutatingAdmissionPolicy")],
+        "it selects no container of the scenario"),
+    entry(Unmatched(unmatched::namespaces), &[Operator], "the scenario has no such namespace"),
+    entry(Unmatched(unmatched::resources), &[Operator], "no resource has that name; write it as in pods or deployments.apps"),
+    entry(Unmatched(unmatched::counters), &[Operator, Real(ControllerManager), Real(Scheduler)],
+        "no simulated component has that counter"),
 
     // Feature gates.
     entry(Gates(controlplane::is_capacity_gate), &[Capacity], "it has an effect only in the capacity model, `topology.costs.apiserver`"),
