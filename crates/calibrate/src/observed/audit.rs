@@ -5,27 +5,27 @@ mod events;
 use super::ObservedError;
 use super::client::Client;
 use super::input::Input;
-use super::load::{Load, Objects, Requests, SECONDS_MIN, classify, resource_name};
+use super::load::{Load, Objects, Requests, SECONDS_MIN, Skipped, classify, resource_name, shows_overload};
 use super::metrics;
 use super::scrape::Scrape;
 use events::{Event, Scope, Shape};
 use object::fnv;
 use report::{plural, quantity};
 use schema::Verb;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 /// The most requests, each of which needs some memory, and the most kinds of them.
 const REQUESTS_MAX: usize = 20_000_000;
 const KINDS_MAX: usize = 200_000;
 /// A longer time without events is a hole between two logs, and does not count.
-const PAUSE_MAX_MINUTES: i64 = 10;
+const PAUSE_MAX_S: i64 = 600;
 /// client-go renews a watch after at most this time. A shorter log lacks the watches that began before it.
 const WATCH_RENEWAL_S: f64 = 600.0;
 /// The busiest minute is reported if it exceeds the mean by this factor.
 const PEAK_MIN: f64 = 1.5;
 
-/// What identical requests have in common. The error describes requests that cannot be simulated.
-type Kind = Result<(Client, Verb, String, Shape), String>;
+/// What identical requests have in common.
+type Kind = Result<(Client, Verb, String, Shape), Skipped>;
 
 /// The totals of the events that have been read.
 #[derive(Default)]
@@ -35,12 +35,15 @@ pub(super) struct Log {
     begun: HashSet<u64>,
     ended: HashSet<u64>,
     requests: BTreeMap<Kind, f64>,
+    failed: f64,
     /// By how much the number of open watches changed in each second.
     watches: BTreeMap<(String, Scope), BTreeMap<i64, i64>>,
     /// The hashes of the objects that requests have named and not deleted.
     names: BTreeMap<String, HashSet<u64>>,
-    /// The first and the last time of an event, in nanoseconds, and the number of requests in each minute.
+    /// The first and the last time of an event, in nanoseconds, and the seconds that have one.
     span: Option<(i64, i64)>,
+    active_seconds: BTreeSet<i64>,
+    /// The number of requests in each minute.
     minutes: BTreeMap<i64, f64>,
     gaps: Vec<(String, String)>,
 }
@@ -69,13 +72,16 @@ impl Log {
     fn add(&mut self, event: &Event, at: i64) {
         self.span = Some(self.span.map_or((at, at), |(first, last)| (first.min(at), last.max(at))));
         let second = at / 1_000_000_000;
+        self.active_seconds.insert(second);
 
         // A client can choose the audit ID, so it is not unique alone.
         let id =
             fnv::extend(fnv::digest(event.audit_id.as_bytes()), event.request_received_timestamp.as_bytes());
         let is_new = self.begun.insert(id);
-        let is_rejected = event.response_status.as_ref().is_some_and(|status| status.code == 429);
-        let has_ended = (is_rejected || event.verb == "watch" && event.is_last()) && self.ended.insert(id);
+        let code = event.response_status.as_ref().map_or(0, |status| status.code);
+        let is_rejected = code == 429;
+        let has_ended =
+            (matches!(code, 429 | 504) || event.verb == "watch" && event.is_last()) && self.ended.insert(id);
         if !is_new && !has_ended {
             return;
         }
@@ -86,6 +92,7 @@ impl Log {
         let shape =
             if matches!(verb, Ok(Verb::List | Verb::Watch)) { event.shape() } else { Shape::default() };
 
+        self.failed += f64::from(u8::from(has_ended && shows_overload(&verb, code)));
         if verb == Ok(Verb::Watch) {
             let changes = self.watches.entry((resource, shape.scope)).or_default();
             *changes.entry(event.received_second().unwrap_or(second)).or_default() += i64::from(is_new);
@@ -99,7 +106,7 @@ impl Log {
         *self.minutes.entry(second / 60).or_default() += f64::from(u8::from(is_new));
 
         let kind = match verb {
-            Ok(_) if event.parameter("dryRun").is_some() => Err("dry runs".to_owned()),
+            Ok(_) if event.parameter("dryRun").is_some() => Err(Skipped::DryRun),
             verb => verb.map(|verb| {
                 (
                     Client::new(&event.user.username, &event.user.groups, &event.user_agent),
@@ -113,7 +120,7 @@ impl Log {
         // A client repeats a rejected request, and so does its simulation. An earlier stage may have counted it already.
         *self.requests.entry(kind).or_default() += f64::from(i8::from(is_new) - i8::from(is_rejected));
         if is_rejected {
-            *self.requests.entry(Err("requests that got status 429".to_owned())).or_default() += 1.0;
+            *self.requests.entry(Err(Skipped::Rejected)).or_default() += 1.0;
         }
     }
 
@@ -136,9 +143,10 @@ impl Log {
 
     fn seconds(&self) -> f64 {
         let (first, last) = self.span.unwrap_or_default();
-        let pauses = self.minutes.keys().zip(self.minutes.keys().skip(1)).map(|(one, next)| next - one - 1);
-        let holes: i64 = pauses.filter(|minutes| *minutes >= PAUSE_MAX_MINUTES).sum();
-        (last - first) as f64 / 1e9 - 60.0 * holes as f64
+        let starts = self.active_seconds.iter();
+        let pauses = starts.clone().zip(starts.skip(1)).map(|(one, next)| next - one);
+        let holes: i64 = pauses.filter(|seconds| *seconds >= PAUSE_MAX_S).sum();
+        (last - first) as f64 / 1e9 - holes as f64
     }
 
     /// Returns the load. A scrape adds the objects and the server, which an audit log does not describe.
@@ -152,7 +160,8 @@ impl Log {
             return Err(ObservedError::TooShort { seconds });
         }
 
-        let mut load = Load { source: "an audit log", seconds, gaps: self.gaps, ..Load::default() };
+        let mut load =
+            Load { source: "an audit log", seconds, failed: self.failed, gaps: self.gaps, ..Load::default() };
         load.objects = scrape.map(metrics::objects).unwrap_or_default();
         load.server = scrape.map(metrics::server).unwrap_or_default();
         if load.objects.is_empty() {
@@ -180,7 +189,7 @@ impl Log {
                     });
                     labeled_lists += if shape.has_selector { count } else { 0.0 };
                 }
-                Err(description) => load.skip(description, count),
+                Err(reason) => load.skip(&reason, count),
             }
         }
 

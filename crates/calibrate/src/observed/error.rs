@@ -37,7 +37,9 @@ pub enum ObservedError {
     CounterReset { earlier: PathBuf, later: PathBuf, name: &'static str },
     #[error("the files cover {seconds:.1}s, which is too short to measure rates; record a few minutes")]
     TooShort { seconds: f64 },
-    #[error("{path}: {damaged} of {lines} lines are not audit events in JSON, first line {first}")]
+    #[error(
+        "{path}: {damaged} of {lines} lines are not audit events (audit.k8s.io/v1, in JSON), first line {first}"
+    )]
     DamagedLog { path: PathBuf, damaged: usize, lines: usize, first: usize },
     #[error("{path}:{line}: the JSON document is truncated, or is not an audit Event or EventList")]
     DamagedDocument { path: PathBuf, line: usize },

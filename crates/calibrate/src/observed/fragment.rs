@@ -1,7 +1,7 @@
 //! Turns a load into the clients, costs and objects of a scenario.
 
 use super::client::{Client, slug};
-use super::load::{Load, Objects, Requests};
+use super::load::{Load, Objects, Requests, Skipped};
 use super::resources::{self, Served, is_built_in};
 use super::summary;
 use controlplane::Clients;
@@ -84,7 +84,10 @@ fn select(load: &mut Load, schema: &Schema) -> BTreeMap<String, Served> {
                 served.insert(requests.resource.clone(), resource);
                 load.requests.push(requests);
             }
-            _ => load.skip(format!("{} {}", requests.verb.as_str(), requests.resource), requests.count),
+            _ => {
+                let verb = requests.verb.as_str().to_owned();
+                load.skip(&Skipped::Unsupported { verb, resource: requests.resource }, requests.count);
+            }
         }
     }
 

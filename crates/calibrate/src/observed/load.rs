@@ -16,6 +16,8 @@ pub(super) struct Load {
     pub requests: Vec<Requests>,
     /// The numbers of the requests that cannot be simulated, by their description. Watches are not counted as requests.
     pub skipped: BTreeMap<String, f64>,
+    /// The requests that the server rejected or timed out. See [`shows_overload`].
+    pub failed: f64,
     pub watches: BTreeMap<String, Watches>,
     pub objects: BTreeMap<String, Objects>,
     pub server: Server,
@@ -62,8 +64,8 @@ pub(super) struct Server {
 }
 
 impl Load {
-    pub(super) fn skip(&mut self, description: String, count: f64) {
-        *self.skipped.entry(description).or_default() += count;
+    pub(super) fn skip(&mut self, reason: &Skipped, count: f64) {
+        *self.skipped.entry(reason.to_string()).or_default() += count;
     }
 
     pub(super) fn gap(&mut self, subject: &str, reason: impl Into<String>) {
@@ -93,10 +95,25 @@ pub(super) fn resource_name(resource: &str, group: &str) -> String {
     }
 }
 
-/// Returns the verb with which a client simulates a request, or else a description of the request.
-pub(super) fn classify(verb: &str, resource: &str, subresource: &str) -> Result<Verb, String> {
+/// Requests that cannot be simulated, as the coverage record names them.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub(super) enum Skipped {
+    #[error("non-resource URLs")]
+    NonResource,
+    #[error("invalid requests")]
+    Invalid,
+    #[error("dry runs")]
+    DryRun,
+    #[error("requests that got status 429")]
+    Rejected,
+    #[error("{verb} {resource}")]
+    Unsupported { verb: String, resource: String },
+}
+
+/// Returns the verb with which a client simulates a request.
+pub(super) fn classify(verb: &str, resource: &str, subresource: &str) -> Result<Verb, Skipped> {
     if resource.is_empty() {
-        return Err("non-resource URLs".to_owned());
+        return Err(Skipped::NonResource);
     }
 
     // An audit log also records requests for paths that do not exist, and those can contain any text.
@@ -104,7 +121,7 @@ pub(super) fn classify(verb: &str, resource: &str, subresource: &str) -> Result<
         text.len() <= 253 && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-'))
     };
     if ![verb, resource, subresource].into_iter().all(is_name) {
-        return Err("invalid requests".to_owned());
+        return Err(Skipped::Invalid);
     }
 
     // A request for the status reads or writes the whole object. An update costs about as much as a patch.
@@ -115,7 +132,15 @@ pub(super) fn classify(verb: &str, resource: &str, subresource: &str) -> Result<
         ("create", "") => Ok(Verb::Create),
         ("update" | "patch", "" | "status") => Ok(Verb::Patch),
         ("delete", "") => Ok(Verb::Delete),
-        (_, "") => Err(format!("{verb} {resource}")),
-        _ => Err(format!("{verb} {resource}/{subresource}")),
+        (_, "") => Err(Skipped::Unsupported { verb: verb.to_owned(), resource: resource.to_owned() }),
+        _ => {
+            Err(Skipped::Unsupported { verb: verb.to_owned(), resource: format!("{resource}/{subresource}") })
+        }
     }
+}
+
+/// Returns whether a response shows that the server was overloaded. Other requests get these codes for their own reasons,
+/// such as an eviction that a PDB forbids.
+pub(super) fn shows_overload(verb: &Result<Verb, Skipped>, code: u16) -> bool {
+    matches!(code, 429 | 504) && verb.as_ref().is_ok_and(|verb| *verb != Verb::Watch)
 }

@@ -1,7 +1,9 @@
 //! Derives a load from the difference between two scrapes of one API server.
 
 use super::ObservedError;
-use super::load::{Load, Objects, Requests, SECONDS_MIN, Server, Watches, classify, resource_name};
+use super::load::{
+    Load, Objects, Requests, SECONDS_MIN, Server, Skipped, Watches, classify, resource_name, shows_overload,
+};
 use super::resources::is_built_in;
 use super::scrape::{self, Labels, Scrape};
 use report::quantity;
@@ -243,25 +245,25 @@ impl<'a> Interval<'a> {
                 *writes.entry(resource.clone()).or_default() += count;
             }
 
+            load.failed += failures(labels, count);
             match classify(&verb_of(labels), &resource, labels.get("subresource")) {
                 Ok(Verb::Watch) => {}
-                _ if labels.get("code") == "429" => {
-                    load.skip("requests that got status 429".to_owned(), count)
-                }
-                Ok(_) if is_dry_run => load.skip("dry runs".to_owned(), count),
+                _ if labels.get("code") == "429" => load.skip(&Skipped::Rejected, count),
+                Ok(_) if is_dry_run => load.skip(&Skipped::DryRun, count),
                 Ok(verb) => {
                     let scope = if verb == Verb::List { labels.get("scope") } else { "resource" };
                     *counts.entry((resource, verb)).or_default().entry(scope).or_default() += count;
                 }
-                Err(description) => load.skip(description, count),
+                Err(reason) => load.skip(&reason, count),
             }
         }
 
         // Flow control rejects a request before the handler that counts it.
-        for (_, count) in
+        for (labels, count) in
             self.increases(scrape::TERMINATIONS).filter(|(labels, _)| labels.get("code") == "429")
         {
-            load.skip("requests that got status 429".to_owned(), count);
+            load.failed += failures(labels, count);
+            load.skip(&Skipped::Rejected, count);
         }
 
         let listed = listed(self.after, |name| self.increases(name));
@@ -356,4 +358,10 @@ fn returned(
         _ => 1.0,
     };
     returned.clamp(1.0, stored)
+}
+
+/// Returns how many requests of a series failed because of overload.
+fn failures(labels: &Labels, count: f64) -> f64 {
+    let verb = classify(&verb_of(labels), &resource_of(labels), labels.get("subresource"));
+    if shows_overload(&verb, labels.get("code").parse().unwrap_or_default()) { count } else { 0.0 }
 }

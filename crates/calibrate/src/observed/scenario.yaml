@@ -24,8 +24,11 @@ properties:
 - rule: leaves-overload
 # A server without idle CPU time falls further behind, even if a short run still meets the SLOs.
 - {name: has-idle-cpu, rule: figure-at-most, parameters: {figure: cpuPercent, max: 95}}
+# The recording of an overloaded server does not show how much its clients need.
+- {name: real-server-kept-up, rule: figure-at-most, parameters: {figure: realFailuresPercent, max: 1}}
 
 figures:
 - {name: cpuPercent, load: cpu}
 - {name: memory, load: memory}
 - {name: rejected, load: rejected}
+- {name: realFailuresPercent, load: observedFailures}

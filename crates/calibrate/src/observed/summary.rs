@@ -40,7 +40,15 @@ fn line(title: &str, entries: impl IntoIterator<Item = (String, f64)>) -> Option
 pub(super) fn of(load: &Load) -> Value {
     let gaps = skipped(load).into_iter().chain(load.gaps.iter().cloned());
     let gaps: Value = gaps.map(|(subject, reason)| value!({"subject": subject, "reason": reason})).collect();
-    value!({"perSecond": load.all_requests() / load.seconds, "usedCores": load.server.used_cores, "lines": lines(load), "gaps": gaps})
+    value!({
+        "perSecond": load.all_requests() / load.seconds, "usedCores": load.server.used_cores,
+        "simulatedPercent": simulated_percent(load), "failedPercent": 100.0 * load.failed / load.all_requests(),
+        "lines": lines(load), "gaps": gaps,
+    })
+}
+
+fn simulated_percent(load: &Load) -> f64 {
+    (100.0 * load.simulated_requests() / load.all_requests()).floor()
 }
 
 fn lines(load: &Load) -> Vec<String> {
@@ -51,7 +59,7 @@ fn lines(load: &Load) -> Vec<String> {
         number(load.watches.values().fold(0.0, |sum, watches| sum + watches.open)),
         load.source,
         minutes_and_seconds(Duration::from_secs(load.seconds.round() as u64)),
-        (100.0 * load.simulated_requests() / load.all_requests()).floor()
+        simulated_percent(load)
     );
 
     let busiest = |title: &str, key: &dyn Fn(&Requests) -> Option<String>| {
@@ -79,11 +87,7 @@ fn lines(load: &Load) -> Vec<String> {
             Some((format!("{} {} of {size}", number(objects.count), short(resource)), objects.count * bytes))
         });
 
-    let usage = load.server.used_cores.zip(load.server.cores).map(|(used, cores)| {
-        format!("The real API server used {used:.2} of its {}", quantity(cores, "cores"))
-    });
-
-    [Some(overview), requests, clients, line("Lists", lists), line("Objects", objects), usage]
+    [Some(overview), requests, clients, line("Lists", lists), line("Objects", objects)]
         .into_iter()
         .flatten()
         .collect()

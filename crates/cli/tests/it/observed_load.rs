@@ -240,3 +240,46 @@ fn an_overload_has_remedies_and_replays_only_with_its_recording() {
         "{page}"
     );
 }
+
+#[test]
+fn a_load_cannot_grow_beyond_the_cpu_time_that_the_real_server_used() {
+    let cli = with_recordings();
+    let scenario = BRIEF.replace("[FILES]", "[before, after], scale: SCALE").replace(
+        "properties: [{rule: meets-latency-slos}]",
+        "figures: [{name: cpu, load: cpu}]\nproperties: [{rule: figure-at-most, parameters: {figure: cpu, max: 95}}]",
+    );
+
+    // The server used 0.21 of its 2 cores, which is three times as much as its model needs.
+    for (scale, code) in [("5", 0), ("10", 1)] {
+        cli.write("grown.yaml", scenario.replace("SCALE", scale));
+        cli.run(["simulate", "grown.yaml", "--seeds", "1"]).exits(code);
+    }
+}
+
+#[test]
+fn a_recording_in_which_the_real_server_failed_does_not_pass() {
+    let cli = cli();
+
+    // A PDB rejects an eviction with 429 too.
+    for (code, subresource, exit_code) in [(200, "", 0), (429, "eviction", 0), (429, "", 1), (504, "", 1)] {
+        let mut last = event(20, "ResponseComplete", "create", "pods");
+        last["objectRef"]["subresource"] = subresource.into();
+        last["responseStatus"] = json!({"code": code});
+        let gets = (0..20).map(|second| event(second, "ResponseComplete", "get", "pods"));
+        cli.write("log", lines(gets.chain([last])));
+
+        let output = cli.run(["simulate", "observed:log", "--seeds", "1"]);
+        assert_eq!(output.exits(exit_code).contains("FAIL real-server-kept-up"), exit_code == 1);
+    }
+}
+
+#[test]
+fn an_event_long_after_the_others_does_not_lower_the_rate() {
+    let cli = cli();
+    cli.write(
+        "log",
+        lines((0..10).chain([3599]).map(|second| event(second, "ResponseComplete", "get", "pods"))),
+    );
+
+    assert_eq!(read(&cli, "log")["observedLoad"]["requestsPerSecond"], 11.0 / 9.0);
+}

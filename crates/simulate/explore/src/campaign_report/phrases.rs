@@ -116,7 +116,7 @@ pub(super) fn unit_of(scenario: &Scenario, figure: &str) -> &'static str {
             ),
         ) => "s",
         Some(FigureKind::Load(LoadFigure::Memory | LoadFigure::EtcdSize)) => "GiB",
-        Some(FigureKind::Load(LoadFigure::Rejected | LoadFigure::Cpu)) => "%",
+        Some(FigureKind::Load(LoadFigure::Rejected | LoadFigure::Cpu | LoadFigure::ObservedFailures)) => "%",
         _ => "",
     }
 }

@@ -3,6 +3,9 @@
 use report::quantity;
 use scenario::{CampaignResult, ObservedSummary};
 
+/// If less than this percentage of the requests is simulated, the result says so.
+const SIMULATED_PERCENT_MIN: f64 = 90.0;
+
 /// Returns the result of a search. `good` is the highest scale that passed, and `bad` the lowest that failed, with its runs.
 pub(super) fn headline(
     observed: &ObservedSummary,
@@ -10,7 +13,11 @@ pub(super) fn headline(
     bad: Option<(f64, &CampaignResult)>,
 ) -> String {
     let rate = |scale: f64| {
-        format!("{} requests per second", quantity((scale * observed.requests_per_second).round(), ""))
+        let rate = quantity((scale * observed.requests_per_second).round(), "");
+        match observed.simulated_percent {
+            SIMULATED_PERCENT_MIN.. => format!("{rate} requests per second"),
+            percent => format!("{rate} requests per second, of which only {percent}% are simulated"),
+        }
     };
 
     let failure = bad.map(|(scale, result)| {

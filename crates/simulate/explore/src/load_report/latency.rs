@@ -3,8 +3,6 @@
 use report::{Table, quantity};
 use scenario::{Latency, RunResult, Scenario};
 
-/// The model is reported as too cheap if the real server needs this multiple of its CPU time.
-const CPU_RATIO_MAX: f64 = 1.5;
 const COLUMNS: [&str; 6] = ["request", "count", "p50", "p99", "SLO", "result"];
 
 /// Returns a few lines about the load of `topology.observed`, and what it cost in a run.
@@ -16,18 +14,16 @@ pub fn describe_observed(scenario: &Scenario, run: &RunResult) -> Vec<String> {
     let used = requests.fold(0.0, |sum, row| sum + row.cpu_seconds) / run.virtual_time.as_secs_f64().max(1.0);
     let servers = scenario.topology.apiservers as f64;
     let cores = servers * f64::from(scenario.topology.costs.map_or(1, |costs| costs.cores));
-    let rate = if observed.scale == 1.0 {
-        "this rate".to_owned()
-    } else {
-        format!("{} times this rate", observed.scale)
-    };
-    lines.push(format!("At {rate}, the simulation used {used:.2} of {}", quantity(cores, "cores")));
+    let rate =
+        if observed.scale == 1.0 { String::new() } else { format!(" at {} times the rate", observed.scale) };
+    let simulated = format!("CPU{rate}: {used:.2} of {} in the simulation", quantity(cores, "cores"));
 
-    // An overloaded run does not do all of its work, so its CPU time is not comparable.
-    let ratio = observed.used_cores.map(|real| real * observed.scale / used).filter(|_| !run.is_violated());
-    lines.extend(ratio.filter(|ratio| ratio.is_finite() && *ratio > CPU_RATIO_MAX).map(|ratio| {
-        format!("The real server needs {ratio:.1} times as much CPU time, so it may reach its limit that much sooner")
-    }));
+    lines.push(match observed.used_cores.map(|real| real * observed.scale) {
+        Some(real) => {
+            format!("{simulated}, and {real:.2} by the real server's metrics; the higher one counts")
+        }
+        None => simulated,
+    });
     lines
 }
 

@@ -57,8 +57,9 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
          `requestAmplification`: requests sent, including retries, per intended request. With the capacity model also `memory` and \
          `etcdSize`: the peak in GiB. `watchLag`: the longest lag of a watch cache, in seconds. `rejected`: the percentage of \
          requests that got status 429. `oomKills`: the number of OOM-killed API servers. `cpu`: the percentage of their \
-         cores in use during the second half of the run. `writeP50`, `writeP99`, `getP50`, \
-         `getP99`, `listP50`, `listP99`: that percentile of the latency in seconds, for the slowest verb and resource",
+         cores in use during the second half of the run, and at least what the server of `topology.observed` used, times \
+         `scale`. `observedFailures`: the percentage of requests that got status 429 or 504 from that server. \
+         `writeP50`, `writeP99`, `getP50`, `getP99`, `listP50`, `listP99`: that percentile of the latency in seconds, for the slowest verb and resource",
     ),
 ];
 
@@ -84,6 +85,8 @@ pub enum LoadFigure {
     OomKills,
     /// The percentage of the API servers' cores that was in use during the second half of the run.
     Cpu,
+    /// The percentage of its requests that the real server of `topology.observed` rejected or timed out.
+    ObservedFailures,
     /// The median and the 99th percentile of the latency, in seconds, for the slowest verb and resource of a class.
     LatencyP50(RequestClass),
     LatencyP99(RequestClass),
@@ -100,13 +103,14 @@ pub enum RequestClass {
 }
 
 /// The figures that need the capacity model.
-pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 12] = [
+pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 13] = [
     ("memory", LoadFigure::Memory),
     ("etcdSize", LoadFigure::EtcdSize),
     ("watchLag", LoadFigure::WatchLag),
     ("rejected", LoadFigure::Rejected),
     ("oomKills", LoadFigure::OomKills),
     ("cpu", LoadFigure::Cpu),
+    ("observedFailures", LoadFigure::ObservedFailures),
     ("writeP50", LoadFigure::LatencyP50(RequestClass::Write)),
     ("writeP99", LoadFigure::LatencyP99(RequestClass::Write)),
     ("getP50", LoadFigure::LatencyP50(RequestClass::Get)),

@@ -22,6 +22,9 @@ pub struct ObservedSummary {
     /// The cores that the real API server used, if the recording shows that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub used_cores: Option<f64>,
+    /// The share of the requests that is simulated, and the share that the real server rejected or timed out.
+    pub simulated_percent: f64,
+    pub failed_percent: f64,
     /// A few lines that describe the load.
     pub description: Vec<String>,
     /// What the simulation leaves out: a subject and a reason.
@@ -82,6 +85,8 @@ pub(super) fn expand(
         requests_per_second: summary["perSecond"].as_f64().unwrap_or_default(),
         scale,
         used_cores: summary["usedCores"].as_f64(),
+        simulated_percent: summary["simulatedPercent"].as_f64().unwrap_or_default(),
+        failed_percent: summary["failedPercent"].as_f64().unwrap_or_default(),
         description: summary["lines"].items().iter().map(|line| line.str().to_owned()).collect(),
         ignored: summary["gaps"].items().iter().map(gap).collect(),
     }))

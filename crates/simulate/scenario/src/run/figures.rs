@@ -105,7 +105,8 @@ impl Figures {
         world: &World,
         view: &View,
         verdicts: &[rules::property::Verdict],
-        deadlines: crate::Deadlines,
+        scenario: &crate::Scenario,
+        end: Duration,
     ) -> Vec<Figure> {
         let value = |spec: &FigureSpec, gauge: &Gauge| match &spec.of {
             FigureKind::MaxLivePods(_) => Some(gauge.peak),
@@ -115,7 +116,7 @@ impl Figures {
                 let verdict = verdicts.iter().find(|verdict| verdict.property == *property);
                 verdict.and_then(|verdict| verdict.recovered_after).map(|time| time.as_secs_f64())
             }
-            FigureKind::Load(figure) => super::run_rules::measure(*figure, world, deadlines),
+            FigureKind::Load(figure) => super::run_rules::measure(*figure, world, scenario, end),
             FigureKind::Counter(suffix) => Some(world.sum_of_counters(suffix)),
             FigureKind::Value(of, text) => {
                 let fits = |wanted: &str, is: &str| wanted.is_empty() || wanted == is;

@@ -47,12 +47,7 @@ impl PreparedRun {
             });
         }
 
-        let figures = self.figures.borrow().finish(
-            world,
-            &view,
-            &verdicts,
-            crate::Deadlines { run_length: at, ..*deadlines },
-        );
+        let figures = self.figures.borrow().finish(world, &view, &verdicts, &self.scenario, at);
         let bounds = properties.iter().filter(|_| broken_off.is_none());
         verdicts.extend(bounds.filter_map(|property| run_rules::bound(property, world, at, &figures)));
         verdicts

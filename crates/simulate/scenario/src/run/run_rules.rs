@@ -3,7 +3,7 @@
 pub(super) mod latency;
 
 use super::{Figure, TimeSeries};
-use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
+use crate::format::{LoadFigure, PropertySpec, RunRule, Scenario};
 use controlplane::{Measure, OVERLOADED, QueueKind, RequestStats, World};
 use object::Value;
 use rules::property::{Kind, Outcome, Subject, Verdict, Violation};
@@ -36,9 +36,9 @@ fn recovery(world: &World, faults_stop: Duration, within: Duration) -> Option<Du
     (took + calm.min(within / 2) < within).then_some(took)
 }
 
-pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -> Option<f64> {
+pub(super) fn measure(figure: LoadFigure, world: &World, scenario: &Scenario, end: Duration) -> Option<f64> {
     let meters = world.work.meters.borrow();
-    let Deadlines { faults_stop, run_length } = deadlines;
+    let faults_stop = scenario.deadlines.faults_stop;
     let count =
         |what| world.counters().get(&(controlplane::LOAD_AGENT.into(), what)).map(|count| *count as f64);
     let peak =
@@ -48,7 +48,8 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
         LoadFigure::EtcdSize => peak(Measure::EtcdSize)? / GIB,
         LoadFigure::WatchLag => peak(Measure::WatchLag)?,
         LoadFigure::OomKills => world.load_log()?.oom_kills.len() as f64,
-        LoadFigure::Cpu => cpu_percent(world, run_length)?,
+        LoadFigure::Cpu => cpu_percent(world, scenario, end)?,
+        LoadFigure::ObservedFailures => scenario.observed.as_ref()?.failed_percent,
         LoadFigure::Rejected => {
             let add = |(rejected, all), (_, stats): (_, RequestStats)| {
                 (rejected + stats.rejected, all + stats.requests)
@@ -61,16 +62,14 @@ pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -
         LoadFigure::LatencyP99(class) => return latency::highest(world, class, |row| row.p99_seconds),
         LoadFigure::Length(queue) => meters.get(&queue)?.length_max as f64,
         LoadFigure::Wait => meters.values().flat_map(|meter| meter.waits.values()).max()?.as_secs_f64(),
-        LoadFigure::Recovery => {
-            recovery(world, faults_stop, run_length.saturating_sub(faults_stop))?.as_secs_f64()
-        }
+        LoadFigure::Recovery => recovery(world, faults_stop, end.saturating_sub(faults_stop))?.as_secs_f64(),
         LoadFigure::Amplification => count("load_sent")? / count("load_wanted")?,
     };
     Some((value * 1000.0).round() / 1000.0)
 }
 
 /// Returns the percentage of the API servers' cores that was in use during the second half of a run.
-fn cpu_percent(world: &World, run_length: Duration) -> Option<f64> {
+fn cpu_percent(world: &World, scenario: &Scenario, run_length: Duration) -> Option<f64> {
     let log = world.load_log()?;
     let seconds = run_length.as_secs() / 2..run_length.as_secs();
     let values = log.series(Measure::Cpu).flat_map(|(_, values)| values);
@@ -78,10 +77,14 @@ fn cpu_percent(world: &World, run_length: Duration) -> Option<f64> {
         .filter(|(second, _)| seconds.contains(second))
         .map(|(_, cpu)| *cpu)
         .reduce(|sum, cpu| sum + cpu)?;
+    let simulated = used / (seconds.end - seconds.start) as f64;
+
+    // A real server also does work that the model lacks, and may be slower. Its own measurement must not be undercut.
+    let recorded = scenario.observed.as_ref().and_then(|load| Some(load.used_cores? * load.scale));
 
     // Every API server that has run has recorded its memory.
     let cores = log.series(Measure::Memory).count() as f64 * f64::from(world.work.costs.get()?.cores);
-    Some(100.0 * used / (cores.max(1.0) * (seconds.end - seconds.start) as f64))
+    Some(100.0 * simulated.max(recorded.unwrap_or_default()) / cores.max(1.0))
 }
 
 /// Returns the longest wait of each second, for each kind of queue, up to the `end` of the run.
