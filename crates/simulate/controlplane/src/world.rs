@@ -310,7 +310,7 @@ impl World {
 
     /// Increments a counter that the real component exports, such as `stale_sync_skips_total`.
     pub fn count(&self, component: &str, what: &'static str) {
-        debug_assert!(Self::COUNTERS.contains(&what), "{what} is missing from COUNTERS");
+        assert!(Self::COUNTERS.contains(&what), "{what} is missing from COUNTERS");
 
         let mut counters = self.counters.borrow_mut();
         match counters.get_mut(component) {
