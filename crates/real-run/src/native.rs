@@ -276,7 +276,8 @@ impl Native {
             flags.push(format!("--secure-port={port}"));
 
             let shared = self.shared.clone();
-            let scrape = move || {
+            let scrape = move |path: &str| {
+                (path == "/metrics").then_some(())?;
                 shared.runtime.block_on(tokio::time::timeout(METRICS_TIMEOUT, metrics(&shared, port))).ok()?
             };
             context.world.metrics_of_programs.borrow_mut().push(Box::new(scrape));

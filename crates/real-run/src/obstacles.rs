@@ -53,6 +53,8 @@ pub(crate) fn find(scenario: &Scenario, settings: &Settings) -> Option<Obstacle>
 
     let needs = [
         (topology.stand_ins, "stand-ins, which exist only in the simulator"),
+        (!topology.pod_programs.is_empty(), "programs that play pods, which a native operator cannot reach"),
+        (!scenario.clock_advances.is_empty(), "advanceClock, but real binaries use the real clock"),
         (topology.stale_retry.is_some(), "topology.staleRetry, which only simulated controllers have"),
         (
             topology.costs.is_some() && topology.capacity.is_none(),

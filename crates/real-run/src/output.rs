@@ -10,7 +10,7 @@ const TITLE: &str = "Real control plane";
 
 impl Confirmation {
     /// Returns the conclusion with its reason.
-    fn headline(&self) -> String {
+    pub fn headline(&self) -> String {
         let binaries = self.binaries.as_deref().unwrap_or("real binaries");
         let conclusion = match self.result {
             Conclusion::Confirmed => "Confirmed on",

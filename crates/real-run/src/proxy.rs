@@ -4,7 +4,7 @@
 use crate::error::Result;
 use crate::servers::Shared;
 use apiserver::{HttpRequest, HttpResponse, User, Verb};
-use controlplane::{HttpClient, HttpEvent};
+use controlplane::{Component, HttpClient, HttpEvent, World};
 use futures_util::stream;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use http::{Request, Response, StatusCode};
@@ -107,11 +107,25 @@ fn acceptor(shared: &Shared) -> Result<TlsAcceptor> {
 
 /// Runs in the simulated process.
 async fn forward(ctx: Ctx, shared: Arc<Shared>, client: Rc<HttpClient>, mut calls: UnboundedReceiver<Call>) {
+    let is_operator = Component::of(&ctx.process_name()).is_none();
     while let Some(call) = shared.bridge.wait(calls.recv()).await {
         match call {
             Call::Send { id, request, events } => {
                 shared.processes.note_request(&ctx.process_name(), request.target.contains("/leases/"));
-                client.send_request(id, *request, Box::new(move |event| drop(events.send(event))));
+                let sent = HttpRequest {
+                    method: request.method.clone(),
+                    target: request.target.clone(),
+                    ..HttpRequest::default()
+                };
+                let ctx = ctx.clone();
+                let listener = move |event: HttpEvent| {
+                    // The rule `controller-healthy` needs the requests of an operator that were rejected.
+                    if let (HttpEvent::Response(response), true) = (&event, is_operator) {
+                        ctx.world::<World>().program_received(&ctx, &sent, response);
+                    }
+                    drop(events.send(event));
+                };
+                client.send_request(id, *request, Box::new(listener));
             }
             Call::Cancel { id } => client.cancel(id),
         }

@@ -170,6 +170,7 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         only_properties: false,
         has_made_up_steps,
         shard: args.job.shard.map_or(0, |shard| shard + 1),
+        share: args.job.share()?,
         jobs: args.jobs,
     };
     let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
@@ -207,11 +208,12 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         return Ok(CommandOutput::Text(directory::line(&progress)?));
     }
 
-    draft.notes.extend(search.notes);
     draft.gaps = scenario::simulation::ignored_input(
         &file.resolve(&settings).map_err(scenario::RunError::from)?,
         &settings,
     );
+    draft.gaps.extend(search.gaps(&progress));
+    draft.notes.extend(search.notes);
     let report = explore::search_report::report(&path, draft, &progress);
     output.keep(&report, console)?;
     Ok(CommandOutput::Report(Box::new(report)))

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 /// `--namespace` belongs here too, but `explore` also uses it for clusters, so each command declares it.
 #[derive(Args, Debug, Default, PartialEq)]
 pub(super) struct OperatorArgs {
-    /// The file or directory with the manifests that deploy the operator [default: config, deploy or manifests]
+    /// The file, directory or Helm chart with the manifests that deploy the operator [default: a usual directory such as
+    /// config or deploy, or a chart]
     #[arg(long, value_name = "PATH", help_heading = "Operator")]
     pub config: Option<PathBuf>,
 
@@ -27,6 +28,10 @@ pub(super) struct OperatorArgs {
     #[arg(long, value_name = "FILE", help_heading = "Operator")]
     sample: Vec<PathBuf>,
 
+    /// A Go program, compiled by `seaworthy guest build`, that plays the containers with this name. Can be repeated
+    #[arg(long, value_name = "CONTAINER=FILE", help_heading = "Operator")]
+    pod: Vec<String>,
+
     /// Keep the values of the Secrets in the operator's manifests. By default, the values are replaced with "redacted"
     #[arg(long, help_heading = "Operator")]
     secrets: bool,
@@ -40,6 +45,7 @@ impl OperatorArgs {
     #[cfg(feature = "guest")]
     pub(super) fn options(
         &self,
+        manifests: Option<&PathBuf>,
         namespace: Option<&str>,
     ) -> Result<scaffold::Options, pipeline::failure::Failure> {
         if let Some(name) = namespace.filter(|name| !object::names::dns1123_label_errors(name).is_empty()) {
@@ -47,8 +53,14 @@ impl OperatorArgs {
             return Err(pipeline::failure::Failure::usage(message)
                 .hint("use at most 63 lowercase letters, digits and hyphens"));
         }
+
+        let pod_program = |text: &String| {
+            text.parse()
+                .map_err(|error| pipeline::failure::Failure::usage(format!("--pod {text:?}: {error}")))
+        };
         Ok(scaffold::Options {
-            manifests: self.config.clone().unwrap_or_else(scaffold::default_path),
+            pod_programs: self.pod.iter().map(pod_program).collect::<Result<_, _>>()?,
+            manifests: manifests.or(self.config.as_ref()).cloned().unwrap_or_else(scaffold::default_path),
             includes: self.include.clone(),
             deployment: self.deployment.clone(),
             namespace: namespace.map(str::to_owned),
@@ -69,7 +81,7 @@ pub(super) fn scaffold_failure(error: scaffold::ScaffoldError) -> pipeline::fail
         ScaffoldError::Source(error) => return Failure::from(*error),
         ScaffoldError::Manifest(_) | ScaffoldError::NotServed { .. } => return failure,
         ScaffoldError::HelmChart { .. } => {
-            "run: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
+            "render it yourself: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
         }
         ScaffoldError::TooManyFiles { .. } => {
             "give the directory that contains only the operator's manifests"

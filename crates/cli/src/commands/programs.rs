@@ -47,7 +47,8 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
             Some(command) => {
                 let place = scenario.topology.places.get(process).cloned().unwrap_or_default();
                 settings.programs.host(process, place.hosting.clone());
-                Some(programs.load(process, &command, &place, base, console)?)
+                let plays_pods = scenario.topology.pod_programs.contains_key(process);
+                Some(programs.load(process, &command, (!plays_pods).then_some(&place), base, console)?)
             }
             None => {
                 assert_eq!(component, MODEL, "the scenario was checked");
@@ -198,11 +199,12 @@ struct Programs(Option<guest::Library>);
 
 #[cfg(feature = "guest")]
 impl Programs {
+    /// Loads a program. One that plays pods has no `place`.
     fn load(
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
-        place: &ProgramConfig,
+        place: Option<&ProgramConfig>,
         base: &Path,
         console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {
@@ -213,7 +215,7 @@ impl Programs {
         };
         let bar = console.progress(&format!("loading {what}"));
         let ProgramConfig { args, mut environment, files, certificates, directories, account, .. } =
-            place.clone();
+            place.cloned().unwrap_or_default();
         environment
             .extend(command.environment.iter().map(|(name, value)| (name.to_string(), value.to_string())));
         let args = command.args.iter().map(ToString::to_string).chain(args).collect();
@@ -225,8 +227,13 @@ impl Programs {
             certificates,
             directories,
             account,
+            ..guest::Container::default()
         };
-        let loaded = library.program(container, what, base).map_err(|error| {
+        let loaded: Result<std::sync::Arc<dyn controlplane::Program>, _> = match place {
+            Some(_) => library.program(container, what, base).map(|it| std::sync::Arc::new(it) as _),
+            None => library.pod_program(container, &base.join(what)).map(|it| std::sync::Arc::new(it) as _),
+        };
+        let loaded = loaded.map_err(|error| {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
                 guest::LibraryError::NotBuilt { release, .. } if release.contains("-dev.") => failure.hint(
@@ -240,7 +247,7 @@ impl Programs {
             }
         });
         bar.finish_and_clear();
-        Ok(std::sync::Arc::new(loaded?))
+        loaded
     }
 }
 
@@ -254,7 +261,7 @@ impl Programs {
         &mut self,
         process: &str,
         command: &GuestCommand<'_>,
-        _place: &ProgramConfig,
+        _place: Option<&ProgramConfig>,
         _base: &Path,
         _console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {

@@ -76,8 +76,12 @@ pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
     programs::load(&file, &mut key.settings, console)?;
 
     let output = repeat(args, &file, key.clone(), console)?;
+
+    // With --file, the run may be of another scenario than the bug's.
+    let summary = std::path::Path::new(&args.key).join(explore::bug_report::SUMMARY_FILE);
+    let summary = Some(&*summary).filter(|path| args.file.is_none() && path.is_file());
     match real {
-        Some(real) => real::confirm(&real, &file, &key, (output, args.output.format()), console),
+        Some(real) => real::confirm(&real, &file, &key, (output, args.output.format()), summary, console),
         None => Ok(output),
     }
 }

@@ -170,7 +170,7 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
 
     let output = render(&campaign, path, &result, format, started.elapsed())?;
     match real.zip(campaign_report::first_failing_run(&result).or(result.runs.first())) {
-        Some((real, run)) => real::confirm(&real, &file, &run.key, (output, format), console),
+        Some((real, run)) => real::confirm(&real, &file, &run.key, (output, format), None, console),
         None => Ok(output),
     }
 }

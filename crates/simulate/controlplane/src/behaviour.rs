@@ -203,7 +203,7 @@ pub struct ContainerSelector {
 }
 
 impl ContainerSelector {
-    fn covers(&self, pod: &Value, container: &Value) -> bool {
+    pub(crate) fn covers(&self, pod: &Value, container: &Value) -> bool {
         // Ephemeral containers are debugging tools and not part of the workload.
         let is_added = || {
             let mut added = pod["spec"]["ephemeralContainers"].items().iter();

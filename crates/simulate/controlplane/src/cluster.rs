@@ -216,6 +216,7 @@ impl Cluster {
                 world: world.clone(),
                 options: options.clone(),
                 hosting: hosting.clone(),
+                container: None,
             };
             let program = program.clone();
             async move {

@@ -13,6 +13,7 @@
 //! - A [`Trigger`] waits for an event, a [`Receipt`] reports what reached a client, and [`Costs`] make work
 //!   queue up. A [`Capacity`] adds Priority and Fairness, memory and etcd's size, and [`Clients`] add load.
 //! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
+//! - [`PodPrograms`] play the applications in containers, and are reached over TCP.
 //! - [`RealServers`] replace etcd and the API servers, to repeat a run in real time.
 //! - [`IdleTracker`] skips the periodic work of an idle cluster while that cannot be observed.
 //! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
@@ -23,7 +24,7 @@
 //! A simulated component learns cluster state only from messages. Only the etcd process touches the disk, and
 //! only tests, properties and scenarios read cluster state from [`World`]. The exceptions exist because more
 //! informers would change every trace: the scheduler reads Namespaces and the objects of CSI drivers from there, and a
-//! kubelet its Node, unless a fault disturbs that watch.
+//! kubelet its Node, unless a fault disturbs that watch, and the ConfigMaps and Secrets of a container that a program plays.
 //!
 //! This crate knows nothing of scenarios, properties or reports. Time, randomness and names come from the
 //! kernel, never from the operating system.
@@ -34,6 +35,7 @@ mod bugs;
 mod by_labels;
 mod capacity;
 mod clients;
+mod clock;
 mod cluster;
 mod command;
 pub mod constants;
@@ -59,6 +61,7 @@ mod metrics;
 mod metrics_api;
 mod observed_behaviour;
 mod pod_http;
+mod pod_programs;
 mod program;
 mod program_errors;
 mod provisioner;
@@ -83,6 +86,7 @@ pub use capacity::{
     Capacity, EtcdCapacity, LoadLog, Measure, Population, RequestStats, ServerCapacity, service_account,
 };
 pub use clients::{Clients, Pace, Rate};
+pub use clock::Clock;
 pub use cluster::{Cluster, ClusterConfig, ClusterError, SYSTEM_NAMESPACES};
 pub use costs::{CostTracker, Costs, OVERLOADED, QueueKind, QueueStats};
 pub use edition::{Correction, Edition, EditionTracker};
@@ -96,6 +100,10 @@ pub use idle::IdleTracker;
 pub use kubelet::{NodeConfig, pre_stop_duration};
 pub use metrics::{ANNOTATION_PREFIX, MetricLoad, Metrics};
 pub use pod_http::DialError;
+pub use pod_programs::{
+    ContainerCall, ContainerReply, Directory, POD_PORT, PlayedContainer, PodPrograms, Segment,
+    expand_variables,
+};
 pub use program::{
     Component, ComponentOptions, Hosting, KUBERNETES, Placeholder, Program, ProgramContext, Programs,
 };
@@ -114,4 +122,6 @@ pub use webhooks::{
     DELAY_ANNOTATION, ExternalWebhookCaller, SERVING, WebhookRequest, WebhookResponder, WebhookResponse,
     status_error_text,
 };
-pub use world::{Commit, EtcdFaults, MetricsScraper, Observer, ProgramFailure, UnknownCreateObserver, World};
+pub use world::{
+    Commit, EtcdFaults, LogLine, MetricsScraper, Observer, ProgramFailure, UnknownCreateObserver, World,
+};

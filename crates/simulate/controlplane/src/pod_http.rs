@@ -20,6 +20,8 @@ pub enum DialError {
     NoSuchHost { host: String },
     #[error("dial tcp {address}: connect: connection refused")]
     Refused { address: String },
+    #[error("dial tcp {address}: connect: connection timed out")]
+    TimedOut { address: String },
 }
 
 impl World {
@@ -49,7 +51,7 @@ impl World {
     }
 
     /// Returns whether a host name cannot be that of a pod or Service.
-    fn is_outside(&self, host: &str) -> bool {
+    pub(crate) fn is_outside(&self, host: &str) -> bool {
         let last = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
         host.parse::<std::net::IpAddr>().is_err()
             && !matches!(last, "svc" | "local")

@@ -2,9 +2,11 @@
 //!
 //! This module must never know how such a program is built or executed.
 
+use crate::behaviour::ContainerSelector;
 use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
 use crate::feature_gates::is_known_gate;
 use crate::http_client::HttpClient;
+use crate::pod_programs::PlayedContainer;
 use crate::relay::RealServers;
 use crate::world::{ProgramFailure, World};
 use schema::KubernetesVersion;
@@ -30,6 +32,11 @@ pub trait Program: Send + Sync {
     /// Returns a variant of the program for runs that share their history up to `until`, so that they can
     /// reuse each other's work. `None` if that is not supported.
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>>;
+
+    /// Returns the module and the commit from which the program was built, if it says so.
+    fn source(&self) -> Option<&str> {
+        None
+    }
 }
 
 /// A program that does nothing, in place of one that is not loaded yet.
@@ -56,9 +63,16 @@ pub struct ProgramContext {
     pub options: ComponentOptions,
     /// How it is supervised.
     pub hosting: Hosting,
+    /// The container that it plays, if it runs in a pod.
+    pub container: Option<Rc<PlayedContainer>>,
 }
 
 impl ProgramContext {
+    /// Returns whether the program is a controller of the user's, whose health is under test.
+    pub fn is_operator(&self) -> bool {
+        self.options.component.is_none() && self.container.is_none()
+    }
+
     /// Records the start of an incarnation. If it keeps running, earlier orderly exits are forgiven.
     pub fn begin(&self, ctx: &Ctx) {
         ctx.control().supervise(ctx.process(), None);
@@ -181,6 +195,8 @@ pub struct Hosting {
 pub struct Programs {
     by_name: BTreeMap<String, Option<Arc<dyn Program>>>,
     hosting: BTreeMap<String, Hosting>,
+    /// The containers of the programs that run in pods.
+    pods: BTreeMap<String, ContainerSelector>,
     real_servers: Option<Arc<dyn RealServers>>,
 }
 
@@ -192,6 +208,18 @@ impl Programs {
 
     pub(crate) fn hosting(&self, name: &str) -> Hosting {
         self.hosting.get(name).cloned().unwrap_or_default()
+    }
+
+    /// Makes a program play the matching containers, instead of being one process.
+    pub fn play_pods(&mut self, name: &str, containers: ContainerSelector) {
+        self.pods.insert(name.to_owned(), containers);
+    }
+
+    /// Returns the programs that play containers.
+    pub(crate) fn in_pods(&self) -> impl Iterator<Item = (&str, &ContainerSelector, &Arc<dyn Program>)> {
+        self.pods
+            .iter()
+            .filter_map(|(name, containers)| Some((&**name, containers, self.by_name.get(name)?.as_ref()?)))
     }
 
     /// Sets the program of a process or component; `None` for the simulated one.
@@ -236,10 +264,10 @@ impl Programs {
         self.by_name.get(process).or_else(|| self.by_name.get(component.name())).cloned().flatten()
     }
 
-    /// Returns the programs that are not Kubernetes components.
+    /// Returns the programs that are neither Kubernetes components nor in pods.
     pub fn others(&self) -> impl Iterator<Item = (&str, &Arc<dyn Program>)> {
         let programs = self.by_name.iter().filter_map(|(name, program)| Some((&**name, program.as_ref()?)));
-        programs.filter(|(name, _)| Component::of(name).is_none())
+        programs.filter(|(name, _)| Component::of(name).is_none() && !self.pods.contains_key(*name))
     }
 }
 

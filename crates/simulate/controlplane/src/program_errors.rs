@@ -33,6 +33,10 @@ pub enum ErrorCause {
     Http { port: i64, path: String },
     /// A connection failed. `host` is `None` for a pod or Service.
     Connection { host: Option<String>, port: i64 },
+    /// A TCP connection went to a container that no program plays.
+    NoProgram { container: Text, port: i64 },
+    /// The program that plays a container crashed.
+    PodProgram { container: Text },
     /// The program logged an error. The text has no numbers or IDs.
     Log(String),
 }
@@ -41,7 +45,11 @@ impl ErrorCause {
     /// Returns whether a retry cannot help, so that a single occurrence matters.
     pub fn is_permanent(&self) -> bool {
         match self {
-            Self::Denied { .. } | Self::Exec { .. } | Self::Http { .. } => true,
+            Self::Denied { .. }
+            | Self::Exec { .. }
+            | Self::Http { .. }
+            | Self::NoProgram { .. }
+            | Self::PodProgram { .. } => true,
             Self::Rejected { code, .. } => *code == 403,
             Self::Connection { host, .. } => host.is_some(),
             // Programs also request a resource to find out whether it is served.
@@ -87,7 +95,8 @@ impl ProgramErrors {
         }
     }
 
-    pub(crate) fn add(&mut self, ctx: &Ctx, cause: ErrorCause, detail: &str) {
+    /// Records an occurrence of an error.
+    pub fn add(&mut self, ctx: &Ctx, cause: ErrorCause, detail: &str) {
         if self.errors.len() >= ERRORS_MAX && !self.errors.contains_key(&cause) {
             let least =
                 self.errors.iter().min_by_key(|(cause, it)| (cause.is_permanent(), it.count, it.last));
@@ -145,6 +154,7 @@ impl World {
         let mut errors = self.program_errors.borrow_mut();
         if let HttpBody::Container(call, _) = &response.body
             && let ContainerStream::Command(words) = &call.wants
+            && self.pod_programs.container(&call.pod, &call.container).is_none()
         {
             let words: Vec<&str> = words.iter().map(|word| &**word).collect();
             let now = Time::from_nanos(ctx.wall());

@@ -4,6 +4,7 @@
 //! properties and scenarios may read it freely.
 
 use crate::behaviour::{Behaviour, BehaviourPatch, Behaviours, ContainerSelector};
+use crate::clock::Clock;
 use crate::costs::CostTracker;
 use crate::dataplane::DataPlane;
 use crate::etcd::Etcd;
@@ -13,6 +14,7 @@ use crate::holds::Holds;
 use crate::idle::IdleTracker;
 use crate::kubelet::{InitialPods, PodAddresses};
 use crate::metrics::Metrics;
+use crate::pod_programs::PodPrograms;
 use crate::program_errors::ProgramErrors;
 use crate::receipt::{Receipt, ReceiptObserver};
 use crate::stand_ins::StandIns;
@@ -68,8 +70,17 @@ pub type Observer = Box<dyn FnMut(&Commit)>;
 /// Called for each create whose outcome its client never learned.
 pub type UnknownCreateObserver = Box<dyn FnMut(sim::Instant, &GroupVersionResource, &Value)>;
 
-/// Returns a program's metrics in the Prometheus text format; `None` if the program is gone.
-pub type MetricsScraper = Box<dyn Fn() -> Option<String>>;
+/// Returns what a program serves at a path, such as `/metrics`; `None` if it has no such path, or is gone.
+pub type MetricsScraper = Box<dyn Fn(&str) -> Option<String>>;
+
+/// A line in the log of a user's program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    /// Since the start of the run.
+    pub at: Duration,
+    pub process: Text,
+    pub text: String,
+}
 
 /// The maximum number of pairs of user agent and resource whose writes are counted: enough for 5,000
 /// kubelets, the largest cluster that Kubernetes supports, which write a few kinds each.
@@ -128,6 +139,12 @@ pub struct World {
     pub program_requests: RefCell<BTreeMap<(Text, Text), u64>>,
     /// The last lines that programs logged, by process.
     pub program_logs: RefCell<BTreeMap<Text, VecDeque<String>>>,
+    /// The whole log of users' programs, if it is recorded.
+    pub program_log: RefCell<Option<Vec<LogLine>>>,
+    /// The programs that play containers.
+    pub pod_programs: PodPrograms,
+    /// How much time was skipped.
+    pub clock: Clock,
     /// The unresolved errors of users' programs.
     pub program_errors: RefCell<ProgramErrors>,
     /// How often programs were started again in a row, by process.
@@ -188,7 +205,7 @@ impl World {
 
     /// Lets components take shortcuts that change the trace, but not the outcome. Call it before the kernel runs.
     pub fn enable_fast_paths(&self) {
-        self.has_fast_paths.set(self.real_servers.get().is_none());
+        self.has_fast_paths.set(self.real_servers.get().is_none() && self.pod_programs.is_empty());
     }
 
     /// Returns whether components may take shortcuts that change the trace.
@@ -332,7 +349,8 @@ impl World {
         let own = self.counters.borrow();
         let own =
             own.values().flatten().filter(|(name, _)| name.ends_with(suffix)).map(|(_, count)| *count as f64);
-        let texts = self.metrics_of_programs.borrow().iter().filter_map(|ask| ask()).collect::<Vec<_>>();
+        let texts =
+            self.metrics_of_programs.borrow().iter().filter_map(|ask| ask("/metrics")).collect::<Vec<_>>();
         let of_programs = texts.iter().flat_map(|text| text.lines()).filter_map(|line| {
             // `name{label="value"} 3`
             let (series, value) = line.rsplit_once(' ')?;
@@ -341,6 +359,20 @@ impl World {
         });
         // The sum of no numbers is -0.0, which no counter shows.
         own.chain(of_programs).sum::<f64>() + 0.0
+    }
+
+    /// Returns the time until each timer of the programs is due, shortest first. Like [`Self::sum_of_counters`], it is only for
+    /// the end of a run.
+    pub fn program_timers(&self, now: sim::Instant) -> Vec<Duration> {
+        let now = now.elapsed() + self.clock.skipped();
+        let texts: Vec<String> =
+            self.metrics_of_programs.borrow().iter().filter_map(|ask| ask("/seaworthy/timers")).collect();
+        let due = texts.iter().flat_map(|text| text.lines()).filter_map(|line| line.parse().ok());
+
+        let mut timers: Vec<Duration> =
+            due.map(|at_ns| Duration::from_nanos(at_ns).saturating_sub(now)).collect();
+        timers.sort();
+        timers
     }
 
     /// Describes what real programs are doing: their most frequent requests and their last log lines.

@@ -1,5 +1,7 @@
 //! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
+mod operator;
+
 use crate::search::{Bug, Symptom, Writes, describe_symptom};
 use crate::story::{Operation, Story, describe};
 use controlplane::ReceiptKind;
@@ -10,6 +12,7 @@ use scenario::{
     HistoryEntry, Loader, RecordOptions, Run, RunError, RunRule, Scenario, ScenarioError, ScenarioFile,
     Settings,
 };
+use std::collections::BTreeSet;
 
 /// The scenario, in the directory of a search and in that of each bug.
 pub const SCENARIO_FILE: &str = "scenario.yaml";
@@ -17,6 +20,9 @@ pub const SCENARIO_FILE: &str = "scenario.yaml";
 pub const KEY_FILE: &str = "replay.key";
 /// The summary of a bug. It is the last of [`files`], so its presence shows that the directory is complete.
 pub const SUMMARY_FILE: &str = "bug.md";
+
+/// The start of the line of a summary that has the result on real binaries.
+const REAL_RESULT: &str = "- Real binaries: ";
 
 /// The sections of a scenario that can contain CRDs.
 pub(crate) const CRD_SECTIONS: [&str; 2] = ["crds", "objects"];
@@ -102,7 +108,7 @@ pub fn files(
     let file = ScenarioFile::parse(SCENARIO_FILE, text, load)?;
     let scenario = file.resolve(settings)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
-    let record = RecordOptions { history: true, ..RecordOptions::default() };
+    let record = RecordOptions { history: true, log: true, ..RecordOptions::default() };
     let faultless = scenario::run(&file, &Settings { without, ..settings.clone() }, bug.seed, &record)?;
     let record = RecordOptions { faultless: faultless.tally.clone(), ..record };
     let faulty = (!scenario.faults.is_empty())
@@ -126,7 +132,10 @@ pub fn files(
         return Ok(files);
     };
 
-    let story = Story::of(&scenario, run, &faultless, &symptom);
+    let mut story = Story::of(&scenario, run, &faultless, &symptom);
+    if bug.recovers_seconds.is_some() || bug.is_unconfirmed {
+        story.reword_missing(if bug.is_unconfirmed { "MISSING" } else { "LATE" });
+    }
     let masks = scenario.properties.iter().find_map(|it| {
         if let Some(RunRule::Faultless(masks)) = &it.of_run { Some(&masks[..]) } else { None }
     });
@@ -137,7 +146,12 @@ pub fn files(
         .flat_map(|(own, other)| own.differences(other, masks.unwrap_or_default()));
 
     let (result, log) = symptom.text.split_once('\n').unwrap_or((&symptom.text, ""));
-    let mut page = new_page(&scenario, run, &story, &symptom, result);
+    let panic = operator::panic(run).and_then(|stack| stack.into_iter().find(|line| line.contains("panic")));
+    let result = &panic.map_or(result.to_owned(), |message| format!("{result}: {message}"));
+
+    // The search knows more about a late recovery than this run shows.
+    let key = if bug.recovers_seconds.is_some() { &bug.symptom } else { &symptom.key };
+    let mut page = new_page(&scenario, run, &story, (&symptom, key), result);
     page.differences = differences.map(|it| it.to_string()).collect();
 
     let mut operations: Vec<(&Operation, &str)> =
@@ -158,13 +172,27 @@ pub fn files(
         if settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
     files.push((name, test.replace("SEEDS", &format!("{}..{}", bug.seed, bug.seed + 1))));
 
-    files.push((SUMMARY_FILE, summary(&page, &symptom, result, bug.is_minimal)));
+    let mut summary = summary(&page, &symptom, result, bug);
+    if !scenario.topology.places.is_empty() {
+        let sources = settings.programs.others().filter_map(|(_, program)| program.source());
+        let sources: BTreeSet<&str> = sources.collect();
+        summary
+            .extend(sources.into_iter().map(|source| format!("- Operator: {}\n", escape_markdown(source))));
+        summary += &operator::sections(&bug.scenario, run, faulty.as_ref().map(|_| &faultless), &symptom);
+    }
+    files.push((SUMMARY_FILE, summary));
 
     Ok(files)
 }
 
 /// Creates the HTML page with its title, story, result and commands.
-fn new_page(scenario: &Scenario, run: &Run, story: &Story, symptom: &Symptom, result: &str) -> BugPage {
+fn new_page(
+    scenario: &Scenario,
+    run: &Run,
+    story: &Story,
+    (symptom, key): (&Symptom, &str),
+    result: &str,
+) -> BugPage {
     let programs =
         scenario.topology.components.values().find_map(|what| what.strip_prefix("guest:kubernetes@"));
     let release = programs.map_or(format!("simulated Kubernetes {}", scenario.version), |release| {
@@ -175,7 +203,7 @@ fn new_page(scenario: &Scenario, run: &Run, story: &Story, symptom: &Symptom, re
         title: format!(
             "{}: {} ({}, {release})",
             scenario.name,
-            describe_symptom(&symptom.key),
+            describe_symptom(key),
             report::plural(story.faults.len(), "fault")
         ),
         story: story
@@ -221,7 +249,7 @@ fn diff(page: &BugPage, operations: &[(&Operation, &str)], log: &str) -> String 
 }
 
 /// Returns the text of the [`SUMMARY_FILE`].
-fn summary(page: &BugPage, symptom: &Symptom, result: &str, is_minimal: bool) -> String {
+fn summary(page: &BugPage, symptom: &Symptom, result: &str, bug: &Bug) -> String {
     let lines: String = page
         .story
         .iter()
@@ -231,8 +259,12 @@ fn summary(page: &BugPage, symptom: &Symptom, result: &str, is_minimal: bool) ->
     let title = escape_markdown(&page.title);
     let result = escape_markdown(&redact::text(result));
     let [replay, up] = [0, 1].map(|at| &page.commands[at]);
-    let verdict = format!("bug found ({})", escape_markdown(&symptom.severity.with_cause(&symptom.cause)));
-    let unfinished = if is_minimal {
+    let (severity, cause) = match (bug.recovers_seconds, bug.severity) {
+        (Some(_), Some(severity)) => (severity, &bug.cause),
+        _ => (symptom.severity, &symptom.cause),
+    };
+    let verdict = format!("bug found ({}){}", escape_markdown(&severity.with_cause(cause)), outlook(bug));
+    let unfinished = if bug.is_minimal {
         ""
     } else {
         ". The scenario is not fully shrunk, so some faults and steps may be unrelated."
@@ -241,6 +273,31 @@ fn summary(page: &BugPage, symptom: &Symptom, result: &str, is_minimal: bool) ->
     format!(
         "# {title}\n{lines}- Result: {result}\n- Verdict: {verdict}{unfinished}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n"
     )
+}
+
+/// Returns a sentence on what a longer run has shown, if one was needed.
+fn outlook(bug: &Bug) -> String {
+    let time = |seconds| timestamp(std::time::Duration::from_secs(seconds));
+    match (bug.lasts_seconds, bug.recovers_seconds) {
+        (Some(end), _) => format!(
+            ". It lasts in a run of {}, which is beyond the longest backoff of a work queue",
+            time(end)
+        ),
+        (_, Some(at)) => format!(". In a longer run, this is over by {}", time(at)),
+        _ if bug.is_unconfirmed => {
+            ". No longer run was finished, so the controller may only be late".to_owned()
+        }
+        _ => String::new(),
+    }
+}
+
+/// Returns the text of a [`SUMMARY_FILE`] with the result of a run on real binaries, in place of an earlier one.
+pub fn with_real_result(summary: &str, result: &str) -> String {
+    // The list of results ends where the first section begins.
+    let (list, sections) = summary.split_at(summary.find("\n## ").unwrap_or(summary.len()));
+    let kept: String =
+        list.lines().filter(|line| !line.starts_with(REAL_RESULT)).map(|line| format!("{line}\n")).collect();
+    format!("{kept}{REAL_RESULT}{}\n{sections}", escape_markdown(&redact::text(result)))
 }
 
 fn escape_markdown(text: &str) -> String {

@@ -1,7 +1,7 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, Bug, SearchState, Severity, describe_doubt, describe_symptom};
+use crate::search::{BUGS_MAX, Bug, SearchState, Severity, describe_doubt, describe_symptom, is_restart};
 use object::ObjectExt;
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
@@ -34,6 +34,10 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         finding.rank = Some(findings.len() + 1);
         findings.push(finding.remedy(format!("read {}", path.display())));
 
+        draft.notes.extend(bug.is_unconfirmed.then(|| {
+            format!("bug {} may only be a late recovery, because the longer run that confirms it did not finish in time", at + 1)
+        }));
+
         let is_harmless = bug.severity == Some(Severity::Harmless);
         draft.notes.extend((!bug.is_minimal && !is_harmless).then(|| {
             format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
@@ -46,9 +50,9 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     draft.notes.extend(progress.doubts.iter().map(|(doubt, runs)| {
         format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(doubt))
     }));
-    draft.notes.extend(crate::workload_report::notes(&progress.workloads));
+    draft.gaps.extend(crate::workload_report::gaps(&progress.workloads));
 
-    let is_unknown = findings.is_empty() && progress.strategies.values().all(|score| score.valid == 0);
+    let unknown = why_unknown(progress);
     let mut chapter = Chapter::new("explore", "Bug search");
     let runs = progress.runs() as usize;
     let [bugs, run_count, states] =
@@ -63,19 +67,18 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     draft.headline = Headline::default()
         .passed(format!("No bug found in {run_count}"))
         .failed(format!("Found {bugs} in {run_count}{harmless}"));
-    if findings.is_empty() && !is_unknown {
+    if findings.is_empty() && unknown.is_none() {
         draft
             .notes
             .push("a longer search may still find a bug; run the same command again to continue".to_owned());
     }
 
-    let unknown = "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget";
     let check = CheckResult::new("search", "fault", "no run with injected faults shows a bug");
     chapter.checks.push(
         check
             .with_looked_at([ResourceCount::new("runs", runs)])
             .with_findings(findings)
-            .with_errors(is_unknown.then(|| unknown.to_owned())),
+            .with_errors(unknown.map(str::to_owned)),
     );
     chapter.tables.extend(
         [table, strategy_table(progress), crate::workload_report::table(&progress.workloads)]
@@ -91,6 +94,22 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         quoted(directory)
     ));
     crate::campaign_report::conclude(draft)
+}
+
+/// Returns why a search that found no bug has tested nothing, if so.
+fn why_unknown(progress: &SearchState) -> Option<&'static str> {
+    if !progress.bugs.is_empty() {
+        return None;
+    }
+
+    if progress.coverage.is_empty() && progress.runs() > 0 {
+        return Some(
+            "nothing was tested, because the controller wrote no object in any run; give it something to do with --sample, or with the steps of a scenario",
+        );
+    }
+    progress.strategies.values().all(|score| score.valid == 0).then_some(
+        "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget",
+    )
 }
 
 fn strategy_table(progress: &SearchState) -> Table {
@@ -139,6 +158,17 @@ fn bug_table(bugs: &[(usize, &Bug)]) -> Table {
     table
 }
 
+/// Returns the symptom of a bug, and its workload if that alone causes it.
+pub(crate) fn describe_bug(bug: &Bug) -> String {
+    let symptom = describe_symptom(&bug.symptom);
+    let needs_no_fault = bug.scenario["faults"].is_empty() || is_restart(&bug.scenario);
+    if needs_no_fault && !bug.workload.is_empty() {
+        format!("{symptom} after `{}`", bug.workload)
+    } else {
+        symptom
+    }
+}
+
 fn bug_finding(at: usize, bug: &Bug) -> Finding {
     let object = ObjectRef::new(scenario::API_VERSION, "Scenario", "", bug.scenario.name());
     let change = &bug.scenario["faults"][0]["changeField"];
@@ -147,7 +177,7 @@ fn bug_finding(at: usize, bug: &Bug) -> Finding {
     });
     let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
     let rating = bug.severity.map_or(String::new(), |it| format!(" ({})", it.with_cause(&bug.cause)));
-    let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_symptom(&bug.symptom));
+    let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_bug(bug));
 
     Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title).about([bug.scenario.name(), &subject])
 }

@@ -1,10 +1,7 @@
 //! Describes which workloads a search has covered.
 
 use crate::search::Workloads;
-use report::{Table, plural};
-
-/// How many names a note lists.
-const EXAMPLES_MAX: usize = 2;
+use report::{Gap, GapKind, Table, plural};
 
 /// Returns the runs of each workload.
 pub(crate) fn table(workloads: &Workloads) -> Table {
@@ -19,16 +16,25 @@ pub(crate) fn table(workloads: &Workloads) -> Table {
     table
 }
 
-/// Returns notes on the generated changes that got no faults.
-pub(crate) fn notes(workloads: &Workloads) -> Vec<String> {
-    let tried = (workloads.changes > 0).then(|| {
-        let changes = plural(workloads.changes as usize, "generated change");
-        format!("{} of {changes} ran without faults, in order to select the workloads", workloads.tried)
-    });
-    let skipped = workloads.skipped.iter().map(|(reason, names)| {
-        let examples = names[..names.len().min(EXAMPLES_MAX)].join("; ");
-        let more = if names.len() > EXAMPLES_MAX { "; …" } else { "" };
-        format!("skipped {}, because {reason}: {examples}{more}", plural(names.len(), "workload"))
-    });
-    tried.into_iter().chain(skipped).collect()
+/// Returns the workloads that got no faults, and what the search has not reached yet.
+pub(crate) fn gaps(workloads: &Workloads) -> Vec<Gap> {
+    let gap = |subject: String, reason: &str| Gap::new(GapKind::NotSimulated, subject, reason);
+    let mut gaps = Vec::new();
+
+    for (reason, names) in &workloads.skipped {
+        let reason = format!("no faults were injected, because {reason}");
+        gaps.extend(names.iter().map(|name| gap(format!("workload `{name}`"), &reason)));
+    }
+
+    let untried = workloads.changes.saturating_sub(workloads.tried);
+    let unstarted = workloads.kept.iter().filter(|workload| workload.runs == 0).count() as u64;
+    let unplanned = workloads.kept.iter().filter_map(|it| it.planned?.checked_sub(it.systematic_runs)).sum();
+    for (count, noun, rest) in [
+        (untried, "generated change", ""),
+        (unstarted, "workload", " with faults"),
+        (unplanned, "systematic fault", ""),
+    ] {
+        gaps.extend((count > 0).then(|| gap(plural(count as usize, noun) + rest, "the search ended first")));
+    }
+    gaps
 }

@@ -16,7 +16,7 @@ const ENVIRONMENT: [(&str, &str); 2] =
     [("KUBERNETES_SERVICE_HOST", "kubernetes.default.svc"), ("KUBERNETES_SERVICE_PORT", "443")];
 
 /// The runtime configuration of a program, as a Deployment would specify it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub struct Container {
     pub name: String,
     /// Arguments, appended to the flags that a Kubernetes component always gets.
@@ -25,6 +25,8 @@ pub struct Container {
     pub environment: BTreeMap<String, String>,
     /// File contents by path.
     pub files: BTreeMap<String, String>,
+    /// The contents of a pod's volumes, by absolute path.
+    pub volumes: controlplane::Directory,
     /// Empty directories.
     pub directories: Vec<String>,
     /// Directories that get a serving certificate.
@@ -61,6 +63,13 @@ impl Container {
         self.directories.iter().for_each(|directory| files.put_directory(directory));
         for (path, text) in &self.files {
             files.put(path, text.clone().into_bytes());
+        }
+
+        for (path, contents) in &self.volumes {
+            match contents {
+                Some(bytes) => files.put(path, bytes.to_vec()),
+                None => files.put_directory(path),
+            }
         }
     }
 

@@ -99,6 +99,14 @@ impl Files {
         self.files.get(&*plain(path))
     }
 
+    /// Returns all files and directories, by absolute path.
+    pub(crate) fn all(&self) -> controlplane::Directory {
+        let directories = self.directories.iter().map(|path| (format!("/{path}"), None));
+        directories
+            .chain(self.files.iter().map(|(path, bytes)| (format!("/{path}"), Some(bytes.clone()))))
+            .collect()
+    }
+
     fn has_parent(&self, path: &str) -> bool {
         self.directories.contains(path.rsplit_once('/').map_or("", |(parent, _)| parent))
     }

@@ -4,6 +4,7 @@
 //! `guests/go/seaworthy`.
 
 use apiserver::HttpRequest;
+use controlplane::ContainerCall;
 use object::Text;
 
 /// The maximum size of a message from a guest. A server would reject a larger request anyway.
@@ -26,6 +27,8 @@ pub enum GuestMessage {
         /// The body, or the reason why there was no response.
         body: String,
     },
+    /// Bytes for the peer of a TCP connection. None mean that the guest has finished writing.
+    Data { id: u32, bytes: Vec<u8> },
 }
 
 /// A message to a guest.
@@ -65,6 +68,10 @@ pub enum HostMessage<'a> {
         target: &'a str,
         body: &'a str,
     },
+    /// A TCP connection to a port of the container that the guest plays, from an IP address.
+    Offer { id: u32, port: u16, from: &'a str },
+    /// A probe or a command in that container.
+    Call { id: u32, call: &'a ContainerCall },
 }
 
 /// A guest sent a malformed message.
@@ -105,6 +112,7 @@ impl GuestMessage {
                 let code = number(&mut rest)? as u16;
                 Ok(Self::Served { id, code, body: text(&mut rest)?.to_string() })
             }
+            5 => Ok(Self::Data { id, bytes: slice(&mut rest)?.to_vec() }),
             _ => Err(MalformedMessage("its kind is unknown")),
         }
     }
@@ -134,7 +142,7 @@ impl HostMessage<'_> {
             Self::Idle => 0,
             Self::Start { .. } => 1,
             Self::Head { .. } => 2,
-            Self::Body { .. } => 3,
+            Self::Body { .. } | Self::Offer { .. } | Self::Call { .. } => 3,
             Self::End { .. } => 4,
             Self::Lost { .. } => 5,
             Self::Ask(_) => 6,
@@ -182,6 +190,15 @@ impl HostMessage<'_> {
                 put.text(target);
                 put.text(body);
             }
+            Self::Offer { id, port, from } => put.call(0, *id, *port, &[from]),
+            Self::Call { id, call: ContainerCall::Tcp { port } } => put.call(1, *id, *port, &[]),
+            Self::Call { id, call: ContainerCall::Http { port, url, headers } } => {
+                let headers = headers.iter().flat_map(|(name, value)| [&**name, &**value]);
+                put.call(2, *id, *port, &[&**url].into_iter().chain(headers).collect::<Vec<_>>());
+            }
+            Self::Call { id, call: ContainerCall::Exec { command } } => {
+                put.call(3, *id, 0, &command.iter().map(String::as_str).collect::<Vec<_>>());
+            }
         }
 
         let length = (out.len() - begin - 5) as u32;
@@ -199,6 +216,15 @@ impl Encoder<'_> {
     fn text(&mut self, text: &str) {
         self.number(text.len() as u32);
         self.0.extend_from_slice(text.as_bytes());
+    }
+
+    /// Writes a call to a container as a chunk of response 0 (`guests/go/seaworthy/container.go`).
+    fn call(&mut self, kind: u32, id: u32, port: u16, words: &[&str]) {
+        let length = 16 + words.iter().map(|word| 4 + word.len()).sum::<usize>();
+        for number in [0, length as u32, kind, id, port.into(), words.len() as u32] {
+            self.number(number);
+        }
+        words.iter().for_each(|word| self.text(word));
     }
 }
 

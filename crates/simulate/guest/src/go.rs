@@ -7,9 +7,11 @@
 mod overlay;
 mod patches;
 mod port;
+mod source;
 mod toolchain;
 
 pub use port::{Cause, Problem, Repair};
+pub(crate) use source::SECTION as SOURCE_SECTION;
 pub(crate) use toolchain::Go;
 
 use overlay::{Module, Overlay};
@@ -37,6 +39,11 @@ const PACKAGE: &[(&str, &str)] = &[
     go_file!("seaworthy/", "transport.go"),
 ];
 
+/// The files of that package that only users' programs get. Any change to the code of Kubernetes's components would
+/// change their runs, and they need no network.
+const USERS_PACKAGE: &[(&str, &str)] =
+    &[go_file!("seaworthy/", "container.go"), go_file!("seaworthy/", "sockets.go")];
+
 /// The overlay directory of the package `seaworthy` in the program's module.
 const PACKAGE_DIRECTORY: &str = "seaworthyguest";
 
@@ -63,8 +70,8 @@ pub struct Options<'a> {
     pub tags: Option<&'a str>,
     /// The value of `-ldflags`.
     pub linker_flags: Option<&'a str>,
-    /// Ignore `GOFLAGS`, because the program is not the user's.
-    pub ignores_environment: bool,
+    /// The program is a component of Kubernetes. It ignores `GOFLAGS`, and gets no TCP connections.
+    pub is_component: bool,
     /// Files that replace or join those of dependencies: the import path with the file name, and the contents.
     pub replaced_files: &'a [(&'static str, &'static str)],
 }
@@ -76,6 +83,7 @@ pub struct Checked<'a> {
     go: Go,
     tags: String,
     overlay: String,
+    module: Module,
     /// The packages that were changed so that they compile.
     pub repairs: Vec<Repair>,
 }
@@ -128,7 +136,7 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), BuildError> {
 impl Program<'_> {
     /// Type-checks the program and its dependencies for WASI, and repairs them. Nothing is compiled yet.
     pub fn check(&self) -> Result<Checked<'_>, BuildError> {
-        let go = Go::find(self.directory, self.scratch, self.options.ignores_environment)?;
+        let go = Go::find(self.directory, self.scratch, self.options.is_component)?;
         let given = self.options.tags.map(str::to_owned).or_else(|| go.flag("tags")).unwrap_or_default();
         // Container images have time zone files, so embed them.
         let tags = std::iter::once("timetzdata").chain(given.split([',', ' ']).filter(|tag| !tag.is_empty()));
@@ -144,7 +152,7 @@ impl Program<'_> {
             used.extend(Package::list(&go, &tags, &[&["-find", "-e"], &*late].concat())?);
             (overlay, ported) = self.port(&go, &tags, &root, &used)?;
         }
-        Ok(Checked { program: self, go, tags, overlay, repairs: ported.repairs })
+        Ok(Checked { program: self, go, tags, overlay, module: root.module, repairs: ported.repairs })
     }
 
     /// Applies the patches for the packages in `used`, then the repairs. Returns the file for `-overlay`.
@@ -156,11 +164,22 @@ impl Program<'_> {
         used: &[Package],
     ) -> Result<(String, Ported), BuildError> {
         let mut overlay = Overlay::new(go, self.scratch, &root.module);
-        patch_library(go, &mut overlay)?;
+        patch_library(go, &mut overlay, patches::STDLIB_PATCHES)?;
         let directory = root.module.directory.join(PACKAGE_DIRECTORY);
         for (file, text) in PACKAGE {
             overlay.put(directory.join(file), text)?;
         }
+
+        if !self.options.is_component {
+            patch_library(go, &mut overlay, patches::USERS_STDLIB_PATCHES)?;
+            for (file, text) in patches::USERS_STDLIB_FILES {
+                overlay.put(go.root.join("src").join(file), text)?;
+            }
+            for (file, text) in USERS_PACKAGE {
+                overlay.put(directory.join(file), text)?;
+            }
+        }
+
         let generated = format!("{}/{PACKAGE_DIRECTORY}", root.module.path);
         let import = format!("package {}\n\nimport _ \"{generated}\"\n", root.name);
         overlay.put(root.directory.join("seaworthy_guest.go"), &import)?;
@@ -209,6 +228,10 @@ impl Checked<'_> {
         if tests && !unfinished.exists() {
             return Err(BuildError::NoTests(package.to_owned()));
         }
+
+        if !tests && !options.is_component {
+            source::record(&unfinished, &self.module.path, &self.module.directory)?;
+        }
         fs::rename(&unfinished, output).map_err(|source| BuildError::File { path: output.to_owned(), source })
     }
 }
@@ -243,8 +266,12 @@ impl Package {
     }
 }
 
-fn patch_library(go: &Go, overlay: &mut Overlay<'_>) -> Result<(), BuildError> {
-    for (file, before, after) in patches::STDLIB_PATCHES {
+fn patch_library(
+    go: &Go,
+    overlay: &mut Overlay<'_>,
+    patches: &[(&'static str, &str, &str)],
+) -> Result<(), BuildError> {
+    for (file, before, after) in patches {
         let path = go.root.join("src").join(file);
         // A file may have several patches.
         let text = overlay.read(&path).unwrap_or_default();

@@ -100,6 +100,7 @@ pub struct Template {
     code: Arc<Code>,
     /// Instances whose guests have ended. They have thousands of parts linked and their pages mapped.
     recycled: Mutex<Vec<RunningGuest>>,
+    pub(crate) source: Option<String>,
 }
 
 pub struct RunningGuest {
@@ -126,6 +127,7 @@ impl Template {
             bounds,
             code: guest.code.clone(),
             recycled: Mutex::default(),
+            source: guest.source.clone(),
         };
         let first = template.instantiate().map_err(StartError::Instantiate)?;
         template.fresh = first.memory.data(&first.store).into();
@@ -315,6 +317,10 @@ impl RunningGuest {
     /// Returns a digest of all its output, which is equal in identical runs.
     pub fn digest(&self) -> u64 {
         self.store.data().digest
+    }
+
+    pub(crate) fn files(&self) -> controlplane::Directory {
+        self.store.data().files.all()
     }
 
     pub fn memory_bytes(&self) -> usize {

@@ -106,7 +106,7 @@ impl Source<'_> {
             options: Options {
                 tags: None,
                 linker_flags: Some(&self.linker_flags),
-                ignores_environment: true,
+                is_component: true,
                 replaced_files: self.replaced_files,
             },
             checked: &library.checked(),

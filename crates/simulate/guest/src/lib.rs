@@ -2,7 +2,8 @@
 //!
 //! [`go`] and [`kubernetes`] build the programs, and a [`Library`] finds and loads them. A [`Guest`] is a
 //! module whose functions are compiled on demand, a [`Template`] starts and snapshots its instances, a
-//! [`Container`] is its environment, and a [`LoadedProgram`] is what `controlplane` runs as a process.
+//! [`Container`] is its environment, and a [`LoadedProgram`] is what `controlplane` runs as a process,
+//! or a [`PodProgram`] in each container that it plays.
 //! wasmtime executes the code, with fuel metering and without threads.
 //!
 //! A guest runs until Go's scheduler has nothing left to do and calls `poll_oneoff`. None of its functions is
@@ -40,8 +41,10 @@ pub mod kubernetes;
 mod library;
 mod module;
 mod parts;
+mod pod;
 mod process;
 mod recording;
+mod sockets;
 mod wasi_files;
 
 pub use container::Container;
@@ -50,4 +53,5 @@ pub use frames::{GuestMessage, HostMessage, MalformedMessage};
 pub use instance::{Limits, RunningGuest, Snapshot, Step, Template, Termination};
 pub use library::{Library, LibraryError};
 pub use module::{Guest, ModuleError};
+pub use pod::PodProgram;
 pub use process::LoadedProgram;

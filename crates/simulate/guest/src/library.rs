@@ -6,6 +6,7 @@ use crate::error::StartError;
 use crate::go::BuildError;
 use crate::instance::{Limits, Template};
 use crate::module::{Guest, ModuleError};
+use crate::pod::PodProgram;
 use crate::process::LoadedProgram;
 use controlplane::{Component, KUBERNETES};
 use schema::{ClusterVersion, KubernetesVersion};
@@ -130,19 +131,29 @@ impl Library {
         self.load(&file, container, Some(version))
     }
 
+    /// Loads a module that plays containers. `given` has the arguments and the variables that replace theirs.
+    pub fn pod_program(&mut self, given: Container, path: &Path) -> Result<PodProgram, LibraryError> {
+        Ok(PodProgram::new(self.template(path)?, given))
+    }
+
     fn load(
         &mut self,
         path: &Path,
         container: Container,
         release: Option<KubernetesVersion>,
     ) -> Result<LoadedProgram, LibraryError> {
-        let failed = |source| LibraryError::Load { path: path.to_owned(), source };
+        LoadedProgram::new(self.template(path)?, container, release)
+            .map_err(|source| LibraryError::Load { path: path.to_owned(), source })
+    }
+
+    fn template(&mut self, path: &Path) -> Result<Arc<Template>, LibraryError> {
         if !self.templates.contains_key(path) {
             tracing::debug!(path = %path.display(), "loading a guest module");
             let guest = Guest::load(path, Some(&self.compiled()))?;
-            let template = Template::new(&guest, Limits::default()).map_err(failed)?;
+            let template = Template::new(&guest, Limits::default())
+                .map_err(|source| LibraryError::Load { path: path.to_owned(), source })?;
             self.templates.insert(path.to_owned(), Arc::new(template));
         }
-        LoadedProgram::new(self.templates[path].clone(), container, release).map_err(failed)
+        Ok(self.templates[path].clone())
     }
 }

@@ -15,6 +15,8 @@ pub struct Guest {
     pub(crate) core: Module,
     pub(crate) code: Arc<Code>,
     digest: String,
+    /// The Go module and the commit from which it was built.
+    pub(crate) source: Option<String>,
 }
 
 /// A file cannot be used as a guest.
@@ -40,12 +42,14 @@ impl Guest {
             return Err(WasmError::NotWasm);
         }
         let digest = crate::cache::digest(&bytes);
-        let code = Code::new(Parts::of(bytes)?, &digest, cache);
+        let mut parts = Parts::of(bytes)?;
+        let source = parts.source.take();
+        let code = Code::new(parts, &digest, cache);
         let core = code.core()?;
         if core.get_export("seaworthy_step").is_none() {
             return Err(WasmError::MissingStepExport);
         }
-        Ok(Self { core, code, digest })
+        Ok(Self { core, code, digest, source })
     }
 
     /// Returns the digest of the module's file, SHA-256 in hexadecimal.

@@ -54,6 +54,8 @@ pub(crate) struct Parts {
     exports: Vec<(String, ExternalKind, u32)>,
     /// The sections that are copied to the core unchanged.
     sections: BTreeMap<u8, Range<usize>>,
+    /// The text of the section that names the module's source code.
+    pub(crate) source: Option<String>,
 }
 
 fn malformed(error: impl std::error::Error + Send + Sync + 'static) -> WasmError {
@@ -73,6 +75,7 @@ impl Parts {
         let mut tables = Vec::new();
         let mut memories = Vec::new();
         let mut sections = BTreeMap::new();
+        let mut source = None;
 
         for payload in Parser::new(0).parse_all(&bytes) {
             let payload = payload.map_err(malformed)?;
@@ -117,6 +120,9 @@ impl Parts {
                 }
                 Payload::ElementSection(section) => read_table_slots(section, &mut slots)?,
                 Payload::CodeSectionEntry(body) => bodies.push(body.range()),
+                Payload::CustomSection(section) if section.name() == crate::go::SOURCE_SECTION => {
+                    source = Some(String::from_utf8_lossy(section.data()).into_owned());
+                }
                 Payload::StartSection { .. } => return Err(WasmError::StartFunction),
                 _ => {}
             }
@@ -150,7 +156,7 @@ impl Parts {
         }
 
         let parts = divide(&own);
-        Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections })
+        Ok(Self { bytes, types, hosts, own, parts, table, memory, globals, exports, sections, source })
     }
 
     /// Returns the number of parts, excluding the core.

@@ -10,10 +10,11 @@ use crate::failed_tests::FailedTests;
 use crate::frames::{GuestMessage, HostMessage};
 use crate::instance::{Snapshot, Template, Termination};
 use crate::recording::{GuestExecutor, Recordings, TerminationWithLog};
+use crate::sockets::{self, Sockets};
 use apiserver::{EventEncoder, HttpRequest, HttpResponse, User};
 use controlplane::{
-    ComponentOptions, Program, ProgramContext, ProgramFailure, SERVING, WebhookRequest, WebhookResponse,
-    World,
+    ComponentOptions, ContainerReply, LogLine, Program, ProgramContext, ProgramFailure, SERVING,
+    WebhookRequest, WebhookResponse, World,
 };
 use object::{Text, Time};
 use schema::KubernetesVersion;
@@ -27,7 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The maximum number of random numbers that a program skips before it starts.
-const DRAWS_MAX: u64 = 1 << 16;
+pub(crate) const DRAWS_MAX: u64 = 1 << 16;
 
 /// The number of log lines that are kept to explain why a run does not finish.
 const LINES_KEPT: usize = 5;
@@ -76,15 +77,15 @@ impl Program for LoadedProgram {
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
         let actor = GuestExecutor::start(&self.template, &self.booted, seed, self.past.as_ref());
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
-        let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
+        let mailbox = Rc::new(Mailbox::of(&self.container, &process));
         HostMessage::Start { draws, args: &self.arguments(&place.options), environment: &[] }
             .write(&mut mailbox.frames.borrow_mut());
         let actor = Rc::new(RefCell::new(actor));
 
         // The metrics of a crashed process are lost with it.
         let weak_actor = Rc::downgrade(&actor);
-        let read_metrics = move || weak_actor.upgrade().and_then(|actor| actor.borrow_mut().ask("/metrics"));
-        place.world.metrics_of_programs.borrow_mut().push(Box::new(read_metrics));
+        let ask = move |path: &str| weak_actor.upgrade().and_then(|actor| actor.borrow_mut().ask(path));
+        place.world.metrics_of_programs.borrow_mut().push(Box::new(ask));
         Box::pin(async move {
             if place.options.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
@@ -131,10 +132,14 @@ impl Program for LoadedProgram {
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>> {
         Some(Arc::new(Self { past: Some(Arc::new(Recordings::new(nanoseconds(until)))), ..self.clone() }))
     }
+
+    fn source(&self) -> Option<&str> {
+        self.template.source.as_deref()
+    }
 }
 
 /// Returns whether a line is a fatal error of Go's runtime.
-fn is_panic(line: &str) -> bool {
+pub(crate) fn is_panic(line: &str) -> bool {
     ["panic: ", "fatal error: ", "runtime: "].iter().any(|begin| line.starts_with(begin))
 }
 
@@ -154,31 +159,41 @@ async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
 }
 
 /// The input that is queued for a guest's next step.
-struct Mailbox {
+pub(crate) struct Mailbox {
     /// The user that it authenticates as.
     user: User,
+    /// The namespace in which it looks up names.
+    pub(crate) namespace: String,
     /// The connections that wait for a webhook response.
     webhook_calls: RefCell<BTreeMap<u32, Connection>>,
+    pub(crate) sockets: Sockets,
     frames: RefCell<Vec<u8>>,
     /// The number of queued events of each watch.
     events: RefCell<BTreeMap<u64, u64>>,
-    input_ready: Notify,
+    input_ready: Rc<Notify>,
 }
 
 impl Mailbox {
-    fn of(user: User) -> Self {
-        let (frames, events, webhook_calls, input_ready) = Default::default();
-        Self { user, webhook_calls, frames, events, input_ready }
+    pub(crate) fn of(container: &Container, process: &str) -> Self {
+        Self {
+            user: container.user(process),
+            namespace: container.account.as_ref().map_or("default", |(namespace, _)| namespace).to_owned(),
+            webhook_calls: RefCell::default(),
+            sockets: Sockets::default(),
+            frames: RefCell::default(),
+            events: RefCell::default(),
+            input_ready: Rc::default(),
+        }
     }
 
-    fn put(&self, frame: &HostMessage<'_>) {
+    pub(crate) fn put(&self, frame: &HostMessage<'_>) {
         frame.write(&mut self.frames.borrow_mut());
         self.input_ready.notify_one();
     }
 }
 
 /// Runs a guest until it terminates.
-async fn run(
+pub(crate) async fn run(
     ctx: &Ctx,
     guest: &RefCell<GuestExecutor>,
     place: &ProgramContext,
@@ -186,6 +201,13 @@ async fn run(
     tests: &mut Option<FailedTests>,
 ) -> TerminationWithLog {
     let process = ctx.process_name();
+    let is_users = place.options.component.is_none();
+    let monotonic_ns =
+        || nanoseconds(ctx.now() + if is_users { place.world.clock.skipped() } else { Duration::ZERO });
+    if is_users {
+        place.world.clock.wake_on_advance(&mailbox.input_ready);
+    }
+
     loop {
         let frames = mailbox.frames.take();
         for (id, events) in mailbox.events.take() {
@@ -193,7 +215,7 @@ async fn run(
         }
 
         let began = ctx.now();
-        let began_ns = nanoseconds(began);
+        let began_ns = monotonic_ns();
         let outcome = guest.borrow_mut().step(&frames, began_ns, ctx.wall() - began_ns.cast_signed());
         if let Some(tests) = tests {
             let lines = outcome.as_ref().map_or_else(|ended| &ended.lines, |step| &step.lines);
@@ -210,6 +232,7 @@ async fn run(
             }
         };
         log(ctx, place, &step.lines);
+        report_recovered_panic(ctx, place, &step.lines);
 
         if !step.messages.is_empty() {
             ctx.trace("guest-said", &format!("{process} {:016x}", guest.borrow().digest()), String::new);
@@ -227,11 +250,32 @@ async fn run(
         match step.deadline_ns {
             None => mailbox.input_ready.notified().await,
             Some(at_ns) => {
-                let left = Duration::from_nanos(at_ns.saturating_sub(nanoseconds(ctx.now())));
+                let left = Duration::from_nanos(at_ns.saturating_sub(monotonic_ns()));
                 // A timeout only means that the guest's timer is due.
                 let _ = ctx.timeout(left, mailbox.input_ready.notified()).await;
             }
         }
+    }
+}
+
+/// Records the first panic that a controller survives.
+fn report_recovered_panic(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
+    let Some(at) = lines.iter().position(|line| place.hosting.is_restarted && line.contains(RECOVERED))
+    else {
+        return;
+    };
+
+    let process = ctx.process_name().to_string();
+    let mut failures = place.world.failures.borrow_mut();
+    if !failures.iter().any(|it| it.is_crash && it.process == process) {
+        let why = "the controller panicked and recovered".to_owned();
+        failures.push(ProgramFailure {
+            process,
+            at: ctx.now(),
+            why,
+            log: vec![lines[at].clone()],
+            is_crash: true,
+        });
     }
 }
 
@@ -240,20 +284,16 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     if lines.is_empty() {
         return;
     }
-    let recovered = lines.iter().find(|line| place.hosting.is_restarted && line.contains(RECOVERED));
-    let process = ctx.process_name().to_string();
-    let mut failures = place.world.failures.borrow_mut();
-    if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
-    {
-        let reason = "the controller panicked and recovered".to_owned();
-        failures.push(ProgramFailure {
-            process,
-            at: ctx.now(),
-            why: reason,
-            log: vec![line.clone()],
-            is_crash: true,
-        });
+
+    if let Some(whole) = place.world.program_log.borrow_mut().as_mut().filter(|_| place.is_operator()) {
+        let line = |text: &String| LogLine {
+            at: ctx.now().elapsed(),
+            process: (*ctx.process_name()).into(),
+            text: text.clone(),
+        };
+        whole.extend(lines.iter().map(line));
     }
+
     let mut logged = place.world.program_logs.borrow_mut();
     let kept = logged.entry((*ctx.process_name()).into()).or_default();
     // A stack frame is two lines, of which the second is indented.
@@ -261,7 +301,7 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     kept.extend((0..lines.len()).filter(|at| !is_frame(*at)).map(|at| lines[at].clone()));
     kept.drain(..kept.len().saturating_sub(LINES_KEPT));
     for line in lines {
-        if place.options.component.is_none() {
+        if place.is_operator() {
             place.world.program_errors.borrow_mut().logged(ctx, line);
         }
         ctx.trace("guest-log", &ctx.process_name(), || line.clone());
@@ -275,13 +315,23 @@ fn nanoseconds(now: Instant) -> u64 {
 
 fn handle_message(ctx: &Ctx, message: GuestMessage, place: &ProgramContext, mailbox: &Rc<Mailbox>) {
     match message {
-        GuestMessage::Cancel { id } => place.client.cancel(u64::from(id)),
+        GuestMessage::Cancel { id } => {
+            place.client.cancel(u64::from(id));
+            mailbox.sockets.close(id);
+        }
+        GuestMessage::Data { id, bytes } => mailbox.sockets.send(id, bytes),
         // The caller of `ask` has already received it.
         GuestMessage::Answer(_) => {}
+        GuestMessage::Served { id, code, body } if place.container.is_some() => {
+            mailbox.sockets.replied(id, ContainerReply { code, text: body });
+        }
         GuestMessage::Served { id, code, body } => {
             let waiting = mailbox.webhook_calls.borrow_mut().remove(&id);
             // The caller may have given up.
             let _ = waiting.map(|connection| connection.send(WebhookResponse(code, body), "webhook"));
+        }
+        GuestMessage::Request { id, request } if request.header("host") == Some(sockets::HOST) => {
+            sockets::handle(ctx, id, &request, place, mailbox);
         }
         GuestMessage::Request { id, request } if !is_for_api(&request) => {
             let ctx = ctx.clone();
@@ -304,7 +354,7 @@ fn send_to_api(ctx: &Ctx, id: u32, mut request: HttpRequest, place: &ProgramCont
     let method = request.method.clone();
     let target = request.target.clone();
     let sent = HttpRequest { method, target, ..HttpRequest::default() };
-    let world = place.options.component.is_none().then(|| place.world.clone());
+    let world = place.is_operator().then(|| place.world.clone());
 
     let mut encoder = EventEncoder::default();
     let listener = move |received: controlplane::HttpEvent| match received {

@@ -69,7 +69,7 @@ impl Recordings {
 }
 
 /// A map of limited size, which drops its less recently used half when it is full.
-struct Recent<T> {
+pub(crate) struct Recent<T> {
     bytes_max: usize,
     young_bytes: usize,
     /// The entries with their sizes.
@@ -78,18 +78,18 @@ struct Recent<T> {
 }
 
 impl<T> Recent<T> {
-    fn new(bytes_max: usize) -> Mutex<Self> {
+    pub(crate) fn new(bytes_max: usize) -> Mutex<Self> {
         Mutex::new(Self { bytes_max, young_bytes: 0, young: BTreeMap::new(), old: BTreeMap::new() })
     }
 
-    fn get(&mut self, key: u64) -> Option<Arc<T>> {
+    pub(crate) fn get(&mut self, key: u64) -> Option<Arc<T>> {
         if let Some((entry, bytes)) = self.old.remove(&key) {
             self.insert(key, entry, bytes);
         }
         self.young.get(&key).map(|(entry, _)| entry.clone())
     }
 
-    fn insert(&mut self, key: u64, entry: Arc<T>, bytes: usize) {
+    pub(crate) fn insert(&mut self, key: u64, entry: Arc<T>, bytes: usize) {
         if self.young_bytes + bytes > self.bytes_max / 2 {
             (self.old, self.young_bytes) = (std::mem::take(&mut self.young), 0);
         }
@@ -208,6 +208,11 @@ impl GuestExecutor {
         let answer = self.running().ask(path);
         self.recordings = None;
         answer
+    }
+
+    /// Returns its files; `None` unless it has executed a step.
+    pub(crate) fn files(&self) -> Option<controlplane::Directory> {
+        self.running.as_ref().map(RunningGuest::files)
     }
 
     /// Returns a digest of all its output, which is equal in identical runs.

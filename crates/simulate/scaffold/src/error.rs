@@ -11,8 +11,8 @@ pub enum ScaffoldError {
     /// A file contains something that is not a valid manifest.
     #[error("{0}")]
     Manifest(Box<source::LoadProblem>),
-    #[error("{} is a Helm chart; render its templates first", path.display())]
-    HelmChart { path: PathBuf },
+    #[error("{} is a Helm chart that cannot be rendered with its default values: {reason}", path.display())]
+    HelmChart { path: PathBuf, reason: String },
     #[error("{} has more than {FILES_MAX} files", path.display())]
     TooManyFiles { path: PathBuf },
     #[error("kustomize could not build {}: {source}", path.display())]

@@ -4,6 +4,7 @@ use crate::error::ScaffoldError;
 use crate::inputs::{self, Inputs, Options};
 use crate::manifests;
 use crate::operator::CRD_KIND;
+use crate::skeleton::{PodProgram, component_name};
 use object::{ObjectExt, Value, value, yaml};
 use scenario::ScenarioBuilder;
 use std::path::Path;
@@ -30,7 +31,8 @@ pub fn generate(
 ) -> Result<Generated, ScaffoldError> {
     let mut notes = Vec::new();
     let inputs = inputs::read(options, &format!("guest:{}", relative(program)), &mut notes)?;
-    let mut scenario = with_faults(&inputs).objects(vec![value!({"file": objects_file})]);
+    let scenario = with_faults(&inputs).objects(vec![value!({"file": objects_file})]);
+    let mut scenario = with_pod_programs(scenario, options, relative);
     let Inputs { mut objects, samples, .. } = inputs;
     // Unpatched CRDs are included from where they are generated, so that they stay up to date.
     let bases = options.manifests.join("crd/bases");
@@ -92,5 +94,16 @@ pub fn for_search(
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, ScaffoldError> {
     let inputs = inputs::read(options, command, notes)?;
-    Ok(without_faults(&inputs, "").liveness(Duration::from_mins(3)).objects(inputs.objects))
+    let scenario = without_faults(&inputs, "").liveness(Duration::from_mins(3)).objects(inputs.objects);
+    Ok(with_pod_programs(scenario, options, &|path| path.to_string_lossy().into_owned()))
+}
+
+fn with_pod_programs(
+    scenario: ScenarioBuilder,
+    options: &Options,
+    path_of: &dyn Fn(&Path) -> String,
+) -> ScenarioBuilder {
+    options.pod_programs.iter().fold(scenario, |scenario, PodProgram { container, file }| {
+        scenario.pod_program(&component_name(container), &format!("guest:{}", path_of(file)), container)
+    })
 }

@@ -24,6 +24,8 @@ pub struct Options {
     pub samples: Vec<PathBuf>,
     /// The kinds to create samples of. By default, the operator's main kind.
     pub kinds: Vec<String>,
+    /// The programs that play containers.
+    pub pod_programs: Vec<crate::PodProgram>,
     pub keep_secrets: bool,
 }
 
@@ -69,8 +71,17 @@ pub(crate) fn read(
             sample.remove(&["metadata", "namespace"]);
         }
     }
-    samples.splice(..0, given);
-    place(&mut samples, watched.or(options.namespace.as_deref()).unwrap_or_default(), &mut objects);
+
+    let namespace = watched.or(options.namespace.as_deref()).unwrap_or_default();
+    let made_up = samples::missing_inputs(
+        &samples,
+        &crds,
+        (namespace, &operator.namespaces()),
+        &[&objects, &given],
+        notes,
+    );
+    samples.splice(..0, given.into_iter().chain(made_up));
+    place(&mut samples, namespace, &mut objects);
     Ok(Inputs { name: operator.name.clone(), processes: operator.processes(), component, objects, samples })
 }
 
@@ -81,7 +92,7 @@ fn read_all(
 ) -> Result<Vec<Value>, ScaffoldError> {
     let mut objects = Vec::new();
     for path in paths {
-        objects.extend(manifests::read(path, notes)?);
+        objects.extend(manifests::read(path, options.namespace.as_deref(), notes)?);
     }
     Ok(redacted(options, objects, notes))
 }

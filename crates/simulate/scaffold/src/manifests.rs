@@ -1,4 +1,4 @@
-//! Reads an operator's manifests, through kustomize if there is a kustomization.
+//! Reads an operator's manifests, through kustomize or Helm if they need that.
 
 use crate::convert;
 use crate::error::{KustomizeError, ScaffoldError};
@@ -11,14 +11,11 @@ use std::time::Duration;
 /// The maximum number of directory entries that are visited.
 pub(crate) const FILES_MAX: usize = 10_000;
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
-/// The directories in which operators keep their manifests, by the conventions of kubebuilder, the Operator SDK and others.
-const DEFAULT_PATHS: [&str; 5] = ["config", "deploy", "manifests", "deployments/kubernetes", "artifacts"];
 /// Where the kustomization that installs the operator may be, if not in kubebuilder's `default`.
 const OVERLAYS: [&str; 4] = ["installation", "install", "overlays/default", "kustomize/overlays/default"];
 
-/// Returns the first usual directory of manifests that exists in the working directory, or else `config`.
-pub fn default_path() -> PathBuf {
-    DEFAULT_PATHS.into_iter().find(|path| Path::new(path).is_dir()).unwrap_or(DEFAULT_PATHS[0]).into()
+pub(crate) fn is_chart(path: &Path) -> bool {
+    path.join("Chart.yaml").is_file()
 }
 
 pub(crate) fn is_manifest(file_name: &str) -> bool {
@@ -46,9 +43,14 @@ pub(crate) fn is_namespaced(object: &Value, others: &[Value]) -> bool {
 }
 
 /// Returns the objects that a file or directory deploys, in current API versions. Adds a note for each skipped file and
-/// each converted API version.
-pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
-    let written = read_as_written(path, notes)?;
+/// each converted API version. A chart is installed in `namespace`.
+pub(crate) fn read(
+    path: &Path,
+    namespace: Option<&str>,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Value>, ScaffoldError> {
+    let written =
+        if is_chart(path) { render_chart(path, namespace, notes)? } else { read_as_written(path, notes)? };
     let mut objects = Vec::new();
     let mut converted = BTreeSet::new();
     for object in &written {
@@ -72,9 +74,6 @@ pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
 fn read_as_written(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     if !path.is_dir() {
         return read_file(path);
-    }
-    if path.join("Chart.yaml").is_file() {
-        return Err(ScaffoldError::HelmChart { path: path.to_owned() });
     }
     let is_kustomized =
         |directory: &PathBuf| KUSTOMIZATIONS.iter().any(|name| directory.join(name).is_file());
@@ -125,6 +124,38 @@ pub(crate) fn read_directory(directory: &Path, notes: &mut Vec<String>) -> Resul
         }
     }
     Err(ScaffoldError::TooManyFiles { path: directory.to_owned() })
+}
+
+/// Renders a chart with its default values.
+fn render_chart(
+    chart: &Path,
+    namespace: Option<&str>,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Value>, ScaffoldError> {
+    let failed = |reason: String| ScaffoldError::HelmChart { path: chart.to_owned(), reason };
+    let about = yaml::parse(&std::fs::read_to_string(chart.join("Chart.yaml")).unwrap_or_default())
+        .unwrap_or_default();
+
+    let mut helm = Command::new("helm");
+    helm.args(["template", "--include-crds", "--no-hooks"])
+        .arg(format!("--kube-version={}.0", schema::KubernetesVersion::LATEST))
+        .arg(format!("--namespace={}", namespace.unwrap_or("default")))
+        .args(["--", about["name"].as_str().unwrap_or("operator"), "."])
+        .current_dir(chart);
+
+    let output =
+        host::process::output(&mut helm, Duration::from_mins(10)).map_err(|error| match error.kind() {
+            std::io::ErrorKind::NotFound => failed("helm is not installed".to_owned()),
+            _ => failed(error.to_string()),
+        })?;
+    if !output.status.success() {
+        return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+    }
+
+    notes.push(format!("the Helm chart in {} is rendered with its default values", chart.display()));
+    let objects = yaml::parse_all(&String::from_utf8_lossy(&output.stdout))
+        .map_err(|error| failed(error.to_string()))?;
+    Ok(objects.into_iter().filter(|object| !object.kind().is_empty()).collect())
 }
 
 fn kustomize(directory: &Path) -> Result<Vec<Value>, ScaffoldError> {

@@ -38,7 +38,7 @@ pub(crate) struct Operator<'a> {
 }
 
 /// Returns the default container. Containers without an image belong to patches and are ignored.
-fn main_container(deployment: &Value) -> Option<&Value> {
+pub(crate) fn main_container(deployment: &Value) -> Option<&Value> {
     let template = &deployment["spec"]["template"];
     let default = template.annotation("kubectl.kubernetes.io/default-container").unwrap_or("manager");
     let containers = template["spec"]["containers"].items().iter().filter(|it| !it["image"].is_null());
@@ -142,6 +142,12 @@ impl<'a> Operator<'a> {
         self.bindings().all(|it| it.kind() == "RoleBinding" && namespace(it) == first).then_some(first)
     }
 
+    /// Returns its own namespace, and those in which it has a RoleBinding.
+    pub(crate) fn namespaces(&self) -> BTreeSet<&'a str> {
+        let bound = self.bindings().filter(|it| it.kind() == "RoleBinding").map(ObjectExt::namespace);
+        bound.chain([self.namespace]).filter(|it| !it.is_empty() && *it != "kube-system").collect()
+    }
+
     /// Returns the process name of each replica.
     pub(crate) fn processes(&self) -> Vec<String> {
         match self.deployment["spec"]["replicas"].int().min(scenario::REPLICAS_MAX.into()) {
@@ -159,8 +165,7 @@ impl<'a> Operator<'a> {
                     .to_owned(),
             );
         }
-        let words = self.container["command"].items().iter().skip(1).chain(self.container["args"].items());
-        component.set_or_omit(&["args"], words.cloned().collect::<Value>());
+        component.set_or_omit(&["args"], self.arguments(notes));
         if let replicas @ 2.. = self.processes().len() {
             component.set(&["replicas"], replicas as i64);
         }
@@ -181,6 +186,44 @@ impl<'a> Operator<'a> {
             self.mount(mount, &mut component, notes);
         }
         component
+    }
+
+    /// Returns its arguments, except the options that name a file which an init container would have supplied.
+    fn arguments(&self, notes: &mut Vec<String>) -> Vec<Value> {
+        let mut words: Vec<Value> = self.container["command"]
+            .items()
+            .iter()
+            .skip(1)
+            .chain(self.container["args"].items())
+            .cloned()
+            .collect();
+
+        let pod = &self.template["spec"];
+        for mount in self.container["volumeMounts"].items() {
+            let is_mounted = |it: &Value| it["name"] == mount["name"];
+            let is_empty = pod["volumes"]
+                .items()
+                .iter()
+                .any(|volume| is_mounted(volume) && volume.get("emptyDir").is_some());
+            let writer = pod["initContainers"]
+                .items()
+                .iter()
+                .find(|it| it["volumeMounts"].items().iter().any(is_mounted));
+            let Some(writer) = writer.filter(|_| is_empty) else { continue };
+
+            let directory = mount["mountPath"].str().trim_end_matches('/');
+            let needs_file =
+                |word: &Value| word.str().starts_with('-') && word.str().contains(&format!("={directory}/"));
+            let dropped: String = words
+                .extract_if(.., |word| needs_file(word))
+                .map(|word| format!(", and {} is left out", word.str()))
+                .collect();
+            notes.push(format!(
+                "init container {} does not run, so {directory} is empty{dropped}; if the operator needs a file there, add it under `files` in the scenario",
+                writer["name"].str()
+            ));
+        }
+        words
     }
 
     /// Returns the objects that the operator needs, and the `included` ones. Operators often look up their own Pod and

@@ -73,6 +73,27 @@ impl Project {
         project["resources"].items().iter().map(|it| it["kind"].str().to_owned()).collect()
     }
 
+    /// Returns the directories of the Helm charts below the working directory: first those whose names suggest an operator,
+    /// then the least nested.
+    pub(crate) fn charts(&self) -> impl Iterator<Item = PathBuf> + use<> {
+        let own = self.root.file_name().unwrap_or_default().to_string_lossy();
+        let files = self.files.iter().filter(|(path, _)| path.ends_with("Chart.yaml"));
+        let mut charts: Vec<PathBuf> = files
+            .filter_map(|(path, _)| path.parent()?.strip_prefix(&self.root).ok().map(Path::to_owned))
+            .collect();
+
+        charts.sort_by_key(|path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            !["operator", "controller", &own].iter().any(|end| name.ends_with(end))
+        });
+
+        let root = self.root.clone();
+        let here = std::env::current_dir().and_then(|path| path.canonicalize()).unwrap_or_default();
+        charts
+            .into_iter()
+            .filter_map(move |chart| Some(Path::new(".").join(root.join(chart).strip_prefix(&here).ok()?)))
+    }
+
     /// Returns the files that may contain samples of the API groups.
     pub(crate) fn samples(&self, groups: &[&str]) -> Vec<File> {
         let prefixes: Vec<String> = groups.iter().map(|group| format!("{group}/")).collect();
@@ -89,7 +110,7 @@ impl Project {
         let small = self.files.iter().filter(|(_, bytes)| *bytes <= bytes_max).map(|(path, _)| path);
         let wanted = small.filter(|path| std::fs::read_to_string(path).is_ok_and(|text| is_wanted(&text)));
         let read = |path: &PathBuf| {
-            let objects = manifests::read(path, &mut Vec::new()).ok()?;
+            let objects = manifests::read(path, None, &mut Vec::new()).ok()?;
             let path = path.strip_prefix(&self.root).ok()?;
             Some(File { path: path.to_owned(), distance: distance(path), objects })
         };

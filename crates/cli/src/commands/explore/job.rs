@@ -4,9 +4,11 @@ use super::ExploreArgs;
 use super::directory::SearchDirectory;
 use clap::Args;
 use explore::bug_report::SCENARIO_FILE;
+use explore::search::Share;
 use object::{ObjectExt, Value, value, yaml};
 use pipeline::failure::Failure;
 use pipeline::files::quoted;
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 /// The maximum size of a ConfigMap.
@@ -33,10 +35,26 @@ pub(super) struct JobArgs {
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
+    /// The number of parts, numbered from 0. With it, the parts divide the systematic faults and the workloads. Without
+    /// it, they only use different random seeds
+    #[arg(long, value_name = "N", requires = "shard")]
+    shards: Option<NonZeroU32>,
+
     /// Combine the results of a split bug search into one report. Pass the output directories from --shard, or the pod
     /// logs from --job
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
+}
+
+impl JobArgs {
+    pub(super) fn share(&self) -> Result<Option<Share>, Failure> {
+        match self.shard.zip(self.shards) {
+            Some((index, count)) if index >= count.get() => Err(Failure::usage(format!(
+                "--shard {index} is not among --shards {count}, which are numbered from 0"
+            ))),
+            given => Ok(given.map(|(index, count)| Share { index, count })),
+        }
+    }
 }
 
 /// Returns the manifests of the Job and its ConfigMap.
@@ -102,7 +120,8 @@ fn in_image(module: &Path) -> String {
 /// Returns the command line that searches one shard with the user's options.
 fn pod_arguments(args: &ExploreArgs, written: &Value, jobs: usize) -> Vec<String> {
     let fixed = format!(
-        "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
+        "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --shards={} --quiet --jobs={jobs}",
+        args.job.pods
     );
     let mut arguments: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
     for (option, time) in [

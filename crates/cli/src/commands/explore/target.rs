@@ -4,7 +4,7 @@ use super::ExploreArgs;
 use crate::commands::programs::simulated_as;
 use crate::commands::scenario_input;
 use crate::console::Console;
-use explore::search::workload;
+use explore::search::cluster_steps;
 use pipeline::failure::Failure;
 use report::{Draft, Source};
 use scenario::{GuestCommand, ScenarioBuilder, ScenarioFile};
@@ -18,7 +18,7 @@ pub(super) fn read(
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
     if !is_operator && args.operator.is_given() {
         return Err(Failure::usage(
-            "--config, --include, --deployment, --kind, --sample and --secrets can be used only when you test an operator",
+            "--config, --include, --deployment, --kind, --sample, --pod and --secrets can be used only when you test an operator",
         )
         .hint("to test an operator, pass its WebAssembly file: seaworthy explore guest:operator.wasm"));
     }
@@ -46,15 +46,14 @@ fn of_operator(
     command: &str,
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, Failure> {
-    scaffold::for_search(&args.operator.options(args.source.input().namespace())?, command, notes).map_err(
-        |error| {
+    scaffold::for_search(&args.operator.options(None, args.source.input().namespace())?, command, notes)
+        .map_err(|error| {
             let failure = crate::commands::operator_args::scaffold_failure(error);
             match args.operator.config {
                 Some(_) => failure,
                 None => failure.hint("use --config PATH to select the operator's manifests"),
             }
-        },
-    )
+        })
 }
 
 #[cfg(not(feature = "guest"))]
@@ -71,7 +70,7 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     *draft = pipeline::input::draft("explore", &loaded, &args.source.input(), &reads);
     let initial_state = scenario::simulation::initial_state(&loaded.view, 1)
         .map_err(|error| Failure::usage(error.to_string()))?;
-    let written = workload::of_cluster(&initial_state);
+    let written = cluster_steps::of_cluster(&initial_state);
     if !written.has_steps() {
         let message =
             "nothing to search: the cluster has no Deployment, StatefulSet or DaemonSet with at least one desired pod".to_owned();

@@ -16,8 +16,10 @@ Examples:
   seaworthy guest new dist/install.yaml --sample sample.yaml
   # Test two kinds, whose CRDs are not among the manifests
   seaworthy guest new deploy --include crds --kind Cluster --kind Backup
-  # Read a rendered Helm chart
-  helm template --include-crds ./chart | seaworthy guest new -";
+  # Read a Helm chart with other values than its defaults
+  helm template --include-crds ./chart --set replicas=2 | seaworthy guest new -
+  # Write the skeleton of a program that plays the container redis
+  seaworthy guest new --skeleton redis:6379";
 
 /// Generate a scenario from an operator's manifests
 ///
@@ -38,6 +40,10 @@ pub(super) struct NewArgs {
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
 
+    /// Instead of a scenario, write the skeleton of a Go program that plays a container to which the operator connects
+    #[arg(long, value_name = "CONTAINER:PORT", conflicts_with_all = ["manifests", "program", "out", "OperatorArgs", "namespace"])]
+    skeleton: Option<scaffold::Skeleton>,
+
     #[command(flatten)]
     operator: OperatorArgs,
 
@@ -47,6 +53,10 @@ pub(super) struct NewArgs {
 }
 
 pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
+    if let Some(skeleton) = &args.skeleton {
+        return write_skeleton(skeleton);
+    }
+
     let objects_path = args.out.with_extension("objects.yaml");
     if let Some(taken) = [&args.out, &objects_path].into_iter().find(|path| path.exists()) {
         let message = format!("{} already exists", taken.display());
@@ -54,8 +64,7 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
             Failure::usage(message).hint("remove the existing file, or choose another file with --out")
         );
     }
-    let mut options = args.operator.options(args.namespace.as_deref())?;
-    options.manifests = args.manifests.clone().unwrap_or(options.manifests);
+    let options = args.operator.options(args.manifests.as_ref(), args.namespace.as_deref())?;
     let objects_file = objects_path.file_name().unwrap_or_default().to_string_lossy();
     let relative = |path: &Path| files::relative(path, &args.out.with_file_name("."));
     let generated = scaffold::generate(&options, Path::new(&args.program), &objects_file, &relative)
@@ -74,5 +83,24 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
         "{notes}Wrote {out}. Build the operator, then run it:\n  seaworthy guest build ./cmd -o {}\n  seaworthy simulate \
          {out} --seeds 20\n",
         args.program
+    )))
+}
+
+fn write_skeleton(skeleton: &scaffold::Skeleton) -> Result<CommandOutput, Failure> {
+    let directory = skeleton.directory();
+    std::fs::create_dir(&directory)
+        .map_err(|error| Failure::usage(format!("cannot create directory {directory}: {error}")))?;
+    for (name, text) in skeleton.files() {
+        files::write_private(&Path::new(&directory).join(name), &text)?;
+    }
+
+    let container = &skeleton.container;
+    Ok(CommandOutput::Text(format!(
+        "Wrote {directory}/main.go. Make it answer the operator, then build and use it:
+  (cd {directory} && seaworthy guest build -o pod.wasm)
+  seaworthy explore guest:operator.wasm --pod {container}={directory}/pod.wasm
+In a scenario file, add it to topology.components:
+  {directory}: {{program: \"guest:{directory}/pod.wasm\", pods: {{container: {container}}}}}
+"
     )))
 }

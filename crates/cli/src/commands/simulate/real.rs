@@ -6,12 +6,16 @@ use crate::outcome::{CommandOutput, worse};
 use crate::output::Format;
 use crate::runtime;
 use clap::Args;
+use explore::bug_report::with_real_result;
 use pipeline::failure::Failure;
+use pipeline::files;
 use pipeline::upgrade::binaries_failure;
 use real_run::{Options, PrepareError, RealRun};
 use scenario::{Key, RecordOptions, ScenarioFile, Settings};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+const SUMMARY_BYTES_MAX: u64 = 16 << 20;
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Real control plane")]
@@ -55,12 +59,14 @@ impl RealRunArgs {
     }
 }
 
-/// Repeats the run of a key on real binaries, and adds the result to the output of the simulation.
+/// Repeats the run of a key on real binaries, and adds the result to the output of the simulation, and to the summary of its
+/// bug if it has one.
 pub(crate) fn confirm(
     real: &RealRun<'_>,
     file: &ScenarioFile,
     key: &Key,
     (output, format): (CommandOutput, Format),
+    summary: Option<&Path>,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
     let simulated = scenario::run(file, &key.settings, key.seed, &RecordOptions::default())?;
@@ -80,6 +86,15 @@ pub(crate) fn confirm(
     };
     let confirmation = real.confirm(&simulated, runtime::handle(), progress);
     bar.finish_and_clear();
+
+    if let Some(path) = summary {
+        let text = files::read(path, SUMMARY_BYTES_MAX)
+            .map(|text| with_real_result(&text, &confirmation.headline()));
+        // The run has taken minutes, so its result is printed in any case.
+        if let Err(failure) = text.and_then(|text| files::write_private(path, &text)) {
+            print_stderr(&format!("warning: the result is not saved: {}", failure.message));
+        }
+    }
 
     Ok(match output {
         CommandOutput::Report(report) => {

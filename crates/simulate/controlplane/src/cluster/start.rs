@@ -202,6 +202,10 @@ impl Cluster {
         programs: &Programs,
         options: &ComponentOptions,
     ) -> Result<(), ClusterError> {
+        for (name, containers, program) in programs.in_pods() {
+            self.world.pod_programs.add(name, containers.clone(), program.clone());
+        }
+
         for (name, program) in programs.others() {
             if self.sim.control().find(name).is_some() {
                 return Err(ClusterError::Taken(name.to_owned()));

@@ -37,14 +37,19 @@ pub(crate) fn of_service(
     number: i64,
     reach: &dyn Fn(&str, i64) -> Reachability,
 ) -> Vec<Backend> {
-    let table = Table {
-        services: keyed(state.get("services", namespace, name)),
-        slices: keyed(state.list("endpointslices.discovery.k8s.io", Some(namespace))),
-        ..Table::default()
-    };
+    let table = table_of(state, namespace, name);
     let Some(service) = table.service(namespace, name) else { return Vec::new() };
     let Some(port) = port(service, &value!({"number": number})) else { return Vec::new() };
     behind(&table, service, port, Fallback::Terminating, reach).unwrap_or_default()
+}
+
+/// Returns the table that an agent without lag would have for one Service.
+pub(super) fn table_of(state: &Snapshot, namespace: &str, name: &str) -> Table {
+    Table {
+        services: keyed(state.get("services", namespace, name)),
+        slices: keyed(state.list("endpointslices.discovery.k8s.io", Some(namespace))),
+        ..Table::default()
+    }
 }
 
 fn keyed<'a>(objects: impl IntoIterator<Item = &'a Value>) -> OrdMap<ObjectKey, Value> {

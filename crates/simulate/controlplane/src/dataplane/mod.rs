@@ -24,6 +24,7 @@ pub use sockets::{ListeningContainer, Socket, Sockets};
 
 pub(crate) use agent::{Role, run};
 pub(crate) use backends::of_service;
+pub(crate) use resolve::addresses_of;
 
 use object::Text;
 use std::collections::BTreeMap;

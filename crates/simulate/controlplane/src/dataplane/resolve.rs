@@ -1,7 +1,9 @@
 //! Names of the cluster's DNS (the specification `kubernetes/dns`, version 1.1.0).
 
+use super::backends::table_of;
 use super::table::Table;
 use object::Value;
+use store::Snapshot;
 
 /// The result of a DNS lookup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,6 +26,19 @@ pub(super) fn resolve(table: &Table, name: &str) -> Resolution {
         [service, namespace] => of_service(table, namespace, service),
         [host, service, namespace] => of_host(table, namespace, service, host),
         _ => Resolution::default(),
+    }
+}
+
+/// Returns the addresses that a DNS server without lag has for a name.
+pub(crate) fn addresses_of(state: &Snapshot, name: &str) -> Vec<String> {
+    match name.trim_end_matches('.').split('.').collect::<Vec<_>>()[..] {
+        [.., service, namespace, "svc", "cluster", "local"] => {
+            resolve(&table_of(state, namespace, service), name).addresses
+        }
+        [dashed, _, "pod", "cluster", "local"] => {
+            dashed.replace('-', ".").parse::<std::net::Ipv4Addr>().iter().map(ToString::to_string).collect()
+        }
+        _ => Vec::new(),
     }
 }
 

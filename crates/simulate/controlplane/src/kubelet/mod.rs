@@ -11,6 +11,7 @@ mod image;
 mod node;
 mod node_info;
 mod node_predicates;
+mod programs;
 mod report;
 mod status;
 mod steady;

@@ -8,6 +8,7 @@ use crate::constants::EVICTION_GRACE;
 use crate::dataplane::Socket;
 use crate::kinds::PODS;
 use crate::machinery::{DeleteOptions, EventType, ObjectKey, is_pod_terminal};
+use crate::pod_programs::PlayedContainer;
 use crate::scheduler::claim_names;
 use object::{ObjectExt, Text, Time, Value, value};
 use sim::Instant;
@@ -49,6 +50,8 @@ pub(super) struct PodWorker {
     /// Whether the pod is deleted.
     is_gone: Cell<bool>,
     pub(super) containers: RefCell<Vec<Container>>,
+    /// The running containers that users' programs play.
+    pub(super) played: RefCell<Vec<Rc<PlayedContainer>>>,
     pub(super) address: String,
     pub(super) start_time: Time,
     /// The address and the start time as they stand in the status.
@@ -145,6 +148,7 @@ impl PodWorker {
             is_forgotten: Cell::new(false),
             is_gone: Cell::new(false),
             containers: RefCell::new(containers),
+            played: RefCell::default(),
             address,
             start_time,
             constants: OnceCell::new(),
@@ -241,7 +245,9 @@ impl PodWorker {
             }
 
             self.add_ephemeral();
+            self.read_programs();
             self.step();
+            self.start_programs();
             self.open_sockets();
             if !self.is_coming_up() || self.has_ended() {
                 self.report().await;
@@ -269,6 +275,7 @@ impl PodWorker {
     }
 
     fn close_sockets(&self) {
+        self.stop_programs();
         self.kubelet.world.data_plane.borrow_mut().sockets.remove(&self.address, &self.key);
     }
 

@@ -6,6 +6,9 @@
 use super::driver::RequestDriver;
 use super::process::ApiServer;
 use super::watcher::FlowWindow;
+use crate::behaviour::ExecStub;
+use crate::command::Script;
+use crate::pod_programs::ContainerCall;
 use crate::wire::ServerFrame;
 use apiserver::{Channel, ContainerRequest, ContainerStream, LogOptions, WatchEvent};
 use object::{GroupResource, ObjectExt, Time, Value};
@@ -19,6 +22,8 @@ const FOLLOW_POLL: Duration = Duration::from_millis(500);
 const MACHINE_PORT: &str = "kubelet";
 /// The shell's result for an unknown command.
 const NOT_FOUND: u8 = 127;
+/// The result of a command whose container exits first.
+const KILLED: u8 = 137;
 /// The channel of standard error in `v4.channel.k8s.io`.
 const STDERR: i64 = 2;
 
@@ -88,7 +93,9 @@ impl ApiServer {
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
         let began = self.ctx.now();
         let now = Time::from_nanos(self.ctx.wall());
-        let answer = self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now);
+        let played = self.run_in_program(call, &words).await;
+        let answer =
+            played.or_else(|| self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now));
         let Some(script) = answer else {
             let message = format!(
                 "seaworthy: no program runs in a simulated container, and no scenario says what {:?} answers there \
@@ -120,6 +127,22 @@ impl ApiServer {
             }
             None => std::future::pending().await,
         }
+    }
+
+    /// Returns the result of a command, if the program that plays the container handles it.
+    async fn run_in_program(&self, call: &ContainerRequest, words: &[&str]) -> Option<Script> {
+        let container = self.world.pod_programs.container(&call.pod, &call.container)?;
+        let command = words.iter().map(ToString::to_string).collect();
+
+        let result = match container.call(ContainerCall::Exec { command }).await {
+            None => ExecStub { code: KILLED, ..ExecStub::default() },
+            Some(reply) if reply.is_unhandled() => return None,
+            Some(reply) if reply.is_success() => {
+                ExecStub { output: reply.text.into(), ..ExecStub::default() }
+            }
+            Some(reply) => ExecStub { stderr: reply.text.into(), code: 1, ..ExecStub::default() },
+        };
+        Some(Script::replying(&result))
     }
 
     /// Sends a log and, with `follow`, new lines until the container exits; false once the client is gone.

@@ -16,7 +16,9 @@ fn is_about_load(scenario: &Scenario, property: &PropertySpec) -> bool {
             .figures
             .iter()
             .any(|figure| figure.name == *name && matches!(figure.of, FigureKind::Load(_))),
-        Some(RunRule::Faultless(_)) | None => false,
+        Some(RunRule::Faultless(_) | RunRule::SameAsBefore(_) | RunRule::ControllerHealthy(_)) | None => {
+            false
+        }
     }
 }
 

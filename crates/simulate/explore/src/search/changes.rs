@@ -4,6 +4,7 @@
 
 mod example;
 mod names;
+mod references;
 mod validator;
 mod values;
 
@@ -11,7 +12,9 @@ mod values;
 mod tests;
 
 pub use example::example;
+pub use references::{Reference, references};
 pub use validator::{Rejected, Validator, schema_of};
+pub(super) use values::KEY;
 
 use names::Meaning;
 use object::{FieldPath, ObjectExt, Value};

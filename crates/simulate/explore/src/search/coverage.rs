@@ -32,6 +32,11 @@ pub(super) fn phase(event: &Event) -> String {
     format!("{} {what}", object.kind())
 }
 
+/// Returns the kind of the object that was written in a state.
+pub(super) fn kind_of(state: &str) -> &str {
+    state.split(", ").nth(1).and_then(|phase| phase.split(' ').next()).unwrap_or_default()
+}
+
 /// Returns the states that the processes reached, each with the time of its first occurrence.
 pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duration> {
     let mut cells = BTreeMap::new();

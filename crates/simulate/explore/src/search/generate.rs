@@ -52,6 +52,8 @@ pub(super) struct TriggerPoints {
     /// than one Job.
     classes: BTreeMap<String, Vec<usize>>,
     pub(super) processes: Vec<String>,
+    /// The processes of the programs that play containers.
+    pub(super) pods: Vec<String>,
     pub(super) window: Range<Duration>,
 }
 
@@ -100,9 +102,22 @@ const TEMPLATES: &[(&str, FaultGenerator)] = &[
     ("changeField", change_field),
 ];
 
+/// The faults of connections to programs in pods. A search without such programs does not draw them.
+const POD_TEMPLATES: &[(&str, FaultGenerator)] = &[
+    ("partition", |it| Some(value!({"partition": {"from": it.watcher()?, "to": it.pod()?}}))),
+    ("isolate", |it| Some(value!({"isolate": {"process": it.pod()?}}))),
+    ("crash", |it| Some(value!({"for": "1s", "crash": {"process": it.pod()?}}))),
+];
+
 /// Returns the kinds of faults that a search can generate.
 pub fn fault_names() -> impl Iterator<Item = &'static str> {
-    TEMPLATES.iter().map(|(name, _)| *name).chain(["reorder"]).collect::<BTreeSet<_>>().into_iter()
+    TEMPLATES
+        .iter()
+        .chain(POD_TEMPLATES)
+        .map(|(name, _)| *name)
+        .chain(["reorder"])
+        .collect::<BTreeSet<_>>()
+        .into_iter()
 }
 
 /// An API server stalls just before or after a change. Once it lags, the client restarts and connects to it.
@@ -171,6 +186,10 @@ impl FaultContext<'_> {
         self.rng.pick(&self.moments.all[self.at].watchers).cloned()
     }
 
+    fn pod(&mut self) -> Option<String> {
+        self.rng.pick(&self.moments.pods).cloned()
+    }
+
     /// Returns a delay below the timeouts of clients and servers.
     fn delay(&self) -> Value {
         span(self.length.min(Duration::from_secs(20)))
@@ -200,7 +219,12 @@ impl FaultContext<'_> {
 }
 
 impl TriggerPoints {
-    pub(super) fn of(history: &History, processes: &[String], window: Range<Duration>) -> Self {
+    pub(super) fn of(
+        history: &History,
+        processes: &[String],
+        pods: Vec<String>,
+        window: Range<Duration>,
+    ) -> Self {
         let mut seen: BTreeMap<u64, BTreeSet<Text>> = BTreeMap::new();
         for (_, receipt) in
             history.receipts().filter(|(_, it)| processes.iter().any(|name| **name == *it.client))
@@ -212,7 +236,7 @@ impl TriggerPoints {
             }
         }
         let mut moments =
-            Self { all: Vec::new(), classes: BTreeMap::new(), processes: processes.to_vec(), window };
+            Self { all: Vec::new(), classes: BTreeMap::new(), processes: processes.to_vec(), pods, window };
         // Writes by faults and load have a user agent in parentheses.
         for (_, commit) in history.commits().filter(|(_, it)| !it.user_agent.starts_with('(')) {
             for event in commit.events.iter().filter(|event| event.object.kind() != "Event") {
@@ -269,7 +293,8 @@ impl TriggerPoints {
 
     /// Generates one fault of the given kinds, or two related ones. Also returns what it targets.
     pub(super) fn invent(&self, kinds: &[String], name: &str, rng: &mut Rng) -> Option<(String, Vec<Value>)> {
-        let template = rng.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
+        let templates = TEMPLATES.iter().chain(POD_TEMPLATES.iter().filter(|_| !self.pods.is_empty()));
+        let template = rng.pick(templates.filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
         let (class, members) = rng.pick(&self.classes)?;
         // Favour the first change of a class, when the controller has not seen one like it yet.
         let at = if rng.below(3) == 0 { members[0] } else { *rng.pick(members)? };

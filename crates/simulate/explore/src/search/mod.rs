@@ -3,28 +3,34 @@
 //! Runs are made in batches. Each batch depends only on earlier batches, never on thread timing. This module
 //! does not read the clock; the caller decides when to stop.
 
+mod candidates;
 pub mod changes;
+pub mod cluster_steps;
+mod confirm;
 mod coverage;
+mod faultless;
 mod generate;
-mod generated;
 mod prepare;
 mod severity;
 mod shrink;
 mod state;
 mod symptom;
 mod systematic;
-pub mod workload;
+mod trial;
+mod workloads;
 mod writes;
 
 pub use generate::fault_names;
-pub use generated::{Workload, Workloads, generates_workloads};
 pub use severity::Severity;
 pub use state::{Bug, MergeError, SearchState, StateError, VerdictCounts};
+pub(crate) use symptom::is_restart;
 pub use symptom::{Symptom, describe_doubt, describe_symptom};
+pub use workloads::{Share, Workload, Workloads, generates_workloads};
 pub use writes::Writes;
 
 use generate::{Rng, TriggerPoints};
 use object::Value;
+use report::{Gap, GapKind};
 use rules::faultless::Tally;
 use scenario::for_each_on;
 use scenario::rewrite::with_faults;
@@ -70,6 +76,8 @@ pub struct SearchOptions {
     pub has_made_up_steps: bool,
     /// Selects the range of seeds.
     pub shard: u32,
+    /// The part of the workloads and of the systematic plans, if the number of shards is known.
+    pub share: Option<Share>,
     /// The number of parallel runs; `None` for one per core.
     pub jobs: Option<NonZeroUsize>,
 }
@@ -89,8 +97,10 @@ pub struct Search {
     /// The processes that perform the steps.
     users: BTreeSet<String>,
     /// The changes from which workloads are generated, and when the controllers have settled after the scenario's steps.
-    candidates: Vec<generated::Candidate>,
+    candidates: Vec<candidates::Candidate>,
     settled: Duration,
+    /// The kinds of the objects whose fields the workloads change.
+    sample_kinds: BTreeSet<String>,
     /// Faults begin no earlier. Before its first step, an operator with generated workloads has nothing to reconcile.
     first_step: Duration,
     /// The last fault-free run of each workload, with its seed. Later batches with that seed need not repeat it.
@@ -128,9 +138,15 @@ pub struct Attempt {
     aims: Vec<String>,
     /// The name of its workload.
     workload: String,
+    /// Its position among the systematic plans of that workload.
+    plan: Option<u64>,
 }
 
 impl Attempt {
+    fn of(self, workload: &Workload) -> Self {
+        Self { workload: workload.name.clone(), ..self }
+    }
+
     fn without_faults(seed: u64) -> Self {
         Self { strategy: "no fault".to_owned(), seed, ..Self::default() }
     }
@@ -180,6 +196,17 @@ impl Search {
         Ok((run, symptoms))
     }
 
+    /// Runs a scenario without faults until a time, and reads the timers of its programs.
+    fn run_until(&self, written: &Value, seed: u64, end: Duration) -> Result<Run, RunError> {
+        let skip_idle = Some(SkipIdle { not_before: end, quiet: Duration::ZERO });
+        let record = RecordOptions { history: true, timers: true, skip_idle, ..RecordOptions::default() };
+        run(&self.file.with_contents(with_faults(written, &[])), &self.settings, seed, &record)
+    }
+
+    fn share(&self) -> Share {
+        self.options.share.unwrap_or(Share::ALL)
+    }
+
     /// Returns whether the scenario runs a program of the user's.
     fn has_programs(&self) -> bool {
         self.settings.programs.others().next().is_some()
@@ -219,16 +246,17 @@ impl Search {
         most: u64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<FailedRun>, RunError> {
-        if progress.workloads.is_empty() && (self.is_systematic || self.generates_workloads()) {
-            progress.workloads.kept.push(Workload::default());
-            progress.workloads.changes = self.candidates.len() as u64;
+        if self.is_systematic || self.generates_workloads() {
+            progress.workloads.begin(&self.candidates);
         }
-        if progress.workloads.needs_trials() {
-            return self.try_changes(progress, is_over);
+        let due = progress.workloads.due(&self.candidates, self.share());
+        if !due.is_empty() {
+            return self.try_changes(&due, progress, is_over);
         }
-        let at = progress.workloads.next();
+
+        let at = progress.workloads.next(self.share());
         let mut workload = progress.workloads.kept.get(at).cloned().unwrap_or_default();
-        if workload.masks.is_none() && !workload.steps.is_empty() {
+        if workload.masks.is_none() && !workload.is_first() {
             let skip_idle = SkipIdle { not_before: Duration::from_secs(workload.settled), quiet: QUIET };
             workload.masks = Some(self.learn_masks(&self.scenario_of(&workload), &[], Some(skip_idle))?);
         }
@@ -253,12 +281,16 @@ impl Search {
         let done = progress.shards.get(&self.options.shard).copied().unwrap_or_default();
         let origin = u64::from(self.options.shard) * SHARD;
         let first = origin + done;
-        let is_systematic = self.is_systematic && workload.has_systematic_runs_left();
+        let is_systematic = self.is_systematic && workload.has_systematic_runs_left(self.share());
 
         // Workloads use the same seeds, so that their runs share the operator's work on the scenario's own steps.
         let seed = 1 + match (is_systematic, self.generates_workloads()) {
+            // Shards that divide the plans must derive them from the same run.
+            (true, _) if self.options.share.is_some() => 0,
             (true, _) => origin,
-            (false, true) => origin + 1 + (workload.runs - workload.systematic_runs) / (2 * BATCH),
+            (false, true) => {
+                origin + 1 + workload.runs.saturating_sub(workload.systematic_runs) / (2 * BATCH)
+            }
             (false, false) => first,
         };
 
@@ -288,21 +320,26 @@ impl Search {
             let from = Duration::from_secs(workload.last_step);
             let plans = systematic::plans(&baselines[0].1, &self.users, from, &self.options.faults);
             workload.planned = Some(plans.len() as u64);
-            let next = plans
-                .into_iter()
-                .skip(workload.systematic_runs as usize)
-                .take(runs_max as usize - planned.len());
-            planned.extend(next.map(|faults| {
-                let strategy = SYSTEMATIC.to_owned();
-                let workload = workload.name.clone();
-                (Attempt { strategy, seed, faults, aims: Vec::new(), workload }, &baselines[0].0, false)
-            }));
+            for at in workload.plans_left(self.share()).take(runs_max as usize - planned.len()) {
+                let faults = plans[at as usize].clone();
+                let attempt = Attempt {
+                    strategy: SYSTEMATIC.to_owned(),
+                    faults,
+                    plan: Some(at),
+                    ..Attempt::without_faults(seed)
+                };
+                planned.push((attempt.of(workload), &baselines[0].0, false));
+            }
         }
 
-        let failed = |attempt, runs, symptom| FailedRun { attempt, runs, symptom, scenario: written.clone() };
+        let failed = |attempt: Attempt, runs, symptom| {
+            let scenario = prepare::judged_for(&written, &attempt.faults);
+            FailedRun { attempt, runs, symptom, scenario }
+        };
         let faultless = baselines[0].0.symptoms.first().cloned();
-        let mut failed_runs =
-            Vec::from_iter(faultless.map(|symptom| failed(Attempt::without_faults(seed), done, symptom)));
+        let mut failed_runs = Vec::from_iter(
+            faultless.map(|symptom| failed(Attempt::without_faults(seed).of(workload), done, symptom)),
+        );
         let tried = for_each_on(self.options.jobs, &planned, |(attempt, baseline, is_full)| {
             let tried =
                 (!is_over()).then(|| self.attempt(&written, attempt, baseline, *is_full, progress))?;
@@ -310,14 +347,17 @@ impl Search {
             Some(tried).filter(|it| !(is_over() && it.as_ref().is_ok_and(|it| it.is_timed_out)))
         });
 
-        for ((mut attempt, ..), tried) in planned.into_iter().zip(tried.into_iter().map_while(|tried| tried))
-        {
+        for ((attempt, ..), tried) in planned.into_iter().zip(tried.into_iter().map_while(|tried| tried)) {
             let tried = tried?;
             let runs = progress.count(self.options.shard, &attempt, &tried);
             workload.runs += 1;
-            workload.systematic_runs += u64::from(attempt.strategy == SYSTEMATIC);
-            attempt.faults = tried.struck;
-            failed_runs.extend(tried.symptom.map(|symptom| failed(attempt, runs, symptom)));
+            workload.finish_plans(attempt.plan);
+
+            let failed_run = tried.symptom.map(|symptom| failed(attempt, runs, symptom));
+            failed_runs.extend(failed_run.map(|mut it| {
+                it.attempt.faults = tried.struck;
+                it
+            }));
         }
         Ok(failed_runs)
     }
@@ -335,12 +375,14 @@ impl Search {
         }
         let history = run.history.expect("it was kept");
         // The first workload has covered the scenario's own steps.
-        let (from, until) = match workload.steps[..] {
-            [] => (self.first_step, self.faults_stop),
-            _ => (self.settled + Duration::from_secs(1), workload.faults_stop()),
+        let (from, until) = if workload.is_first() {
+            (self.first_step, self.faults_stop)
+        } else {
+            (self.settled + Duration::from_secs(1), workload.faults_stop())
         };
         let window = from.max(Duration::from_millis(start.at_ms))..until;
-        let ground = Arc::new((baseline, TriggerPoints::of(&history, &self.options.processes, window)));
+        let moments = TriggerPoints::of(&history, &self.options.processes, run.pod_processes, window);
+        let ground = Arc::new((baseline, moments));
         if is_fresh && !run.result.is_timed_out() {
             grounds().insert(workload.name.clone(), (start.seed, ground.clone()));
         }
@@ -362,6 +404,7 @@ impl Search {
             faults: start.faults.clone(),
             aims: Vec::new(),
             workload: start.workload.clone(),
+            plan: None,
         };
 
         let scenario_faults =
@@ -423,7 +466,9 @@ impl Search {
         is_full: bool,
         progress: &SearchState,
     ) -> Result<AttemptResult, RunError> {
-        let written = with_faults(written, &attempt.faults);
+        let written = with_faults(&prepare::judged_for(written, &attempt.faults), &attempt.faults);
+        // Failing connections are no writes, so such a run would look idle.
+        let is_full = is_full || attempt.faults.iter().any(prepare::is_in_pod);
         let stops = |fault: &Value| ["crash", "pause", "isolate"].iter().any(|kind| !fault[*kind].is_null());
         let quiet = QUIET + if attempt.faults.iter().any(stops) { baseline.election } else { Duration::ZERO };
         let skip_idle = Some(SkipIdle { not_before: baseline.last_write, quiet })
@@ -445,6 +490,34 @@ impl Search {
             struck: shrink::decided(&attempt.faults, &run),
             cells: coverage::cells(&run, &self.options.processes),
         })
+    }
+
+    /// Returns what the scenario keeps the search from testing.
+    pub fn gaps(&self, progress: &SearchState) -> Vec<Gap> {
+        let mut gaps = Vec::new();
+
+        let judges = self.written["properties"].items().iter().filter(|property| prepare::is_judge(property));
+        if judges
+            .flat_map(|judge| judge["parameters"]["masks"].items())
+            .any(|mask| *mask == prepare::all_fields())
+        {
+            gaps.push(Gap::new(
+                GapKind::Excluded,
+                "the fields of objects",
+                "only which objects exist is compared",
+            ));
+        }
+
+        let is_sample = |state: &String| self.sample_kinds.contains(coverage::kind_of(state));
+        if self.generates_workloads()
+            && !progress.coverage.is_empty()
+            && progress.coverage.keys().all(is_sample)
+        {
+            let reason =
+                "it changed nothing but the sample; if it acts on other objects, add them with --sample";
+            gaps.push(Gap::new(GapKind::NotSimulated, "the work of the operator", reason));
+        }
+        gaps
     }
 
     /// Attributes failed runs to known bugs, and shrinks the others into new bugs until `is_over` returns
@@ -473,7 +546,7 @@ impl Search {
                     new.push(hit)
                 }
             }
-            for bug in for_each_on(self.options.jobs, &new, |hit| shrink::shrink(self, hit, is_over)) {
+            for bug in for_each_on(self.options.jobs, &new, |hit| self.examine(hit, is_over)) {
                 progress.add(Bug { seconds, ..bug });
             }
             hits = later;

@@ -1,7 +1,9 @@
 //! Prepares a scenario for a search: adds time for faults, makes steps outlast them, and adds the comparison
 //! with the fault-free run.
 
-use super::{STRATEGIES, SYSTEMATIC, Search, SearchOptions, fault_names, generated, shrink};
+use super::candidates::Settled;
+use super::trial::{SEED, TRIAL_QUIET};
+use super::{STRATEGIES, SYSTEMATIC, Search, SearchOptions, fault_names, shrink};
 use controlplane::Component;
 use document::unknown;
 use object::{ObjectExt, Value, value};
@@ -11,7 +13,7 @@ use rules::property::Outcome;
 use scenario::for_each_on;
 use scenario::rewrite::{span, stop_faults_at, with_faults};
 use scenario::write_mask;
-use scenario::{FindingKind, Run, RunError, SkipIdle, is_activity};
+use scenario::{CONTROLLER_HEALTHY, FindingKind, Run, RunError, SkipIdle, is_activity};
 use scenario::{Scenario, ScenarioError, ScenarioFile, Settings};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,6 +30,9 @@ pub(super) const SETTLE_MAX: Duration = Duration::from_secs(120);
 /// controller-runtime's default duration of a leader's Lease, and the time in which a candidate retries.
 const LEASE: Duration = Duration::from_secs(15);
 const LEASE_RETRY: Duration = Duration::from_secs(5);
+
+/// How many lines of its log explain why a program exited.
+const LOG_LINES_SHOWN: usize = 8;
 
 impl Search {
     /// Prepares a scenario, which takes a few fault-free runs. An already prepared scenario stays unchanged.
@@ -67,6 +72,7 @@ impl Search {
             users: BTreeSet::new(),
             candidates: Vec::new(),
             settled: Duration::ZERO,
+            sample_kinds: BTreeSet::new(),
             first_step: Duration::ZERO,
             grounds: std::sync::Mutex::default(),
             notes: Vec::new(),
@@ -83,7 +89,6 @@ impl Search {
         let last_step = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
         search.users = scenario.steps.iter().map(|step| step.actor.clone()).collect();
         if search.generates_workloads() {
-            search.candidates = generated::candidates(&scenario);
             search.first_step = scenario.steps.first().and_then(|step| step.at).unwrap_or_default();
             search.settled = settled_at(&pilot, last_step);
             stop_faults_at(
@@ -112,7 +117,25 @@ impl Search {
             );
         }
 
+        if search.generates_workloads() {
+            search.list_candidates(&scenario)?;
+        }
         Ok(search)
+    }
+
+    fn list_candidates(&mut self, scenario: &Scenario) -> Result<(), RunError> {
+        let run = |seed| self.run_until(&self.written, seed, self.settled);
+        let runs = [run(SEED)?, run(SEED + 1)?];
+
+        let settled = Settled {
+            scenario,
+            processes: &self.options.processes,
+            runs: [&runs[0], &runs[1]],
+            at: self.settled,
+        };
+        self.sample_kinds = settled.samples().iter().map(|sample| sample.kind().to_owned()).collect();
+        self.candidates = settled.candidates();
+        Ok(())
     }
 
     fn scenario(&self) -> Result<Scenario, ScenarioError> {
@@ -141,8 +164,9 @@ impl Search {
             units.retain(|unit| unit.iter().all(|step| step["name"] != *failed.name));
             if units.is_empty() || self.generates_workloads() {
                 return Err(self.refuse(format!(
-                    "step {:?} fails even without faults, so the search cannot start: {reason}",
-                    failed.name
+                    "step {:?} fails even without faults, so the search cannot start: {reason}{}",
+                    failed.name,
+                    obstacles(&run)
                 )));
             }
             self.notes
@@ -157,13 +181,18 @@ impl Search {
 
     /// Rejects a controller that is unhealthy even without faults, because every run is compared with that one.
     fn check_health(&self, pilot: &Run) -> Result<(), RunError> {
-        if pilot.problems.is_empty() {
+        // A crash is a bug, but a program that keeps exiting with an error lacks something that it needs.
+        let exits =
+            pilot.result.findings_of(FindingKind::ProgramFailed).filter_map(|finding| finding.exit.as_ref());
+        let cannot_start =
+            exits.filter(|exit| !exit.log.iter().any(|line| line.contains("panic"))).nth(1).is_some();
+        if pilot.problems.is_empty() && !cannot_start {
             return Ok(());
         }
-        let problems: String =
-            pilot.problems.iter().map(|it| format!("\n- {}", it.finding().message)).collect();
+
+        let obstacles = obstacles(pilot);
         Err(self.refuse(format!(
-            "the search cannot start, because the run without faults is not healthy:{problems}"
+            "the search cannot start, because the run without faults is not healthy:{obstacles}"
         )))
     }
 
@@ -201,12 +230,12 @@ impl Search {
 
     /// Returns the masks of the comparison with the fault-free run.
     fn masks(&mut self) -> Result<Value, RunError> {
-        // A cluster in use is never quiescent, so compare only which objects exist, unless the search changes
+        // A copy of a cluster in use is never quiescent, so compare only which objects exist, unless the search changes
         // fields.
-        let is_restless =
-            !self.written["startTime"].is_null() && self.options.faults.iter().all(|it| it != "changeField");
+        let is_restless = self.written["topology"]["standIns"].bool()
+            && self.options.faults.iter().all(|it| it != "changeField");
         let mut given = Vec::from_iter(is_restless.then(|| Mask::field("", "*")));
-        let skip_idle = SkipIdle { not_before: self.settled, quiet: generated::TRIAL_QUIET };
+        let skip_idle = SkipIdle { not_before: self.settled, quiet: TRIAL_QUIET };
         let masks =
             self.learn_masks(&self.written, &given, self.generates_workloads().then_some(skip_idle))?;
         if !masks.is_empty() {
@@ -239,6 +268,54 @@ impl Search {
         });
         Ok(masks.collect::<BTreeSet<Mask>>().iter().map(write_mask).collect())
     }
+}
+
+/// Lists why a user's program does not work in a run, one item for each reason: first its exit, then its problems.
+fn obstacles(run: &Run) -> String {
+    let exit =
+        run.result.findings_of(FindingKind::ProgramFailed).next().and_then(|finding| finding.exit.as_ref());
+    let exit = exit.map(|exit| {
+        let tail = &exit.log[exit.log.len().saturating_sub(LOG_LINES_SHOWN)..];
+        let log = if exit.log.iter().any(|line| line.starts_with("panic: ")) {
+            &exit.log[..tail.len()]
+        } else {
+            tail
+        };
+        format!("{}{}", exit.summary, log.iter().map(|line| format!("\n  | {line:.300}")).collect::<String>())
+    });
+
+    let problems = run.problems.iter().map(|problem| problem.finding().message);
+    exit.into_iter().chain(problems).map(|reason| format!("\n- {}", redact::text(&reason))).collect()
+}
+
+/// Returns the mask that hides every field.
+pub(super) fn all_fields() -> Value {
+    write_mask(&Mask::field("", "*"))
+}
+
+/// Returns whether a fault hits a program in a pod, whose process has the pod in its name.
+pub(super) fn is_in_pod(fault: &Value) -> bool {
+    let mut details =
+        fault.entries().flat_map(|(_, details)| ["process", "to", "other"].map(|field| &details[field]));
+    details.any(|process| process.str().contains('/'))
+}
+
+/// Returns the scenario by which faults are judged. A fault in a pod may rightly cause a failover, after which the objects
+/// differ from those of the run without faults. So the operator must only become healthy again.
+pub(super) fn judged_for(written: &Value, faults: &[Value]) -> Value {
+    let mut written = written.clone();
+    if faults.iter().any(is_in_pod) {
+        let replaced = |property: &Value| {
+            let mut healthy = value!({"rule": CONTROLLER_HEALTHY});
+            healthy.set_or_omit(&["within"], &property["within"]);
+            if is_judge(property) { healthy } else { property.clone() }
+        };
+        written.set_or_omit(
+            &["properties"],
+            written["properties"].items().iter().map(replaced).collect::<Value>(),
+        );
+    }
+    written
 }
 
 pub(super) fn is_judge(property: &Value) -> bool {

@@ -65,6 +65,13 @@ pub(super) struct Context<'a> {
     pub(super) reverted: Option<[&'a Snapshot; 2]>,
 }
 
+/// Returns whether a difference is harmless whatever caused it, as one in a timestamp is.
+pub(super) fn is_incidental(difference: &Difference) -> bool {
+    Context { differences: &[], divergence: &Divergence::default(), reverted: None }
+        .harmless_reason(difference)
+        .is_some()
+}
+
 impl Context<'_> {
     /// Returns the severity and the cause of a difference. The cause of a harmless one says why it is harmless.
     pub(super) fn rate(&self, difference: &Difference) -> (Severity, String) {

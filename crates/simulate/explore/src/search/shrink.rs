@@ -3,6 +3,7 @@
 //!
 //! Random choices are keyed, so removing one element leaves the others unchanged.
 
+use super::symptom::is_restart;
 use super::{Baseline, Bug, FailedRun, Search};
 use object::{FieldPath, GoDuration, ObjectExt, Value, value};
 use scenario::rewrite::{span, with_faults};
@@ -105,6 +106,10 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
         damage,
         is_minimal,
         seed,
+        workload: hit.attempt.workload.clone(),
+        lasts_seconds: None,
+        recovers_seconds: None,
+        is_unconfirmed: false,
         scenario: shrinker.best,
     }
 }
@@ -117,7 +122,7 @@ impl Shrinker<'_> {
         let sections: &[&str] = if !self.search.generates_workloads() {
             self.fewer_steps_and_objects();
             &["steps", "objects", "topology", "faults"]
-        } else if self.hit.attempt.strategy == super::SYSTEMATIC {
+        } else if self.hit.attempt.strategy == super::SYSTEMATIC || is_restart(&self.best) {
             &[]
         } else {
             &["faults"]
@@ -253,7 +258,8 @@ impl Shrinker<'_> {
         tidy.set_or_omit(&["objects"], &self.best["objects"]);
         tidy.set(&["metadata"], value!({"name": self.best.name(), "title": &self.hit.symptom.key}));
         for (at, report) in self.run.iter().flat_map(|run| &run.result.faults).enumerate() {
-            if self.search.written["faults"].items().iter().all(|own| own["name"] != *report.name) {
+            let is_own = self.search.written["faults"].items().iter().any(|own| own["name"] == *report.name);
+            if !is_own && !is_restart(&self.best) {
                 tidy = FieldPath::parse(&format!("faults.{at}.name"))
                     .replace(&tidy, &format!("{}-{}", report.kind, at + 1).into());
             }

@@ -119,6 +119,17 @@ pub struct Bug {
     /// Whether shrinking finished.
     pub is_minimal: bool,
     pub seed: u64,
+    /// The name of its generated workload, if it has one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub workload: String,
+    /// If the symptom is a final state: the length of a longer run that still ended so, or the time by which that run had
+    /// recovered, or that no such run could be finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lasts_seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovers_seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unconfirmed: bool,
     /// The shrunk scenario.
     pub scenario: Value,
 }
@@ -133,7 +144,16 @@ impl Bug {
         // Each corrupted field is a finding of its own, and a milder bug must not hide a worse failure.
         let is_same_field =
             own.iter().all(|it| it["changeField"].is_null()) || classes(own).is_subset(&classes(faults));
-        self.cause == cause && self.severity <= severity && is_same_field
+
+        // A write can be missing because an event came late, or because the controller was interrupted. Those are two bugs.
+        let names_object = self.cause.contains(" write: ") && self.cause.ends_with(')');
+        let needed = classes(own).into_iter().max().filter(|_| names_object);
+        let is_same_trigger = needed.is_none_or(|class| classes(faults).contains(&class));
+
+        // Earlier releases did not name the object.
+        let is_same_cause =
+            cause.strip_prefix(&self.cause).is_some_and(|rest| rest.is_empty() || rest.starts_with(" ("));
+        is_same_cause && self.severity <= severity && is_same_field && is_same_trigger
     }
 
     fn is(&self, other: &Self) -> bool {
@@ -404,6 +424,22 @@ mod tests {
         }
         let bugs: Vec<_> = state.bugs.iter().map(|bug| (&*bug.cause, bug.hits)).collect();
         assert_eq!(bugs, [("", 2), ("one", 2), ("other", 1), ("one", 1)]);
+    }
+
+    #[test]
+    fn the_same_write_is_another_bug_for_another_object_or_another_class_of_fault() {
+        let mut state = SearchState::default();
+        for (name, fault) in
+            [("sign", "refuse"), ("sign", "crash"), ("sign", "holdObject"), ("menu", "crash")]
+        {
+            state.add(bug(
+                "a",
+                &format!("missing write: creates ConfigMap ({name})"),
+                Severity::WrongState,
+                fault,
+            ));
+        }
+        assert_eq!(state.bugs.iter().map(|bug| bug.hits).collect::<Vec<_>>(), [2, 1, 1]);
     }
 
     #[test]

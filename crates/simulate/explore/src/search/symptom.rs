@@ -1,11 +1,13 @@
 //! Decides whether a run failed or was inconclusive.
 
+use super::confirm::LATE;
+use super::faultless::{RESTART, REVERT_RESTORES, WRITES_SUCCEED};
 use super::severity::{Context, ROLLOUTS, Severity};
 use super::writes::{Divergence, Writes};
-use object::{FieldPath, Text, Value};
+use object::{FieldPath, ObjectExt, Text, Value};
 use rules::faultless::{Deviation, Difference};
 use rules::property::{KindName, Outcome, Subject};
-use scenario::{FindingKind, Run};
+use scenario::{CONTROLLER_HEALTHY, FindingKind, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -17,6 +19,14 @@ const NOT_EVALUATED: &str = " cannot be evaluated";
 const ABORTED: &str = "the run gets nowhere";
 /// The suffix of the symptom keys of objects that are created again.
 const COMES_BACK: &str = " comes back after the user deleted it";
+/// The prefixes of the symptom keys of a restart that changes something, and of a revert that does not restore it.
+const RESTART_CHANGES: &str = "a restart of the settled operator changes ";
+const NOT_RESTORED: &str = "a revert does not restore ";
+/// The symptom keys of an operator that does not become healthy.
+const WRITES_FAIL: &str = "the operator's writes fail for good";
+const STAYS_UNHEALTHY: &str = "the operator stays unhealthy";
+/// The properties of a generated scenario. Their deadlines are not the user's choice.
+const GENERATED: [&str; 3] = ["no-orphans", "replicas-converge", "quiescent"];
 /// The maximum number of differences that become symptoms of one run.
 const DIFFERENCES_MAX: usize = 200;
 
@@ -35,6 +45,10 @@ pub struct Symptom {
     pub property: Option<String>,
     /// Whether a rule was violated directly, rather than by a difference from the fault-free run.
     pub is_rule_violation: bool,
+    /// Whether it describes how the run ended, so that a longer run might not show it.
+    pub(super) is_final: bool,
+    /// Whether it violates a property that the user has chosen.
+    pub(super) is_requirement: bool,
     /// The object, if it is about one.
     pub object: Option<Subject>,
     /// The field of the object, if it is about one.
@@ -71,6 +85,8 @@ impl Symptom {
             text: text.to_owned(),
             property: None,
             is_rule_violation: false,
+            is_final: false,
+            is_requirement: false,
             object: None,
             field: None,
             related: None,
@@ -111,6 +127,7 @@ impl Symptom {
             let object = &violation.object;
             if comparisons.contains(&name.as_str()) {
                 let differences = differences(run, &own, &divergence, name).into_iter();
+                let differences = differences.map(|(order, symptom)| (order, symptom.after_restart(written)));
                 // The objects of the steps after a stuck one are missing only because those steps never ran.
                 found.extend(differences.filter(|(order, _)| stuck.is_none() || *order == Order::Surplus));
                 continue;
@@ -129,9 +146,12 @@ impl Symptom {
                 property: Some(name.clone()),
                 revision: is_commit.then_some(violation.revision),
                 is_rule_violation: true,
+                is_final: !is_commit,
+                is_requirement: !(own.is_of_operator() && GENERATED.contains(&name.as_str())),
                 object: Some(object.clone()),
                 ..plain
             };
+            let symptom = symptom.of_generated_property(run, &violation.observed, &violation.allowed);
             found.push((if is_commit { Order::AtCommit } else { Order::AtDeadline }, symptom));
         }
 
@@ -140,6 +160,63 @@ impl Symptom {
         found.sort_by_key(|(order, symptom)| (symptom.severity, *order, symptom.at));
         let mut keys = BTreeSet::new();
         found.into_iter().map(|(_, symptom)| symptom).filter(|it| keys.insert(it.key.clone())).collect()
+    }
+
+    /// Rewords a difference if the only fault is the restart of a settled operator. It is then the run without faults that
+    /// is outdated, usually because the operator does not watch the kind that the last step changed.
+    fn after_restart(self, written: &Value) -> Self {
+        let Some(object) =
+            self.object.as_ref().filter(|_| is_restart(written) && self.severity != Severity::Harmless)
+        else {
+            return self;
+        };
+
+        let mut changed =
+            written["steps"].items().iter().rev().flat_map(|step| step.entries()).map(|(action, details)| {
+                if action.as_str() == "evict" {
+                    "Pod"
+                } else {
+                    details["kind"].as_str().unwrap_or(details[0].kind())
+                }
+            });
+        let changed = changed.find(|kind| !kind.is_empty()).unwrap_or_default();
+
+        Self {
+            key: format!("{RESTART_CHANGES}a {}", object.kind),
+            cause: format!("after a change of a {changed}, only a restart changes a {}", object.kind),
+            text: format!(
+                "after the restart, {}",
+                self.text.replace("; without faults: ", "; without the restart: ")
+            ),
+            ..self
+        }
+    }
+
+    /// Rewords the violation of a property that the search has added.
+    fn of_generated_property(self, run: &Run, observed: &str, allowed: &str) -> Self {
+        // The names of objects and fields identify a problem, but its values and counts do not.
+        let names = |text: &str| {
+            let unquoted = text.split(['"', '{', '(']).step_by(2).take(3).collect::<String>();
+            format!("{:.200}", unquoted.replace(|c: char| c.is_ascii_digit(), ""))
+        };
+
+        let (key, cause, text) =
+            match (self.property.as_deref(), run.differences.first(), run.problems.first()) {
+                (Some(WRITES_SUCCEED), ..) => (WRITES_FAIL.to_owned(), names(observed), observed.to_owned()),
+                (Some(CONTROLLER_HEALTHY), _, Some(problem)) => {
+                    (STAYS_UNHEALTHY.to_owned(), problem.key.clone(), observed.to_owned())
+                }
+                (Some(REVERT_RESTORES), Some(Difference { mask, how, .. }), _) => (
+                    format!("{NOT_RESTORED}a {}", mask.kind),
+                    format!("after a revert, {} {} {}", mask.kind, mask.name, names(how)),
+                    format!(
+                        "after the revert, {} {}: {observed}; before the change: {allowed}",
+                        mask.kind, mask.name
+                    ),
+                ),
+                _ => return self,
+            };
+        Self { key, cause, text, is_rule_violation: false, is_requirement: false, ..self }
     }
 
     fn of_stuck(step: &Value, divergence: &Divergence<'_>, end: Duration) -> Self {
@@ -159,7 +236,7 @@ impl Symptom {
         } else {
             (Severity::WrongState, divergence.cause(&object.kind).unwrap_or_else(|| plain.key.clone()))
         };
-        Self { severity, cause, object: Some(object), ..plain }
+        Self { severity, cause, object: Some(object), is_final: true, ..plain }
     }
 }
 
@@ -242,10 +319,10 @@ fn differences(run: &Run, own: &Writes, divergence: &Divergence<'_>, judge: &str
         let revision = difference.surplus.map(|it| it.0);
         let field =
             if let Deviation::Field(field, _) = &difference.deviation { Some(field.clone()) } else { None };
-        (
-            order,
-            Symptom { cause, property: Some(judge.to_owned()), object, field, related, revision, ..plain },
-        )
+        // No later write undoes a deletion.
+        let is_final = difference.deviation != Deviation::MoreOften && severity != Severity::Critical;
+        let property = Some(judge.to_owned());
+        (order, Symptom { cause, property, is_final, object, field, related, revision, ..plain })
     };
     run.differences.iter().take(DIFFERENCES_MAX).map(symptom).collect()
 }
@@ -259,6 +336,12 @@ fn stuck_step<'a>(run: &Run, written: &'a Value) -> Option<&'a Value> {
     let calm = run.result.faults.iter().map(|fault| fault.until).max().unwrap_or_default();
     let waits = ["waitFor", "drain", "check"].into_iter().any(|wait| !step[wait].is_null());
     (waits && run.steps[at].failure.is_none() && began * 2 <= calm + run.result.virtual_time).then_some(step)
+}
+
+/// Returns whether the only fault of a scenario is the restart of a settled operator.
+pub(crate) fn is_restart(written: &Value) -> bool {
+    let faults = written["faults"].items();
+    !faults.is_empty() && faults.iter().all(|fault| fault["name"].str().starts_with(RESTART))
 }
 
 pub(super) fn are_steps_done(run: &Run) -> bool {
@@ -276,10 +359,10 @@ pub fn describe_symptom(key: &str) -> String {
     if let Some(property) = key.strip_suffix(" violated") {
         return format!("property {property} is violated");
     }
-    if [" fails", NOT_EVALUATED, COMES_BACK, " its configuration changed"]
-        .iter()
-        .any(|end| key.ends_with(end))
-    {
+
+    let ends = [" fails", NOT_EVALUATED, COMES_BACK, " its configuration changed", LATE];
+    let starts = [RESTART_CHANGES, NOT_RESTORED, WRITES_FAIL, STAYS_UNHEALTHY];
+    if ends.iter().any(|end| key.ends_with(end)) || starts.iter().any(|start| key.starts_with(start)) {
         return key.to_owned();
     }
     format!(

@@ -23,6 +23,9 @@ const DELAYS: [&str; 2] = ["300ms", "3s"];
 const STALE_FOR: Duration = Duration::from_secs(40);
 /// How long before a user's write an API server stalls, in order to miss it.
 const JUST_BEFORE: Duration = Duration::from_millis(100);
+/// How many programs in pods get faults, and how long they are unreachable: beyond three failed probes.
+const PODS_MAX: usize = 5;
+const UNREACHABLE_FOR: &str = "40s";
 const MARGIN: Duration = Duration::from_secs(5);
 const NAME: &str = "planned";
 
@@ -56,7 +59,13 @@ pub(super) fn plans(
     let latest = moments.window.end.saturating_sub(STALE_FOR + MARGIN);
     let settled = last.map_or(Duration::ZERO, |(_, it)| it.at).min(latest);
     let it = Planner { moments, points, users, from, settled };
-    let first = [it.at_writes("crash"), it.late_watches(DELAYS[0]), it.stale_restarts(), it.missed_states()];
+    let first = [
+        it.at_writes("crash"),
+        it.late_watches(DELAYS[0]),
+        it.stale_restarts(),
+        it.missed_states(),
+        it.in_pods(),
+    ];
     let second = [it.late_watches(DELAYS[1]), it.at_writes("refuse"), it.at_writes("loseResponse")];
     let is_allowed = |plan: &Plan| kinds.iter().any(|kind| !plan[0][&**kind].is_null());
     interleave(first).chain(interleave(second)).filter(is_allowed).take(PLANS_MAX).collect()
@@ -174,6 +183,25 @@ impl Planner<'_> {
             }
         }
         plans
+    }
+
+    /// Kills and isolates each program in a pod once all is settled, and keeps the operator from it during the last step.
+    fn in_pods(&self) -> Vec<Plan> {
+        let settled = whole_seconds(self.settled + MARGIN);
+        let step = self.points.iter().find(|(_, it)| it.at >= self.from && self.is_by_user(it));
+        let step = whole_seconds(step.map_or(self.from, |(_, it)| it.at));
+
+        let of_pod = |pod: &String| {
+            let partition = |operator: &String| value!({"name": format!("{NAME}-{operator}"), "at": &step, "for": UNREACHABLE_FOR, "partition": {"from": operator, "to": pod}});
+            vec![
+                vec![value!({"name": NAME, "at": &settled, "for": "1s", "crash": {"process": pod}})],
+                self.moments.processes.iter().map(partition).collect(),
+                vec![
+                    value!({"name": NAME, "at": &settled, "for": UNREACHABLE_FOR, "isolate": {"process": pod}}),
+                ],
+            ]
+        };
+        interleave(self.moments.pods.iter().take(PODS_MAX).map(of_pod)).collect()
     }
 
     /// Hides each turning point from the controller until the user has changed the object again, or it is gone.

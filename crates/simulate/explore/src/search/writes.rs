@@ -132,6 +132,10 @@ impl Writes {
         writes
     }
 
+    pub(super) fn is_of_operator(&self) -> bool {
+        self.is_of_operator
+    }
+
     fn add(&mut self, event: &Event, verb: &str, after: (usize, &'static str)) {
         let object = &event.object;
         let sections: BTreeSet<String> = if verb == "updates" {
@@ -190,7 +194,12 @@ impl Divergence<'_> {
     /// The user's last action is part of it: a deletion after a resize and one after a recreation come from different code.
     pub(super) fn extra_deletion(&self, kind: &str) -> Option<String> {
         let write = self.extra.iter().find(|write| write.is_deletion && write.kind == kind)?;
-        Some(format!("extra write: {} after the user {} an object", write.what, write.after.1))
+        Some(format!(
+            "extra write: {} after the user {} an object{}",
+            write.what,
+            write.after.1,
+            self.which(write)
+        ))
     }
 
     /// Returns the write that most likely explains a wrong object of a kind.
@@ -203,6 +212,20 @@ impl Divergence<'_> {
         let (sign, write) = all
             .filter(|(_, write)| self.is_of_operator || write.kind == kind)
             .min_by_key(|(_, write)| (write.kind != kind, std::cmp::Reverse(write.after.0)))?;
-        Some(format!("{sign} write: {}", write.what))
+        Some(format!("{sign} write: {}{}", write.what, self.which(write)))
+    }
+
+    /// Names the object of an operator's write, without ordinals and hashes. An operator has other code for each of its objects.
+    fn which(&self, write: &Write) -> String {
+        let words = write
+            .name
+            .split('-')
+            .filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
+        let stem = words.collect::<Vec<_>>().join("-");
+        if self.is_of_operator {
+            format!(" ({})", if stem.is_empty() { &write.name } else { &stem })
+        } else {
+            String::new()
+        }
     }
 }

@@ -230,6 +230,13 @@ impl Story {
         story
     }
 
+    /// Marks the operation that the run lacks with another word, because it may still happen.
+    pub(crate) fn reword_missing(&mut self, word: &str) {
+        for line in self.lines.iter_mut().filter(|line| line.is_missing) {
+            line.text = line.text.replacen("NEVER HAPPENS", word, 1);
+        }
+    }
+
     /// Selects lines by importance, and returns them in chronological order.
     fn choose(
         &self,

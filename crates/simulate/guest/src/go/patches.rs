@@ -45,6 +45,56 @@ pub(super) const STDLIB_PATCHES: &[(&str, &str, &str)] = &[
     ("os/signal/signal_unix.go", "process(syscall.Signal(signal_recv()))", "select {}"),
 ];
 
+/// Further patches for users' programs, which call the functions in [`USERS_STDLIB_FILES`].
+pub(super) const USERS_STDLIB_PATCHES: &[(&str, &str, &str)] = &[
+    (
+        "net/http/transport.go",
+        "var Simulated func(*Request) (*Response, error)\n",
+        "var Simulated func(*Request) (*Response, error)\nvar Direct = func(*Request) bool { return false }\n",
+    ),
+    (
+        "net/http/transport.go",
+        "if Simulated != nil && req.URL != nil {",
+        "if Simulated != nil && req.URL != nil && !Direct(req) {",
+    ),
+    (
+        "net/tcpsock_posix.go",
+        "dialTCP(ctx context.Context, laddr, raddr *TCPAddr) (*TCPConn, error) {\n",
+        "dialTCP(ctx context.Context, laddr, raddr *TCPAddr) (*TCPConn, error) { \
+         if conn, err := SimulatedDial(ctx, raddr); conn != nil || err != nil { return conn, err }\n",
+    ),
+    (
+        "net/tcpsock_posix.go",
+        "listenTCP(ctx context.Context, laddr *TCPAddr) (*TCPListener, error) {\n",
+        "listenTCP(ctx context.Context, laddr *TCPAddr) (*TCPListener, error) { laddr = simulatedListenAddress(laddr)\n",
+    ),
+    (
+        "net/lookup_unix.go",
+        "lookupHost(ctx context.Context, host string) (addrs []string, err error) {\n",
+        "lookupHost(ctx context.Context, host string) (addrs []string, err error) { return simulatedHost(ctx, host)\n",
+    ),
+    (
+        "net/lookup_unix.go",
+        "lookupIP(ctx context.Context, network, host string) (addrs []IPAddr, err error) {\n",
+        "lookupIP(ctx context.Context, network, host string) (addrs []IPAddr, err error) { return simulatedIP(ctx, host)\n",
+    ),
+    ("net/sockopt_fake.go", "return syscall.ENOPROTOOPT", "return simulatedOption(syscall.ENOPROTOOPT)"),
+    ("net/tcpsockopt_stub.go", "return syscall.ENOPROTOOPT", "return simulatedOption(syscall.ENOPROTOOPT)"),
+    (
+        "crypto/rsa/rsa.go",
+        "func GenerateKey(random io.Reader, bits int) (*PrivateKey, error) {\n",
+        "func GenerateKey(random io.Reader, bits int) (*PrivateKey, error) { \
+         if key := simulatedKey(bits); key != nil { return key, nil }\n",
+    ),
+];
+
+/// Files that are added to Go's standard library for users' programs.
+pub(super) const USERS_STDLIB_FILES: &[(&str, &str)] = &[
+    go_file!("_overlay/std/", "crypto/rsa/simulated_wasip1.go"),
+    go_file!("_overlay/std/", "net/simulated_wasip1.go"),
+    go_file!("_overlay/std/", "runtime/simulated_wasip1.go"),
+];
+
 /// Files that are added to other modules, by import path.
 const ADDED_FILES: &[(&str, &str)] = &[
     go_file!("_overlay/", "k8s.io/client-go/tools/remotecommand/simulated_wasip1.go"),

@@ -65,7 +65,7 @@ fn read_page(node: &Node<'_>) -> Read<HttpStub> {
     Ok(page)
 }
 
-fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
+pub(super) fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
     let mut fields = node.fields()?;
     let label = fields.maybe("label", |node| {
         let pair = node.text()?.split_once('=');

@@ -71,6 +71,11 @@ impl ScenarioBuilder {
         self.set(&["topology", "components", name], component)
     }
 
+    /// Adds a program that plays the containers with a name.
+    pub fn pod_program(self, name: &str, program: &str, container: &str) -> Self {
+        self.component(name, value!({"program": program, "pods": {"container": container}}))
+    }
+
     /// Sets the objects that exist from the start.
     pub fn objects(self, objects: Vec<Value>) -> Self {
         self.set(&["objects"], objects.into())

@@ -1,7 +1,8 @@
 //! Parses `topology.components`, which selects a model or a real program for each process.
 
 use super::model::ProgramConfig;
-use controlplane::Component;
+use controlplane::behaviour::ContainerSelector;
+use controlplane::{Component, expand_variables};
 use document::{Fields, Node, Read};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,13 +40,22 @@ impl<'a> GuestCommand<'a> {
 /// The maximum number of replicas of a program.
 pub const REPLICAS_MAX: u32 = 20;
 
-/// The component value of each process, and the configuration of the user's own programs.
-type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramConfig>);
+/// The contents of `topology.components`.
+#[derive(Default)]
+pub(super) struct Components {
+    /// The component value of each name.
+    pub(super) values: BTreeMap<String, String>,
+    /// The configuration of the user's controllers.
+    pub(super) places: BTreeMap<String, ProgramConfig>,
+    /// The containers that the other programs play.
+    pub(super) pods: BTreeMap<String, ContainerSelector>,
+}
 
 /// Parses the components by name. Each is a string, or a map that also configures the program.
 pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
     let mut components = BTreeMap::new();
     let mut places = BTreeMap::new();
+    let mut pods = BTreeMap::new();
     for (name, what) in node.entries()? {
         if what.value.as_map().is_none() {
             let (name, text) = check(name, what.text()?).map_err(|error| what.error(error.to_string()))?;
@@ -63,6 +73,15 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
                 "{name} is a Kubernetes component; write it as a string, and set its replicas with topology.controllerManagers or topology.schedulers"
             )));
         }
+
+        // Such a program gets its configuration from the pod.
+        if let Some(selector) = fields.maybe("pods", super::behaviour::read_target)? {
+            fields.finish()?;
+            pods.insert(name.clone(), selector);
+            components.insert(name, text);
+            continue;
+        }
+
         let replicas = fields.or("replicas", 1, |node| node.int(1, REPLICAS_MAX.into()))?;
         let config = read_program_config(&mut fields, load)?;
         fields.finish()?;
@@ -72,7 +91,7 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
             places.insert(name.clone(), expanded(&config, &name));
         }
     }
-    Ok((components, places))
+    Ok(Components { values: components, places, pods })
 }
 
 /// Expands `$(NAME)` in the environment and the arguments, as the kubelet does. `HOSTNAME` is the process
@@ -82,27 +101,17 @@ fn expanded(config: &ProgramConfig, process: &str) -> ProgramConfig {
     known.extend(
         config.environment.iter().map(|(name, text)| (name.clone(), text.replace("$(HOSTNAME)", process))),
     );
-    let environment: BTreeMap<_, _> =
-        config.environment.iter().map(|(name, text)| (name.clone(), expand(text, &known))).collect();
+    let environment: BTreeMap<_, _> = config
+        .environment
+        .iter()
+        .map(|(name, text)| (name.clone(), expand_variables(text, &known)))
+        .collect();
     known.extend(environment.clone());
     ProgramConfig {
-        args: config.args.iter().map(|text| expand(text, &known)).collect(),
+        args: config.args.iter().map(|text| expand_variables(text, &known)).collect(),
         environment,
         ..config.clone()
     }
-}
-
-/// `$$` is a literal dollar sign. References to unknown variables are left unchanged.
-fn expand(mut text: &str, known: &BTreeMap<String, String>) -> String {
-    let mut out = String::new();
-    while let Some((before, after)) = text.split_once('$') {
-        let named = after.strip_prefix('(').and_then(|rest| rest.split_once(')'));
-        let found = named.and_then(|(name, rest)| Some((known.get(name)?.as_str(), rest)));
-        let (value, rest) = found.unwrap_or(("$", after.strip_prefix('$').unwrap_or(after)));
-        out.extend([before, value]);
-        text = rest;
-    }
-    out + text
 }
 
 /// Returns the default configuration of a program.

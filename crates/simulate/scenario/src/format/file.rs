@@ -320,7 +320,7 @@ impl ScenarioFile {
                 );
             }
 
-            if Component::of(&name).is_none() {
+            if Component::of(&name).is_none() && !scenario.topology.pod_programs.contains_key(&name) {
                 scenario.topology.places.entry(name.clone()).or_insert_with(components::deployed);
             }
             scenario.topology.components.insert(name, what);

@@ -42,7 +42,7 @@ pub use model::{
 };
 pub use observed::{ObservedSummary, observed_files};
 pub use rewrite::scenario_text;
-pub use run_rule::{RUN_RULES, RunRule, write_mask};
+pub use run_rule::{CONTROLLER_HEALTHY, Earlier, RUN_RULES, RunRule, SAME_AS_BEFORE, write_mask};
 pub(crate) use setup::ObjectImporter;
 pub use trigger::{Triggers, write_trigger};
 

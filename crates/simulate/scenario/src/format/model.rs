@@ -27,6 +27,8 @@ pub struct Scenario {
     pub gates: BTreeMap<String, bool>,
     /// The wall-clock time at the start, if the objects come from a real cluster.
     pub start_time: Option<object::Time>,
+    /// When the clocks are advanced, and by how much.
+    pub clock_advances: Vec<(Duration, Duration)>,
     pub topology: Topology,
     /// The load of a real cluster, whose clients and objects are among those of this scenario.
     pub observed: Option<super::ObservedSummary>,
@@ -73,6 +75,8 @@ pub struct Topology {
     pub components: BTreeMap<String, String>,
     /// The configuration of the user's own programs, by process name.
     pub places: BTreeMap<String, ProgramConfig>,
+    /// The containers that each of the remaining components plays.
+    pub pod_programs: BTreeMap<String, controlplane::behaviour::ContainerSelector>,
     /// The controllers that run; `None` for all.
     pub controllers: Option<Vec<String>>,
     /// The controllers that do not run.

@@ -23,6 +23,8 @@ use steps::{Action, Step, StepContext, read_objects, read_steps};
 const LIVENESS: Duration = Duration::from_secs(600);
 /// The maximum length of a run.
 const RUN_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+/// The most that `advanceClock` can skip in one run.
+const CLOCK_ADVANCE_MAX: Duration = Duration::from_hours(10 * 366 * 24);
 
 pub(crate) fn read_scenario(
     document: &Document,
@@ -87,6 +89,8 @@ pub(crate) fn read_scenario(
     let start_time = fields.maybe("startTime", |node| {
         object::Time::parse(node.text()?).map_err(|error| node.error(error.to_string()))
     })?;
+    let clock_advances =
+        fields.or("advanceClock", Vec::new(), |node| read_clock_advances(node, deadlines))?;
     fields.finish()?;
 
     if let Some(message) =
@@ -108,6 +112,7 @@ pub(crate) fn read_scenario(
         version,
         gates,
         start_time,
+        clock_advances,
         topology,
         observed: None,
         objects,
@@ -260,6 +265,28 @@ fn read_deadlines(fields: &mut Fields<'_>, faults: &[FaultPlan]) -> Read<(Deadli
     let run_length = fields.or("runLength", Duration::ZERO, Node::duration)?;
     fields.finish()?;
     Ok((Deadlines { faults_stop, run_length }, liveness))
+}
+
+/// Parses when the clocks are advanced, and by how much.
+fn read_clock_advances(node: &Node<'_>, deadlines: Deadlines) -> Read<Vec<(Duration, Duration)>> {
+    let mut advances = Vec::new();
+    let mut total = Duration::ZERO;
+    for item in node.items()? {
+        let mut fields = item.fields()?;
+        let at = fields.require("at")?.duration()?;
+        let by = fields.require("by")?.duration()?;
+        fields.finish()?;
+
+        total = total.saturating_add(by);
+        if total > CLOCK_ADVANCE_MAX {
+            return Err(item.error("the clock can be advanced by at most ten years"));
+        }
+        if at > deadlines.run_length {
+            return Err(item.error("the clock is advanced after the end of the run"));
+        }
+        advances.push((at, by));
+    }
+    Ok(advances)
 }
 
 /// Returns when the last fault ends by itself.

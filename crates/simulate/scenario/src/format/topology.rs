@@ -25,6 +25,7 @@ pub(super) fn default_topology() -> Topology {
         leader_elect: false,
         components: BTreeMap::new(),
         places: BTreeMap::new(),
+        pod_programs: BTreeMap::new(),
         controllers: None,
         without_controllers: Vec::new(),
         nodes_rest: false,
@@ -68,8 +69,8 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     })?;
 
     let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
-    let (components, places) =
-        fields.or("components", Default::default(), |node| components::read(node, load))?;
+    let components =
+        fields.or("components", components::Components::default(), |node| components::read(node, load))?;
     let (costs, capacity) = fields.maybe("costs", |node| read_costs(node, load))?.unzip();
     // They are read once the custom resources are known.
     fields.get("clients");
@@ -89,8 +90,9 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         })?,
         controller_managers: fields.or("controllerManagers", 1, |node| node.count(PROCESSES_MAX))?,
         leader_elect: fields.or("leaderElect", false, Node::bool)?,
-        components,
-        places,
+        components: components.values,
+        places: components.places,
+        pod_programs: components.pods,
         controllers,
         schedulers: fields.or("schedulers", default.schedulers, |node| node.count(PROCESSES_MAX))?,
         nodes: fields.or("nodes", Vec::new(), |node| read_nodes(node, version))?,

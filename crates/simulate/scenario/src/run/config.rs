@@ -59,6 +59,9 @@ pub(super) fn cluster_config(
     }
 
     config.programs = settings.programs.clone();
+    for (name, containers) in &topology.pod_programs {
+        config.programs.play_pods(name, containers.clone());
+    }
     // Operators use server-side apply, which needs managed fields.
     config.api.tracks_managed_fields = config.programs.others().next().is_some();
     config
@@ -123,6 +126,20 @@ pub fn has_kind(scenario: &Scenario, kind: &str) -> bool {
 pub(super) fn start_resizer(scenario: &Scenario, cluster: &Cluster) {
     if scenario.topology.volume_expansion {
         cluster.start_resizer();
+    }
+}
+
+/// Schedules the advances of the clock, and creates the processes in pods that faults name before the pods exist.
+pub(super) fn prepare_programs(cluster: &Cluster, scenario: &Scenario) {
+    for (at, by) in scenario.clock_advances.iter().copied() {
+        let world = cluster.world.clone();
+        cluster.sim.at(Instant::START + at, move |control| world.clock.advance(control, by));
+    }
+
+    for kind in scenario.faults.iter().flat_map(|plan| plan.kinds()) {
+        for name in kind.processes() {
+            cluster.world.create_pod_process(cluster.sim.control(), name);
+        }
     }
 }
 

@@ -1,7 +1,9 @@
 //! Evaluates a run that has ended.
 
 use super::findings::{failure, findings};
-use super::{Finding, FindingKind, PreparedRun, Run, RunResult, StepResult, load, run_rules, writes};
+use super::{
+    Finding, FindingKind, PreparedRun, Run, RunResult, StepResult, controller_rules, load, run_rules, writes,
+};
 use crate::format::{RunRule, Scenario};
 use crate::key::Key;
 use controlplane::World;
@@ -25,6 +27,8 @@ impl PreparedRun {
         let world = &self.cluster.world;
         let Scenario { properties, deadlines, .. } = &*self.scenario;
         let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
+        let now = self.cluster.sim.now();
+        let problems = self.health.as_ref().map_or(Vec::new(), |it| it.borrow().problems(world, now));
         let mut differences = Vec::new();
         for property in properties {
             verdicts.push(match (&property.of_run, tally.as_ref().zip(faultless)) {
@@ -36,6 +40,23 @@ impl PreparedRun {
                     run_rules::leaves_overload(property, world, deadlines.faults_stop)
                 }
                 (Some(RunRule::MeetsLatencySlos), _) => run_rules::latency::meets_slos(property, world, at),
+                (Some(RunRule::ControllerHealthy(keys)), _) => controller_rules::controller_healthy(
+                    property,
+                    keys,
+                    &problems,
+                    (&self.scenario, world, at),
+                ),
+                (Some(RunRule::SameAsBefore(rule)), _) => {
+                    match tally.as_ref().zip(self.earlier.borrow().get(&rule.at)) {
+                        None => run_rules::undecided(property),
+                        Some((tally, before)) => {
+                            let (verdict, found) =
+                                controller_rules::same_as_before(&property.name, rule, tally, before);
+                            differences = if differences.is_empty() { found } else { differences };
+                            verdict
+                        }
+                    }
+                }
                 (Some(RunRule::Faultless(_)), _) if !self.has_struck() => {
                     Verdict::of_run(&property.name, None)
                 }
@@ -83,6 +104,7 @@ impl PreparedRun {
         let outages = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
         let waits = run_rules::waits(world, at);
         let history = self.history.as_ref().map(|history| history.borrow_mut().take());
+        let timers = if self.reads_timers { world.program_timers(now) } else { Vec::new() };
 
         Run {
             result,
@@ -97,10 +119,10 @@ impl PreparedRun {
             history,
             tally,
             differences,
-            problems: self
-                .health
-                .as_ref()
-                .map_or(Vec::new(), |it| it.borrow().problems(world, control.now())),
+            problems,
+            log: world.program_log.take().unwrap_or_default(),
+            timers: timers.into_iter().map(|left| now.elapsed() + left).collect(),
+            pod_processes: world.pod_programs.containers().into_iter().map(|(process, _)| process).collect(),
         }
     }
 

@@ -5,9 +5,10 @@
 
 mod advice;
 
+use super::controller_rules::is_listed;
 use super::{Finding, FindingKind, Users, is_activity};
 use crate::format::Scenario;
-use controlplane::{Commit, ProgramError, World};
+use controlplane::{Commit, ErrorCause, ProgramError, World};
 use object::{ObjectExt, Time, Value};
 use report::Code;
 use std::cell::RefCell;
@@ -32,6 +33,8 @@ const BACKED_OFF: u64 = 10;
 /// The kinds of problems. Causes sort before their effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProblemKind {
+    /// The program that plays a container crashed.
+    PodProgram,
     /// RBAC denied a request.
     Denied,
     /// Validation or admission rejected a request.
@@ -115,6 +118,8 @@ pub(super) struct Health {
     written: BTreeMap<String, Duration>,
     /// The problems that existed when a step deleted a custom resource, which ends them without solving them.
     at_deletions: BTreeMap<String, Problem>,
+    /// When an aggregated ClusterRole that started without rules was filled in.
+    aggregated: Option<Duration>,
 }
 
 impl Health {
@@ -126,10 +131,18 @@ impl Health {
         users: &Users,
     ) -> Option<Rc<RefCell<Self>>> {
         scenario.topology.places.first_key_value()?;
-        let (changes, written, at_deletions) = Default::default();
+        let (changes, written, at_deletions, aggregated) = Default::default();
         let scenario = scenario.clone();
         let state = world.snapshot();
-        let health = Rc::new(RefCell::new(Self { scenario, epoch, changes, state, written, at_deletions }));
+        let health = Rc::new(RefCell::new(Self {
+            scenario,
+            epoch,
+            changes,
+            state,
+            written,
+            at_deletions,
+            aggregated,
+        }));
         let observer = health.clone();
         let users = users.clone();
         let observed = Rc::downgrade(world);
@@ -155,6 +168,15 @@ impl Health {
                 self.written.insert(event.object.uid().to_owned(), at);
             }
         }
+
+        let fills_role = |event: &Event| {
+            event.object.get("aggregationRule").is_some()
+                && event.previous.iter().any(|it| it["rules"].is_empty())
+        };
+        if commit.events.iter().any(fills_role) {
+            self.aggregated = Some(at);
+        }
+
         if self.scenario.topology.places.contains_key(&*commit.process()) {
             self.changes.by_programs = at;
         } else {
@@ -180,10 +202,7 @@ impl Health {
     pub(super) fn problems(&self, world: &World, now: sim::Instant) -> Vec<Problem> {
         let mut problems = self.assess(world, now.elapsed());
         problems.extend(self.at_deletions.values().cloned());
-        let is_accepted = |key: &str| {
-            let mut accepted = self.scenario.accepted_problems.iter();
-            accepted.any(|it| it == key || it.strip_suffix('*').is_some_and(|start| key.starts_with(start)))
-        };
+        let is_accepted = |key: &str| is_listed(key, &self.scenario.accepted_problems);
         let mut keys = BTreeSet::new();
         problems.retain(|problem| !is_accepted(&problem.key) && keys.insert(problem.key.clone()));
         problems.sort_by(|one, other| (one.kind, &one.key).cmp(&(other.kind, &other.key)));
@@ -198,20 +217,23 @@ impl Health {
         let is_early = now < self.changes.by_steps + GRACE;
         let errors = world.program_errors.borrow();
         let lasting = errors.iter().filter(|(cause, error)| {
-            cause.is_permanent() || !is_early && self.changes.is_ongoing(error, now)
+            // In a real cluster, the role is filled in long before the operator's pod has started.
+            let was_too_soon = matches!(cause, ErrorCause::Denied { .. })
+                && self.aggregated.is_some_and(|at| error.last <= at + REACTION / 2);
+            !was_too_soon && (cause.is_permanent() || !is_early && self.changes.is_ongoing(error, now))
         });
         let mut problems: Vec<Problem> = lasting
             .map(|(cause, error)| advice::of_error(&self.scenario, &self.state, cause, error))
             .collect();
         if !is_early && !self.written.is_empty() {
-            problems.extend(self.not_ready(now));
+            problems.extend(self.not_ready(now, world.clock.skipped()));
         }
         problems
     }
 
     /// Returns a problem for each custom resource of this run whose status says that it does not work.
-    fn not_ready(&self, now: Duration) -> Vec<Problem> {
-        let view = View::new(self.state.clone(), self.epoch + now);
+    fn not_ready(&self, now: Duration, skipped: Duration) -> Vec<Problem> {
+        let view = View::new(self.state.clone(), self.epoch + now + skipped);
         let mut parameters = rules::Parameters::default();
         parameters.set("operator-health.grace", "0s").expect("the check has this parameter");
         let check = rules::find("operator-health").expect("the check exists");

@@ -319,6 +319,9 @@ impl Injector {
                     .extend(apiserver.clone().map(|server| (name.clone(), server)));
                 let ran = control.is_running(process(name));
                 control.crash(process(name), if *machine { CrashKind::Machine } else { CrashKind::Process });
+                if let Some(node) = name.strip_prefix("kubelet-").filter(|_| *machine) {
+                    self.world.pod_programs.crash_node(control, node);
+                }
                 return u64::from(ran);
             }
             FaultKind::Pause { process: name } => control.pause(process(name)),
@@ -414,6 +417,8 @@ impl Injector {
         match kind {
             FaultKind::StallEtcd => self.world.etcd.stalled.set(false),
             FaultKind::SlowEtcd { .. } => self.world.etcd.slowness.set(self.slowness_left()),
+            // The kubelet restarts a container.
+            FaultKind::Crash { process: name, .. } if self.world.pod_programs.is_process(name) => {}
             FaultKind::Crash { process: name, .. } => control.restart(process(name), Duration::ZERO),
             FaultKind::Pause { process: name } => control.resume(process(name)),
             FaultKind::Partition { from, to } => {

@@ -3,6 +3,7 @@
 mod backlog;
 mod check;
 mod config;
+mod controller_rules;
 mod error;
 mod external;
 mod figures;
@@ -40,7 +41,7 @@ use crate::plan;
 use backlog::Backlog;
 pub use check::check;
 use check::check_names;
-use config::{cluster_config, set_behaviours, start_at, start_load, start_resizer};
+use config::{cluster_config, prepare_programs, set_behaviours, start_at, start_load, start_resizer};
 use controlplane::{Cluster, HotLoop, HotLoops};
 use figures::Figures;
 use health::Health;
@@ -82,6 +83,10 @@ pub struct RecordOptions {
     pub history: bool,
     /// The tally of the fault-free run, if it is already known.
     pub faultless: Option<Arc<Tally>>,
+    /// Record the log of the user's controllers.
+    pub log: bool,
+    /// Read the timers of the user's controllers when the simulation stops.
+    pub timers: bool,
 }
 
 impl Default for RecordOptions {
@@ -94,6 +99,8 @@ impl Default for RecordOptions {
             skip_idle: None,
             history: false,
             faultless: None,
+            log: false,
+            timers: false,
         }
     }
 }
@@ -121,10 +128,16 @@ pub struct Run {
     pub history: Option<History>,
     /// What the run created, deleted and left behind, if the history was recorded or a property needs it.
     pub tally: Option<Arc<Tally>>,
-    /// The differences from the fault-free run, if a property compares them.
+    /// The differences from the fault-free run or from an earlier time, if a property compares them.
     pub differences: Vec<Difference>,
     /// The signs that a user's program does not work, causes first. Faults also cause them.
     pub problems: Vec<Problem>,
+    /// The log of the user's controllers, if it was recorded.
+    pub log: Vec<controlplane::LogLine>,
+    /// When their timers were due, since the start of the run and earliest first, if they were read.
+    pub timers: Vec<Duration>,
+    /// The processes of the programs that have played containers.
+    pub pod_processes: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -214,6 +227,8 @@ struct PreparedRun {
     figures: Rc<RefCell<Figures>>,
     outage_tracker: Option<Rc<RefCell<OutageTracker>>>,
     tally: Option<Rc<RefCell<Tally>>>,
+    earlier: controller_rules::EarlierStates,
+    reads_timers: bool,
     history: Option<Rc<RefCell<History>>>,
     health: Option<Rc<RefCell<Health>>>,
     commits: Rc<Cell<u64>>,
@@ -270,6 +285,8 @@ impl PreparedRun {
         let users = Users::new(RefCell::new(clients.chain([controlplane::LOAD_AGENT.to_owned()]).collect()));
         let log = start_users(&mut cluster, &scenario.steps, &waiting, &users);
         set_behaviours(&cluster, scenario);
+        prepare_programs(&cluster, scenario);
+        cluster.world.program_log.replace(record.log.then(Vec::new));
         let control = cluster.sim.control().clone();
 
         let state = cluster.world.snapshot();
@@ -287,14 +304,8 @@ impl PreparedRun {
             outage_tracker
         });
         let history = record.history.then(|| History::follow(&cluster.world, epoch));
-        let tally = (record.history || is_compared(scenario)).then(|| {
-            let tally = Rc::new(RefCell::new(Tally::begin(&state)));
-            let observer = tally.clone();
-            cluster.world.observe(Box::new(move |commit| {
-                observer.borrow_mut().observe(commit.at.elapsed(), &commit.events)
-            }));
-            tally
-        });
+        let earlier = controller_rules::EarlierStates::default();
+        let tally = follow_objects(&cluster, scenario, record, &earlier);
         start_load(scenario, &cluster).map_err(in_file)?;
         check::check_triggers(file, scenario, &control)?;
         let hot_loop = watch_for_loops(&cluster, users.clone());
@@ -340,6 +351,8 @@ impl PreparedRun {
             figures,
             outage_tracker,
             tally,
+            earlier,
+            reads_timers: record.timers,
             history,
             commits,
             injector,
@@ -435,7 +448,7 @@ impl PreparedRun {
     fn now(&self) -> (Duration, View) {
         let skipped_to = self.idle.as_ref().and_then(|idle| idle.skipped_to);
         let at = skipped_to.unwrap_or(self.cluster.sim.now().elapsed());
-        (at, View::new(self.cluster.world.snapshot(), self.epoch + at))
+        (at, View::new(self.cluster.world.snapshot(), self.epoch + at + self.cluster.world.clock.skipped()))
     }
 
     fn has_struck(&self) -> bool {
@@ -462,6 +475,33 @@ fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults, users: &U
         cluster.user(actor, move |ctx, client| script.clone().run(ctx, client));
     }
     log
+}
+
+/// Starts to count creations and deletions, if the history is recorded or a property compares objects.
+fn follow_objects(
+    cluster: &Cluster,
+    scenario: &Scenario,
+    record: &RecordOptions,
+    earlier: &controller_rules::EarlierStates,
+) -> Option<Rc<RefCell<Tally>>> {
+    let times = scenario.properties.iter().filter_map(|property| match &property.of_run {
+        Some(RunRule::SameAsBefore(rule)) => Some(rule.at),
+        _ => None,
+    });
+    let times: Vec<Duration> = times.collect();
+    if !record.history && !is_compared(scenario) && times.is_empty() {
+        return None;
+    }
+
+    let tally = Rc::new(RefCell::new(Tally::begin(&cluster.world.snapshot())));
+    let observer = tally.clone();
+    cluster
+        .world
+        .observe(Box::new(move |commit| observer.borrow_mut().observe(commit.at.elapsed(), &commit.events)));
+    for at in times {
+        controller_rules::remember(at, earlier, &tally, cluster.sim.control());
+    }
+    Some(tally)
 }
 
 /// Feeds every commit to the properties and figures.

@@ -157,6 +157,16 @@ impl Generator {
             "integer" | "number" => number(name, schema),
             "" if schema["x-kubernetes-int-or-string"].bool() && !is_text => number(name, schema),
             "" if !schema["x-kubernetes-int-or-string"].bool() => self.object(schema, depth),
+            // The name of a `LocalObjectReference` is optional only for historical reasons.
+            "object"
+                if names::referenced_kind(name, true).is_some()
+                    && schema["properties"]["name"]["type"] == "string" =>
+            {
+                let mut reference = self.object(schema, depth).with(&["name"], WORD);
+                reference
+                    .set_or_omit(&["key"], (schema["properties"]["key"]["type"] == "string").then_some(WORD));
+                reference
+            }
             "object" => self.object(schema, depth),
             "array" => {
                 let most = schema["maxItems"].as_i64().unwrap_or(i64::MAX).min(self.nodes_left as i64);

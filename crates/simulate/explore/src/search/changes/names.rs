@@ -162,6 +162,16 @@ pub(super) fn is_reference(name: &str) -> bool {
     ends_with(name, &REFERENCES)
 }
 
+/// Returns the kind that a field refers to, if it is a ConfigMap or Secret. A string must be named as a reference, because
+/// `secretKey` or `clientSecretValue` is none. An object needs only to mention the kind, as `passwordFromSecret` does.
+pub(super) fn referenced_kind(name: &str, is_object: bool) -> Option<&'static str> {
+    let name = name.to_lowercase();
+    ["Secret", "ConfigMap"].into_iter().find(|kind| match name.rsplit_once(&kind.to_lowercase()) {
+        Some((_, rest)) => is_object || ["", "s", "name", "sname", "ref"].contains(&rest),
+        None => false,
+    })
+}
+
 pub(super) fn is_port(name: &str) -> bool {
     ends_with(name, &["port"])
 }

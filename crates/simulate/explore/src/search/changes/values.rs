@@ -5,7 +5,7 @@ use super::names::Meaning;
 use object::{Quantity, Value};
 
 /// The key that is added to a map or to a configuration file.
-pub(super) const KEY: &str = "example";
+pub(crate) const KEY: &str = "example";
 /// The value of a string about which nothing is known.
 pub(super) const WORD: &str = "example";
 /// [`WORD`] in base64.

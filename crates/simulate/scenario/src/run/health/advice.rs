@@ -83,7 +83,29 @@ pub(super) fn of_error(
             ProblemKind::Connection,
             format!("connect port {port}"),
             format!("{process} cannot connect to a pod or Service: {detail}"),
-            format!("create the Service under `objects`, with a Ready pod that has `containerPort: {port}`"),
+            if scenario.topology.pod_programs.is_empty() {
+                format!(
+                    "create the Service under `objects`, with a Ready pod that has `containerPort: {port}`"
+                )
+            } else {
+                format!("make the program that plays the pod listen on port {port}")
+            },
+        ),
+        ErrorCause::NoProgram { container, port } => (
+            ProblemKind::Connection,
+            format!("connect port {port}"),
+            format!(
+                "{process} connects to port {port} of container {container} in Pod {detail}, which no program plays"
+            ),
+            format!(
+                "run `seaworthy guest new --skeleton {container}:{port}`, which writes a Go program for you to complete"
+            ),
+        ),
+        ErrorCause::PodProgram { container } => (
+            ProblemKind::PodProgram,
+            format!("pod-program {container}"),
+            format!("the program {process} crashes: {detail}"),
+            "correct the program; `seaworthy replay` shows its log with --trace".to_owned(),
         ),
         ErrorCause::Log(pattern) => {
             let (kind, fix) = for_log(scenario, error);
@@ -149,6 +171,12 @@ fn for_pod(scenario: &Scenario, pod: &Value) -> String {
             scheduled["message"].str()
         );
     }
+    if !scenario.topology.pod_programs.is_empty() && pod.phase() == "Running" {
+        return format!(
+            "Pod {name} is not Ready; if a program plays its container, the program must answer the readiness probe"
+        );
+    }
+
     let is_initializing =
         status["initContainerStatuses"].items().iter().any(|it| !it["state"]["running"].is_null());
     let has_replacing_rules = !scenario.behaviours.is_empty() && !scenario.topology.merge_behaviours;
@@ -202,7 +230,15 @@ fn role_for(scenario: &Scenario, state: &Snapshot, process: &str, namespace: &st
             .get(resource, namespace, binding["roleRef"]["name"].str())
             .map(|role| role["rules"].items().len())
     };
+    let is_aggregated = |role: &Value| {
+        let found = state.get("clusterroles.rbac.authorization.k8s.io", "", role["name"].str());
+        role["kind"] == "ClusterRole" && found.is_some_and(|it| it.get("aggregationRule").is_some())
+    };
     match everywhere.chain(local).filter(binds).max_by_key(size).map(|binding| &binding["roleRef"]) {
+        // Kubernetes overwrites the rules of an aggregated role.
+        Some(role) if is_aggregated(role) => {
+            format!("one of the ClusterRoles that {} aggregates", role["name"].str())
+        }
         Some(role) => format!("{} {}", role["kind"].str(), role["name"].str()),
         None => format!("a ClusterRole under `objects`, and bind it to ServiceAccount {home}/{name}"),
     }
@@ -250,10 +286,9 @@ fn for_log(scenario: &Scenario, error: &ProgramError) -> (ProblemKind, String) {
     if ["no matches for kind", "if kind is a CRD"].iter().any(|text| error.contains(text)) {
         return (ProblemKind::NotServed, for_missing_kind(scenario));
     }
-    // Go's resolver fails with `write udp`, because a simulation has no DNS server for programs.
-    if ["dial tcp", "dial udp", "write udp"].iter().any(|text| error.contains(text)) {
-        let fix = "a simulated pod answers only HTTP requests and `exec`; turn off the feature that opens this connection, in \
-                   the custom resource or with the `args` or `env` of the component";
+    if ["dial tcp", "dial udp", "write udp", "no such host"].iter().any(|text| error.contains(text)) {
+        let fix = "only TCP connections to pods that a program plays succeed; add such a program, or turn off the feature that \
+                   opens this connection, in the custom resource or with the `args` or `env` of the component";
         return (ProblemKind::Connection, fix.to_owned());
     }
     let fix = "add what the controller needs to `objects` or to its `args`, `env` and `files`, or the output that it expects \

@@ -1,0 +1,191 @@
+//! The sections of `bug.md` that let an operator's maintainer follow a bug without Seaworthy: the steps, the sample and the log.
+
+use crate::search::Symptom;
+use controlplane::LogLine;
+use object::{GoDuration, ObjectExt, Value, yaml};
+use redact::shell_word;
+use report::duration::{approximate, timestamp};
+use scenario::{FindingKind, Run};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The maximum numbers of log lines that are new, of those that lead up to the failure, and of lines of a stack.
+const NEW_LINES_MAX: usize = 6;
+const LEADING_LINES_MAX: usize = 3;
+const STACK_LINES_MAX: usize = 40;
+const LINE_CHARS_MAX: usize = 400;
+/// How Go's runtime and client-go begin to report a panic, the fatal kinds first.
+const PANICS: [&str; 3] = ["panic: ", "fatal error: ", "Observed a panic"];
+
+/// Returns the sections for a self-contained scenario. `faultless` is its run without faults, unless it has none.
+pub(super) fn sections(scenario: &Value, run: &Run, faultless: Option<&Run>, symptom: &Symptom) -> String {
+    let (commands, files) = steps(scenario);
+    let mut text = format!(
+        "\n## Steps\n\nLet the operator finish its work after each step.\n\n{}",
+        fenced("sh", &commands)
+    );
+
+    for (name, objects) in files {
+        text += &format!("\n`{name}`:\n\n{}", fenced("yaml", &yaml::to_string_all(&objects)));
+    }
+
+    let (heading, lines) = match panic(run) {
+        Some(stack) => ("Panic", stack),
+        None => ("Log of the operator", decisive_lines(run, faultless, symptom)),
+    };
+    if !lines.is_empty() {
+        text += &format!("\n## {heading}\n\n{}", fenced("text", &lines.join("\n")));
+    }
+    text
+}
+
+/// Returns a block of code that its text cannot end, without secrets.
+fn fenced(language: &str, text: &str) -> String {
+    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
+    let fence = "`".repeat(longest.max(2) + 1);
+    let text = redact::text(text).replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), " ");
+    format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
+}
+
+/// Returns the steps as kubectl commands, and the files that these name.
+fn steps(scenario: &Value) -> (String, Vec<(String, Vec<Value>)>) {
+    let time = |text: &Value| GoDuration::parse(text.str()).ok().map(GoDuration::to_std);
+    let mut files = Vec::new();
+    let mut lines: Vec<(Duration, String)> = Vec::new();
+
+    for step in scenario["steps"].items() {
+        let at = time(&step["at"]).or(lines.last().map(|(at, _)| *at)).unwrap_or_default();
+        let Some(verb) = ["create", "apply"].into_iter().find(|verb| !step[*verb].is_null()) else {
+            lines.push((at, command(step)));
+            continue;
+        };
+
+        let objects: Vec<Value> = step[verb].items().iter().map(without_secrets).collect();
+        let known = files.iter().position(|(_, known)| *known == objects).unwrap_or(files.len());
+        if known == files.len() {
+            files.push((
+                if known == 0 { "sample.yaml".to_owned() } else { format!("sample-{}.yaml", known + 1) },
+                objects,
+            ));
+        }
+        lines.push((at, format!("kubectl {verb} -f {}", files[known].0)));
+    }
+
+    for advance in scenario["advanceClock"].items() {
+        let by = approximate(time(&advance["by"]).unwrap_or_default());
+        lines.push((time(&advance["at"]).unwrap_or_default(), format!("# wait {by}")));
+    }
+
+    lines.sort_by_key(|(at, _)| *at);
+    (lines.into_iter().map(|(_, line)| line + "\n").collect(), files)
+}
+
+fn command(step: &Value) -> String {
+    let Some(action) =
+        ["patch", "delete", "deleteAll", "evict", "waitFor"].into_iter().find(|it| !step[*it].is_null())
+    else {
+        return format!("# {}", redact::value(step));
+    };
+
+    let target = &step[action];
+    let group = target.api_version().rsplit_once('/').map_or(String::new(), |(group, _)| format!(".{group}"));
+    let kind = target["kind"].as_str().unwrap_or("Pod");
+    let mut words = vec![format!("{}{group}", kind.to_lowercase())];
+    words.extend(target["name"].as_str().map(str::to_owned));
+    words.extend(target["namespace"].as_str().map(|namespace| format!("--namespace={namespace}")));
+    words.extend(target["selector"].as_str().map(|selector| format!("--selector={selector}")));
+    words.extend(target["subresource"].as_str().map(|subresource| format!("--subresource={subresource}")));
+    let object = words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ");
+
+    match action {
+        "patch" => {
+            let mut patch = without_secrets(&target["merge"].clone().with(&["kind"], kind));
+            patch.remove(&["kind"]);
+            format!("kubectl patch {object} --type=merge -p {}", shell_word(&patch.to_string()))
+        }
+        "waitFor" if target["gone"].bool() => format!("kubectl wait {object} --for=delete"),
+        "waitFor" => format!("# wait for {}", redact::value(target)),
+        _ => format!("kubectl delete {object}"),
+    }
+}
+
+fn without_secrets(object: &Value) -> Value {
+    let mut masked = redact::value(object);
+    // The placeholder is valid in both fields.
+    for field in ["data", "stringData"].into_iter().filter(|_| object.kind() == "Secret") {
+        for (key, _) in object[field].entries() {
+            masked.set(&[field, key.as_str()], "redacted");
+        }
+    }
+    masked
+}
+
+/// Returns the message and the stack of a panic, or the last lines of a program that exited.
+pub(super) fn panic(run: &Run) -> Option<Vec<String>> {
+    let failure = run.result.findings_of(FindingKind::ProgramFailed).next()?;
+    let find = |mark: &str| {
+        run.log
+            .iter()
+            .position(|line| line.text.starts_with(mark) || mark == PANICS[2] && line.text.contains(mark))
+    };
+    let Some(start) = PANICS.into_iter().find_map(find) else {
+        return failure.exit.as_ref().map(|exit| exit.log.clone());
+    };
+
+    // A structured log has the whole stack in one line.
+    let at_once = run.log[start..].iter().take_while(|line| line.at == run.log[start].at);
+    let text: String =
+        at_once.map(|line| line.text.replace("\\n", "\n").replace("\\t", "\t") + "\n").collect();
+    Some(text.lines().take(STACK_LINES_MAX).map(shortened).collect())
+}
+
+/// Returns the lines that only the failing run logs, and the last ones before the wrong write or the first fault.
+fn decisive_lines(run: &Run, faultless: Option<&Run>, symptom: &Symptom) -> Vec<String> {
+    let first_fault = run.result.faults.iter().filter(|fault| fault.fired > 0).map(|fault| fault.at).min();
+    let last_step = run.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+    let since = first_fault.unwrap_or(last_step.saturating_sub(Duration::from_secs(1)));
+
+    // A frame of a stack is a function without spaces, or an indented file name.
+    let messages = |run: &'_ Run| -> Vec<LogLine> {
+        run.log
+            .iter()
+            .filter(|line| line.text.contains([' ', '\t', '"']) && !line.text.starts_with('\t'))
+            .cloned()
+            .collect()
+    };
+    let lines = messages(run);
+    let usual =
+        faultless.map_or_else(|| lines.iter().filter(|line| line.at < since).cloned().collect(), messages);
+
+    let mut seen: BTreeSet<String> = usual.iter().map(pattern).collect();
+    let mut chosen: Vec<usize> =
+        (0..lines.len()).filter(|at| lines[*at].at >= since && seen.insert(pattern(&lines[*at]))).collect();
+    chosen.sort_by_key(|at| !lines[*at].text.to_lowercase().contains("err"));
+    chosen.truncate(NEW_LINES_MAX);
+
+    let turning_point = symptom.revision.map(|_| symptom.at).or(first_fault).unwrap_or(symptom.at);
+    let end = lines.partition_point(|line| line.at <= turning_point);
+    chosen.extend(end.saturating_sub(LEADING_LINES_MAX)..end);
+
+    let chosen: BTreeSet<usize> = chosen.into_iter().collect();
+    chosen
+        .into_iter()
+        .map(|at| format!("[{}] {}", timestamp(lines[at].at), shortened(&lines[at].text)))
+        .collect()
+}
+
+/// Returns the words of a line that have no digit, and so are neither times nor IDs.
+fn pattern(line: &LogLine) -> String {
+    let words = line.text.split(|c: char| !c.is_alphanumeric() && c != '-');
+    words
+        .filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()))
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+fn shortened(line: &str) -> String {
+    // A secret that is cut in half would no longer be recognized.
+    let line = redact::text(line);
+    let end = if line.chars().count() > LINE_CHARS_MAX { "…" } else { "" };
+    format!("{line:.LINE_CHARS_MAX$}{end}")
+}

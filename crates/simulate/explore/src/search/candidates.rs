@@ -1,0 +1,333 @@
+//! Lists what a user, or the passing of time, can do to an operator that has settled.
+
+use super::changes::{self, Change};
+use super::cluster_steps::target;
+use super::systematic::interleave;
+use object::{ObjectExt, Value, value};
+use report::duration::approximate;
+use rules::equivalence::is_sign_of_life;
+use scenario::{Run, Scenario};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use steps::Action;
+use store::{EventKind, Snapshot};
+
+/// How many of the operator's objects of one kind are deleted and edited, and how many pods of one owner are evicted.
+const PER_KIND_MAX: usize = 2;
+const PER_OWNER_MAX: usize = 3;
+/// Kinds whose deletion destroys more than an operator can be expected to restore, such as data or a generated password.
+const PROTECTED: [&str; 5] = ["Namespace", "PersistentVolumeClaim", "PersistentVolume", "Secret", "CustomResourceDefinition"];
+/// A timer that is due sooner fires in every run anyway.
+const TIMER_MIN: Duration = Duration::from_secs(90);
+const TIMER_MAX: Duration = Duration::from_hours(366 * 24);
+/// How many of the earliest timers are tried. The latest is tried too, which makes all others fire.
+const TIMERS_MAX: usize = 4;
+
+/// A change that may become a workload.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Candidate {
+    pub(super) name: String,
+    pub(super) kind: Kind,
+    pub(super) steps: Vec<Value>,
+    /// The changes that follow if this one is kept.
+    pub(super) sequels: Vec<Candidate>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Nothing but a restart of the operator.
+    Restart,
+    /// The deletion of a sample, and its creation afterwards.
+    Lifecycle,
+    /// A change of a sample's field.
+    Edit,
+    /// The return to the earlier value of that field.
+    Revert,
+    /// A change of another object, which the operator may or may not watch.
+    Disturbance,
+    /// The clock advances to a timer, which is due at this time of the run.
+    Timer(Duration),
+}
+
+impl Candidate {
+    /// Returns a candidate that has the name of its last step.
+    fn of(kind: Kind, steps: Vec<Value>) -> Self {
+        let name = steps.last().map_or("", |step| step["name"].str()).to_owned();
+        Self { name, kind, steps, sequels: Vec::new() }
+    }
+
+    /// Returns whether every shard tries it. These workloads are always kept, and have the most plans.
+    pub(super) fn is_shared(&self) -> bool {
+        matches!(self.kind, Kind::Restart | Kind::Lifecycle)
+    }
+}
+
+/// What a scenario gives an operator, and what the operator has made of it.
+pub(super) struct Settled<'a> {
+    pub(super) scenario: &'a Scenario,
+    /// The operator's processes.
+    pub(super) processes: &'a [String],
+    /// Two runs with different seeds, which end when the operator has settled.
+    pub(super) runs: [&'a Run; 2],
+    pub(super) at: Duration,
+}
+
+impl<'a> Settled<'a> {
+    /// Returns all changes, those that most often expose a bug first.
+    pub(super) fn candidates(&self) -> Vec<Candidate> {
+        let samples = self.samples();
+        let edits = interleave(samples.iter().map(|sample| self.of_sample(sample, samples.len() == 1)));
+        let edits: Vec<Candidate> = edits.collect();
+
+        // A step must find its object whatever the seed, so what differs between two seeds is left out.
+        let [own, other] = self.runs.map(|run| self.disturbances(run));
+        let disturbances = own.into_iter().filter(|candidate| other.contains(candidate)).collect();
+        let others = interleave([timers(self.runs[0], self.at), self.of_inputs(&samples), disturbances]);
+
+        let restart =
+            Candidate { name: "restart the operator".to_owned(), ..Candidate::of(Kind::Restart, Vec::new()) };
+        let pairs = edits.chunks(2).map(<[Candidate]>::to_vec).collect();
+        let mixed = interleave([pairs, others.map(|candidate| vec![candidate]).collect()]).flatten();
+
+        // Changes are identified by their names.
+        let mut names = std::collections::BTreeSet::new();
+        std::iter::once(restart)
+            .chain(mixed)
+            .filter(|candidate| names.insert(candidate.name.clone()))
+            .collect()
+    }
+
+    fn created(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let objects = self.scenario.steps.iter().flat_map(|step| match &step.action {
+            Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
+            _ => &[],
+        });
+        objects.map(|(_, object)| object)
+    }
+
+    fn crd_of(&self, object: &Value) -> Option<&'a Value> {
+        let crds = self.scenario.objects.iter().filter(|it| it.kind() == "CustomResourceDefinition");
+        crds.into_iter().find(|crd| {
+            steps::crd_resources(crd)
+                .iter()
+                .any(|it| *it.kind == *object.kind() && it.api_version() == object.api_version())
+        })
+    }
+
+    /// Returns the custom resources that the steps create, the last first, or all objects if none is custom.
+    pub(super) fn samples(&self) -> Vec<&'a Value> {
+        let mut samples: Vec<&Value> = self.created().collect();
+        if samples.iter().any(|sample| self.crd_of(sample).is_some()) {
+            samples.retain(|sample| self.crd_of(sample).is_some());
+        }
+        samples.reverse();
+        samples
+    }
+
+    fn of_sample(&self, sample: &Value, is_alone: bool) -> Vec<Candidate> {
+        let subject = format!("{} {}", sample.kind(), sample.name());
+        let name = format!("delete {subject}");
+        let deletion = Candidate {
+            steps: vec![
+                value!({"name": &name, "delete": target(sample)}),
+                value!({"name": "wait until it is gone", "waitFor": target(sample).with(&["gone"], true)}),
+            ],
+            sequels: vec![Candidate::of(
+                Kind::Lifecycle,
+                vec![value!({"name": "create it again", "create": sample})],
+            )],
+            name,
+            kind: Kind::Lifecycle,
+        };
+
+        let edits = changes::of(self.crd_of(sample), sample).into_iter().map(|change| {
+            let of = if is_alone { String::new() } else { format!(" of {subject}") };
+            let patch = patch_of(&change);
+            let step = patch_step(
+                sample,
+                &format!("set {}{of} to {:.60}", change.field, change.to.to_string()),
+                &patch,
+            );
+
+            let referenced = new_references(sample, &change, &self.runs[0].state);
+            let creation = (!referenced.is_empty())
+                .then(|| value!({"name": "create what it refers to", "create": referenced.clone()}));
+
+            let mut edit = Candidate::of(Kind::Edit, creation.into_iter().chain([step]).collect());
+            edit.sequels.push(Candidate::of(
+                Kind::Revert,
+                vec![patch_step(sample, "revert it", &reverse(&patch, sample))],
+            ));
+            edit.sequels.extend(referenced.iter().filter_map(|object| self.edit(object)));
+            edit
+        });
+        std::iter::once(deletion).chain(edits).collect()
+    }
+
+    /// Returns a change of the most important field of an object that is not a sample.
+    fn edit(&self, object: &Value) -> Option<Candidate> {
+        let change = changes::of(self.crd_of(object), object).into_iter().next()?;
+        let name = format!("change {} of {} {}", change.field, object.kind(), object.name());
+        Some(Candidate::of(Kind::Disturbance, vec![patch_step(object, &name, &patch_of(&change))]))
+    }
+
+    /// Returns changes of the other objects that the steps create, and of the initial ones that a sample names.
+    fn of_inputs(&self, samples: &[&Value]) -> Vec<Candidate> {
+        let is_named = |object: &&Value| {
+            let quoted = format!("{:?}", object.name());
+            matches!(object.kind(), "ConfigMap" | "Secret")
+                && samples.iter().any(|it| it["spec"].to_string().contains(&quoted))
+        };
+        let inputs = self
+            .created()
+            .filter(|object| !samples.contains(object))
+            .chain(self.scenario.objects.iter().filter(is_named));
+
+        // The stored object has its defaults, and a Secret has `data` in place of `stringData`.
+        let stored = inputs.filter_map(|object| {
+            find(&self.runs[0].state, object.kind(), namespace_of(object), object.name())
+        });
+        stored.filter_map(|object| self.edit(object)).collect()
+    }
+
+    /// Returns the evictions of the pods that were created after the first step, and the deletions and edits of the
+    /// objects that the operator has created since then.
+    fn disturbances(&self, run: &Run) -> Vec<Candidate> {
+        let first_step = self.scenario.steps.first().and_then(|step| step.at).unwrap_or_default();
+        let commits = run.history.iter().flat_map(|history| history.commits()).map(|(_, commit)| commit);
+
+        let [mut evictions, mut deletions, mut edits] = [Vec::new(), Vec::new(), Vec::new()];
+        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+        let mut is_among_first = |group: String, most: usize| {
+            *counts.entry(group).and_modify(|count| *count += 1).or_insert(1) <= most
+        };
+
+        for commit in commits.filter(|commit| commit.at.elapsed() >= first_step) {
+            let is_by_operator = self.processes.iter().any(|name| *name == commit.process());
+            for event in commit.events.iter().filter(|event| event.kind == EventKind::Created) {
+                let stored = run.state.get(&event.resource, event.namespace(), event.name());
+                let is_live =
+                    |it: &&Value| it.uid() == event.object.uid() && !it.is_deleting() && !is_sign_of_life(it);
+                let Some(object) = stored.filter(is_live) else { continue };
+
+                if object.kind() == "Pod" {
+                    let owner = object.controller_of().map_or("", |owner| owner.name);
+                    if !object.is_finished() && is_among_first(format!("pods of {owner}"), PER_OWNER_MAX) {
+                        evictions.extend(eviction(object));
+                    }
+                } else if is_by_operator
+                    && !PROTECTED.contains(&object.kind())
+                    && is_among_first(object.kind().to_owned(), PER_KIND_MAX)
+                {
+                    let name = format!("delete {} {}", object.kind(), object.full_name());
+                    deletions.push(Candidate::of(
+                        Kind::Disturbance,
+                        vec![value!({"name": name, "delete": target(object)})],
+                    ));
+                    edits.extend(self.edit(object));
+                }
+            }
+        }
+        interleave([evictions, deletions, edits]).collect()
+    }
+}
+
+/// Evicts a pod. Pods with random names can only be deleted together, by their labels.
+fn eviction(pod: &Value) -> Option<Candidate> {
+    let prefix = pod["metadata"]["generateName"].str();
+    let step = if prefix.is_empty() || pod.controller_of().is_some_and(|owner| owner.kind == "StatefulSet") {
+        value!({"name": format!("evict Pod {}", pod.name()), "evict": {"namespace": pod.namespace(), "name": pod.name()}})
+    } else {
+        let labels = pod.labels().entries().map(|(key, value)| format!("{}={}", key.as_str(), value.str()));
+        let selector = Some(labels.collect::<Vec<_>>().join(",")).filter(|selector| !selector.is_empty())?;
+        let pods = value!({"kind": "Pod", "namespace": pod.namespace(), "selector": selector});
+        value!({"name": format!("delete the pods {prefix}*"), "deleteAll": pods})
+    };
+    Some(Candidate::of(Kind::Disturbance, vec![step]))
+}
+
+/// Returns an advance of the clock for some of the timers that the operator had when a run ended.
+pub(super) fn timers(run: &Run, settled: Duration) -> Vec<Candidate> {
+    let mut due = run.timers.clone();
+    due.retain(|at| (settled + TIMER_MIN..settled + TIMER_MAX).contains(at));
+    due.dedup_by_key(|at| at.as_secs());
+    if due.len() > TIMERS_MAX {
+        due.drain(TIMERS_MAX..due.len() - 1);
+    }
+
+    let candidate = |at: Duration| Candidate {
+        name: format!("wait {} for a timer", approximate(at.saturating_sub(settled))),
+        ..Candidate::of(Kind::Timer(at), Vec::new())
+    };
+    due.into_iter().map(candidate).collect()
+}
+
+fn namespace_of(object: &Value) -> &str {
+    if object.namespace().is_empty() { "default" } else { object.namespace() }
+}
+
+fn find<'a>(state: &'a Snapshot, kind: &str, namespace: &str, name: &str) -> Option<&'a Value> {
+    let mut objects = state.iter().map(|(_, object)| object);
+    objects.find(|it| {
+        it.kind() == kind && it.name() == name && (it.namespace() == namespace || it.namespace().is_empty())
+    })
+}
+
+/// Returns the ConfigMaps and Secrets that a sample names after a change, and that do not exist. One that replaces an
+/// existing object is a copy of it.
+fn new_references(sample: &Value, change: &Change, state: &Snapshot) -> Vec<Value> {
+    let namespace = namespace_of(sample);
+    let before = changes::references(sample);
+    let mut after = changes::references(&change.field.replace(sample, &change.to));
+    after.retain(|it| !before.contains(it) && find(state, it.kind, namespace, &it.name).is_none());
+
+    let mut objects: Vec<Value> = Vec::new();
+    for reference in after {
+        let replaced = before.iter().find(|old| old.field == reference.field);
+        let replaced = replaced.and_then(|old| find(state, old.kind, namespace, &old.name));
+
+        let mut object = reference.object(namespace);
+        if let Some(replaced) = replaced {
+            object.set_or_omit(&["data"], &replaced["data"]);
+        }
+        if objects.iter().all(|known| target(known) != target(&object)) {
+            objects.push(object);
+        }
+    }
+    objects
+}
+
+fn patch_of(change: &Change) -> Value {
+    let path: Vec<&str> = change.field.0.iter().map(String::as_str).collect();
+    Value::map().with(&path, &change.to)
+}
+
+fn patch_step(object: &Value, name: &str, patch: &Value) -> Value {
+    value!({"name": name, "patch": target(object).with(&["merge"], patch)})
+}
+
+/// Returns the JSON merge patch that undoes `patch`.
+fn reverse(patch: &Value, original: &Value) -> Value {
+    if patch.as_map().is_none() || original.as_map().is_none() {
+        return original.clone();
+    }
+    let undo = |undone: Value, (key, value): (&object::Key, &Value)| {
+        undone.with(&[key.as_str()], reverse(value, &original[key.as_str()]))
+    };
+    patch.entries().fold(Value::map(), undo)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reverted_change_removes_what_it_added_and_restores_what_it_replaced() {
+        let original = value!({"spec": {"size": 1, "tls": {"enabled": false}, "ports": [1]}});
+        let patch = value!({"spec": {"size": 3, "tls": {"enabled": true, "secret": "a"}, "ports": [], "ui": {"port": 1}}});
+        assert_eq!(
+            reverse(&patch, &original).to_string(),
+            r#"{"spec":{"ports":[1],"size":1,"tls":{"enabled":false,"secret":null},"ui":null}}"#
+        );
+    }
+}
