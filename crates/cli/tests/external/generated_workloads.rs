@@ -78,13 +78,21 @@ fn changes_of_absent_fields_find_bugs_and_the_summary_lists_skipped_changes(cli:
     for words in [
         "Found 2 bugs in 48 runs",
         "delete Boat a, then create it again",
-        "because the operator changes no other object: set spec.remark",
-        "because the operator writes the same fields as for another change: set spec.crew",
-        "because the operator is unhealthy even without faults (not-ready Boat default/a): set spec.adrift to true",
+        "workload `set spec.adrift to true`",
         "on preparation",
     ] {
         assert!(output.contains(words), "{words}: {output}");
     }
+
+    let skipped = &progress(cli, "whole")["workloads"]["skipped"];
+    for (reason, name) in [
+        ("the operator changes no other object", "set spec.remark"),
+        ("the operator writes the same fields as for another change", "set spec.crew"),
+        ("the operator is unhealthy even without faults (not-ready Boat default/a)", "set spec.adrift"),
+    ] {
+        assert!(skipped[reason].to_string().contains(name), "{skipped}");
+    }
+
     let bugs = &progress(cli, "whole")["bugs"];
     assert!(bugs[0]["scenario"]["faults"].is_null(), "{bugs}");
     assert_eq!(bugs[0]["scenario"]["steps"][1]["patch"]["merge"]["spec"]["turbo"], true);

@@ -1,8 +1,9 @@
 //! `seaworthy guest` with Go and kubectl: from the source of an operator to a finding.
 
 use crate::common::cli;
-use crate::tools::{kubectls, system_program};
+use crate::tools::{conda_program, kubectls, system_program};
 use object::yaml;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 use testkit::Cli;
@@ -21,6 +22,59 @@ pub(crate) fn cli_with_go() -> Option<Cli> {
     let path = std::env::var("PATH").expect("PATH is set");
     let cli = cli().with_env("PATH", &path).with_timeout(Duration::from_secs(1200));
     Some(names.iter().zip(values.lines()).fold(cli, |cli, (name, value)| cli.with_env(name, value)))
+}
+
+/// Checks a Go module with `go vet` and `gofmt`.
+pub(crate) fn lint_go(module: &Path) {
+    let vetted = Command::new("go").args(["vet", "./..."]).current_dir(module).output().expect("go starts");
+    assert!(vetted.status.success(), "{}", String::from_utf8_lossy(&vetted.stderr));
+    assert_is_formatted(module);
+}
+
+fn assert_is_formatted(directory: &Path) {
+    let root = Command::new("go").args(["env", "GOROOT"]).output().expect("go starts").stdout;
+    let gofmt = Path::new(String::from_utf8_lossy(&root).trim()).join("bin/gofmt");
+
+    let listed = Command::new(gofmt).arg("-l").arg(directory).output().expect("gofmt starts");
+    assert_eq!(
+        String::from_utf8_lossy(&[listed.stdout, listed.stderr].concat()),
+        "",
+        "run gofmt -w on these files"
+    );
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_code_that_is_added_to_guests_is_formatted() {
+    if cli_with_go().is_some() {
+        assert_is_formatted(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../guests/go")));
+    }
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn a_chart_is_found_and_rendered_if_no_usual_directory_deploys_the_operator() {
+    let helm = match conda_program("helm", "kubernetes-helm") {
+        Ok(helm) => helm,
+        Err(missing) => return missing.skip(),
+    };
+
+    let cli = cli();
+    cli.write("go.mod", "module ships\n");
+    cli.write("deploy/crd.yaml", DEFINITION);
+    cli.write("helm/ships/Chart.yaml", "{apiVersion: v2, name: ships, version: 1.0.0}");
+    cli.write(
+        "helm/ships/templates/all.yaml",
+        format!("{MANAGER}{DEFINITION}").replace("controller-manager", "{{ .Release.Name }}"),
+    );
+
+    let without_helm = cli.run(["guest", "new"]);
+    without_helm.exits(2);
+    assert!(without_helm.stderr.contains("helm is not installed"), "{}", without_helm.stderr);
+
+    let cli = cli.with_env("PATH", &helm.parent().unwrap().display().to_string());
+    assert!(cli.run(["guest", "new"]).exits(0).contains("the Helm chart in ./helm/ships is rendered"));
+    assert!(!yaml::parse(&cli.read("scenario.yaml")).unwrap()["topology"]["components"]["ships"].is_null());
 }
 
 #[test]

@@ -27,6 +27,8 @@ mod incidents;
 mod kubectl;
 mod manual;
 mod operator_health;
+mod operator_search;
+mod pod_programs;
 mod probe;
 mod real_cluster;
 mod real_control_plane;

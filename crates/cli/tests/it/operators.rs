@@ -191,6 +191,46 @@ fn several_kinds_get_the_simplest_valid_samples_of_the_repository() {
 }
 
 #[test]
+fn a_sample_with_a_placeholder_is_avoided_and_the_keys_that_a_sample_reads_exist() {
+    let open = "{type: object, x-kubernetes-preserve-unknown-fields: true}";
+    let objects = created(
+        &[
+            ("k8s/all.yaml", &format!("{MANAGER}{}", crd("Shop", open))),
+            ("examples/hello.yaml", &sample("Shop", "hello", "{image: '${IMAGE}'}")),
+            (
+                "examples/shop-till.yaml",
+                &sample("Shop", "till", "{pinFromSecret: {name: safe, key: pin}, secretName: made}"),
+            ),
+            ("go.mod", "module shops"),
+        ],
+        "",
+    );
+
+    assert_eq!(names(&objects), ["Secret system/safe", "Shop system/till"]);
+    assert!(objects[0]["data"]["pin"].as_str().is_some());
+}
+
+#[test]
+fn an_option_that_needs_the_file_of_an_init_container_is_left_out() {
+    let mounts = "volumeMounts: [{name: data, mountPath: /data}]";
+    let pod = format!(
+        "{{volumes: [{{name: data, emptyDir: {{}}}}], initContainers: [{{name: copy, image: a, {mounts}}}], \
+         containers: [{{name: manager, image: b, args: [--prices=/data/prices.json, --cache=/data], {mounts}}}]}}"
+    );
+    let deployment = format!(
+        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: shops}}, spec: {{template: {{spec: {pod}}}}}}}\n"
+    );
+    let cli = cli().with_input(deployment + &crd("Shop", SIZED));
+
+    let ran = cli.run(["guest", "new", "-", "--pod", "till=till.wasm"]);
+    assert!(ran.stdout.contains("init container copy does not run"), "{}", ran.transcript());
+
+    let components = &yaml::parse(&cli.read("scenario.yaml")).unwrap()["topology"]["components"];
+    assert_eq!(components["shops"]["args"], value!(["--cache=/data"]));
+    assert_eq!(components["till-pod"], value!({"program": "guest:till.wasm", "pods": {"container": "till"}}));
+}
+
+#[test]
 fn a_generated_sample_satisfies_the_rules_of_its_crd() {
     let spec = "{type: object, required: [code], x-kubernetes-validations: [{rule: has(self.url)}], properties: \
                 {code: {type: string, pattern: '^[A-Z]{3}$'}, note: {type: string}, url: {type: string, format: uri}}}";

@@ -4,6 +4,8 @@
 
 mod log;
 
+pub use log::error_in;
+
 use crate::world::World;
 use apiserver::{ContainerStream, HttpBody, HttpRequest, HttpResponse, Request, Verb};
 use object::{ObjectExt, Text, Time, json};

@@ -414,3 +414,16 @@ fn trace(run: &Run) -> String {
     lines.sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(at, line)| format!("{}\n", line.with(&["atSeconds"], at.as_secs_f64()))).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_latest_result_on_real_binaries_ends_the_list_of_a_summary() {
+        let summary = "# Title\n- Result: wrong\n\n## Steps\n\n- Real binaries: in a sample\n";
+        let twice = with_real_result(&with_real_result(summary, "Not reproduced"), "Confirmed");
+
+        assert_eq!(twice, summary.replacen("wrong\n", "wrong\n- Real binaries: Confirmed\n", 1));
+    }
+}

@@ -104,7 +104,7 @@ fn why_unknown(progress: &SearchState) -> Option<&'static str> {
 
     if progress.coverage.is_empty() && progress.runs() > 0 {
         return Some(
-            "nothing was tested, because the controller wrote no object in any run; give it something to do with --sample, or with the steps of a scenario",
+            "the search is inconclusive, because the controller wrote no object in any run; give it something to do with --sample, or with the steps of a scenario",
         );
     }
     progress.strategies.values().all(|score| score.valid == 0).then_some(

@@ -13,7 +13,7 @@ const MESSAGE_KEYS: [&str; 2] = ["msg", "message"];
 const ERROR_KEYS: [&str; 2] = ["error", "err"];
 
 /// Returns the message and the error of a line whose level is error or worse.
-pub(super) fn error_in(line: &str) -> Option<String> {
+pub fn error_in(line: &str) -> Option<String> {
     if let Some(text) = after_klog_header(line) {
         return Some(match quoted(text) {
             Some((message, fields)) => joined(&message, &field(fields, &ERROR_KEYS)),

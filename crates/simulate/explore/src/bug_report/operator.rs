@@ -1,7 +1,7 @@
 //! The sections of `bug.md` that let an operator's maintainer follow a bug without Seaworthy: the steps, the sample and the log.
 
-use crate::search::Symptom;
-use controlplane::LogLine;
+use crate::search::{Symptom, is_restart};
+use controlplane::{LogLine, error_in};
 use object::{GoDuration, ObjectExt, Value, yaml};
 use redact::shell_word;
 use report::duration::{approximate, timestamp};
@@ -13,7 +13,9 @@ use std::time::Duration;
 const NEW_LINES_MAX: usize = 6;
 const LEADING_LINES_MAX: usize = 3;
 const STACK_LINES_MAX: usize = 40;
-const LINE_CHARS_MAX: usize = 400;
+/// A long line keeps its start and its end. In between, controller-runtime repeats the name of the controller.
+const LINE_START_CHARS: usize = 100;
+const LINE_END_CHARS: usize = 160;
 /// How Go's runtime and client-go begin to report a panic, the fatal kinds first.
 const PANICS: [&str; 3] = ["panic: ", "fatal error: ", "Observed a panic"];
 
@@ -76,6 +78,13 @@ fn steps(scenario: &Value) -> (String, Vec<(String, Vec<Value>)>) {
         lines.push((time(&advance["at"]).unwrap_or_default(), format!("# wait {by}")));
     }
 
+    if is_restart(scenario) {
+        lines.push((
+            time(&scenario["faults"][0]["at"]).unwrap_or_default(),
+            "# restart the operator".to_owned(),
+        ));
+    }
+
     lines.sort_by_key(|(at, _)| *at);
     (lines.into_iter().map(|(_, line)| line + "\n").collect(), files)
 }
@@ -92,9 +101,11 @@ fn command(step: &Value) -> String {
     let kind = target["kind"].as_str().unwrap_or("Pod");
     let mut words = vec![format!("{}{group}", kind.to_lowercase())];
     words.extend(target["name"].as_str().map(str::to_owned));
-    words.extend(target["namespace"].as_str().map(|namespace| format!("--namespace={namespace}")));
-    words.extend(target["selector"].as_str().map(|selector| format!("--selector={selector}")));
-    words.extend(target["subresource"].as_str().map(|subresource| format!("--subresource={subresource}")));
+    for option in ["namespace", "selector", "subresource"] {
+        words.extend(
+            target[option].as_str().into_iter().flat_map(|value| [format!("--{option}"), value.to_owned()]),
+        );
+    }
     let object = words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ");
 
     match action {
@@ -160,18 +171,20 @@ fn decisive_lines(run: &Run, faultless: Option<&Run>, symptom: &Symptom) -> Vec<
     let mut seen: BTreeSet<String> = usual.iter().map(pattern).collect();
     let mut chosen: Vec<usize> =
         (0..lines.len()).filter(|at| lines[*at].at >= since && seen.insert(pattern(&lines[*at]))).collect();
-    chosen.sort_by_key(|at| !lines[*at].text.to_lowercase().contains("err"));
+    chosen.sort_by_key(|at| error_in(&lines[*at].text).is_none());
     chosen.truncate(NEW_LINES_MAX);
 
     let turning_point = symptom.revision.map(|_| symptom.at).or(first_fault).unwrap_or(symptom.at);
     let end = lines.partition_point(|line| line.at <= turning_point);
     chosen.extend(end.saturating_sub(LEADING_LINES_MAX)..end);
 
+    let quoted = |line: &LogLine| {
+        let text = error_in(&line.text)
+            .map_or_else(|| shortened(&line.text), |error| format!("ERROR {:.600}", redact::text(&error)));
+        format!("[{}] {text}", timestamp(line.at))
+    };
     let chosen: BTreeSet<usize> = chosen.into_iter().collect();
-    chosen
-        .into_iter()
-        .map(|at| format!("[{}] {}", timestamp(lines[at].at), shortened(&lines[at].text)))
-        .collect()
+    chosen.into_iter().map(|at| quoted(&lines[at])).collect()
 }
 
 /// Returns the words of a line that have no digit, and so are neither times nor IDs.
@@ -186,6 +199,9 @@ fn pattern(line: &LogLine) -> String {
 fn shortened(line: &str) -> String {
     // A secret that is cut in half would no longer be recognized.
     let line = redact::text(line);
-    let end = if line.chars().count() > LINE_CHARS_MAX { "…" } else { "" };
-    format!("{line:.LINE_CHARS_MAX$}{end}")
+    let Some(skipped) = line.chars().count().checked_sub(LINE_END_CHARS).filter(|it| *it > LINE_START_CHARS)
+    else {
+        return line;
+    };
+    format!("{line:.LINE_START_CHARS$} … {}", line.chars().skip(skipped).collect::<String>())
 }

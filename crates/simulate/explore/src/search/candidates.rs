@@ -16,7 +16,8 @@ use store::{EventKind, Snapshot};
 const PER_KIND_MAX: usize = 2;
 const PER_OWNER_MAX: usize = 3;
 /// Kinds whose deletion destroys more than an operator can be expected to restore, such as data or a generated password.
-const PROTECTED: [&str; 5] = ["Namespace", "PersistentVolumeClaim", "PersistentVolume", "Secret", "CustomResourceDefinition"];
+const PROTECTED: [&str; 5] =
+    ["Namespace", "PersistentVolumeClaim", "PersistentVolume", "Secret", "CustomResourceDefinition"];
 /// A timer that is due sooner fires in every run anyway.
 const TIMER_MIN: Duration = Duration::from_secs(90);
 const TIMER_MAX: Duration = Duration::from_hours(366 * 24);
@@ -45,6 +46,8 @@ pub(super) enum Kind {
     Revert,
     /// A change of another object, which the operator may or may not watch.
     Disturbance,
+    /// The loss of a pod.
+    Eviction,
     /// The clock advances to a timer, which is due at this time of the run.
     Timer(Duration),
 }
@@ -243,7 +246,7 @@ fn eviction(pod: &Value) -> Option<Candidate> {
         let pods = value!({"kind": "Pod", "namespace": pod.namespace(), "selector": selector});
         value!({"name": format!("delete the pods {prefix}*"), "deleteAll": pods})
     };
-    Some(Candidate::of(Kind::Disturbance, vec![step]))
+    Some(Candidate::of(Kind::Eviction, vec![step]))
 }
 
 /// Returns an advance of the clock for some of the timers that the operator had when a run ended.

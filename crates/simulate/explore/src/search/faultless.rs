@@ -18,7 +18,7 @@ use std::time::Duration;
 /// The names of the properties and of the fault by which these bugs are recognized.
 pub(super) const WRITES_SUCCEED: &str = "writes-succeed";
 pub(super) const REVERT_RESTORES: &str = "revert-restores";
-pub(super) const RESTART: &str = "restart-when-settled";
+pub(crate) const RESTART: &str = "restart-when-settled";
 
 const WRITE_VERBS: [&str; 5] = ["create", "update", "patch", "delete", "deletecollection"];
 /// Rejections that say more about a made-up value or about the simulation than about the operator.
@@ -44,7 +44,11 @@ fn may_remain(difference: &Difference) -> bool {
         }
         _ => false,
     };
-    is_bookkeeping || KEPT.contains(&&*difference.mask.kind) || is_incidental(difference)
+
+    // After two rollouts, another pod may rightly be labelled as the primary.
+    let is_role = difference.mask.kind == "Pod"
+        && matches!(&difference.mask.hides, Hides::Field(field) if field.0[0] == "metadata");
+    is_bookkeeping || is_role || KEPT.contains(&&*difference.mask.kind) || is_incidental(difference)
 }
 
 impl Search {

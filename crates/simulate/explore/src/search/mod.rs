@@ -20,6 +20,7 @@ mod trial;
 mod workloads;
 mod writes;
 
+pub(crate) use faultless::RESTART;
 pub use generate::fault_names;
 pub use severity::Severity;
 pub use state::{Bug, MergeError, SearchState, StateError, VerdictCounts};

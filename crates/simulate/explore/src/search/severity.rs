@@ -72,6 +72,17 @@ pub(super) fn is_incidental(difference: &Difference) -> bool {
         .is_some()
 }
 
+/// Pods get their addresses in the order in which they start, and operators copy them into labels and configuration.
+fn differ_only_in_addresses(values: &[Value; 2]) -> bool {
+    let [own, other] = values.each_ref().map(|value| {
+        let text = value.to_string();
+        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
+        let is_address = |word: &&str| word.parse::<std::net::Ipv4Addr>().is_ok();
+        words.filter(is_address).fold(text.clone(), |text, address| text.replacen(address, "IP", 1))
+    });
+    own == other
+}
+
 impl Context<'_> {
     /// Returns the severity and the cause of a difference. The cause of a harmless one says why it is harmless.
     pub(super) fn rate(&self, difference: &Difference) -> (Severity, String) {
@@ -147,6 +158,9 @@ impl Context<'_> {
             }
             Deviation::Field(_, values) if values.iter().any(|it| *it == "<time>") => {
                 return Some("only a timestamp differs");
+            }
+            Deviation::Field(_, values) if differ_only_in_addresses(values) => {
+                return Some("only an IP address differs");
             }
             Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
                 let last = field.0.last().map_or("", String::as_str);

@@ -202,6 +202,18 @@ impl Symptom {
 
         let (key, cause, text) =
             match (self.property.as_deref(), run.differences.first(), run.problems.first()) {
+                (Some(WRITES_SUCCEED), ..) if is_in_a_status(run, observed) => {
+                    let cause = "the operator reports the rejection in a status".to_owned();
+                    let key = WRITES_FAIL.to_owned();
+                    return Self {
+                        key,
+                        cause,
+                        text: observed.to_owned(),
+                        severity: Severity::Harmless,
+                        is_requirement: false,
+                        ..self
+                    };
+                }
                 (Some(WRITES_SUCCEED), ..) => (WRITES_FAIL.to_owned(), names(observed), observed.to_owned()),
                 (Some(CONTROLLER_HEALTHY), _, Some(problem)) => {
                     (STAYS_UNHEALTHY.to_owned(), problem.key.clone(), observed.to_owned())
@@ -238,6 +250,13 @@ impl Symptom {
         };
         Self { severity, cause, object: Some(object), is_final: true, ..plain }
     }
+}
+
+/// Returns whether the status of an object repeats the reason why the API server rejects a request.
+fn is_in_a_status(run: &Run, problem: &str) -> bool {
+    let Some((_, rejection)) = problem.split_once(": ") else { return false };
+    let quoted = Value::from(format!("{rejection:.60}")).to_string();
+    run.state.iter().any(|(_, object)| object["status"].to_string().contains(quoted.trim_matches('"')))
 }
 
 /// Returns the symptoms of failed programs and rules, and of an aborted run.

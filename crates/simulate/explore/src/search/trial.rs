@@ -191,7 +191,7 @@ impl Search {
             return Ok(Trial::skipped("the run exceeds --time-limit"));
         }
         if run.steps.iter().any(|step| step.failure.is_some())
-            || change.kind == Kind::Disturbance && !are_steps_done(&run)
+            || change.kind == Kind::Eviction && !are_steps_done(&run)
         {
             return Ok(Trial::skipped("the API server rejects the change"));
         }
@@ -215,7 +215,13 @@ impl Search {
             bugs.extend(self.incomplete_revert(&mut workload, Duration::from_secs(before.last_step))?);
         }
         bugs.extend(self.changed_by_restart(&mut workload, &scenario, &baseline)?);
-        Ok(Trial { outcome: Ok((workload, self.effect(&run, began))), bugs })
+
+        // What an operator tells its database is no write, so the loss of each played pod is a workload of its own.
+        let mut effect = self.effect(&run, began);
+        effect.extend(
+            (change.kind == Kind::Eviction && !run.pod_processes.is_empty()).then(|| change.name.clone()),
+        );
+        Ok(Trial { outcome: Ok((workload, effect)), bugs })
     }
 
     /// Returns the operator's writes from a time on, apart from heartbeats.

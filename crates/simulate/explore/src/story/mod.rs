@@ -5,7 +5,7 @@ mod operations;
 pub(crate) use operations::changed_fields;
 pub use operations::{Operation, describe};
 
-use crate::search::Symptom;
+use crate::search::{RESTART, Symptom};
 use object::{ObjectExt, Value};
 use operations::{differing, mark_extra, name_of, named, operations_of, value_of};
 use report::duration::timestamp;
@@ -226,7 +226,7 @@ impl Story {
         let parting = apart.min_by_key(|op| (!op.is_major, op.at)).map(|op| op.at);
         let faults = struck.iter().map(|fault| (fault.at, fault_words(fault))).collect();
         let mut story = Self { lines: Vec::new(), faults, ops: own, missing, parting };
-        story.lines = story.choose(history, &struck, symptom, lost.as_ref());
+        story.lines = story.choose(scenario, history, &struck, symptom, lost.as_ref());
         story
     }
 
@@ -240,6 +240,7 @@ impl Story {
     /// Selects lines by importance, and returns them in chronological order.
     fn choose(
         &self,
+        scenario: &Scenario,
         history: &History,
         struck: &[&FaultReport],
         symptom: &Symptom,
@@ -285,7 +286,9 @@ impl Story {
                 .filter(|it| is_repeated && (it.is_extra || it.at <= op.at + Duration::from_secs(1)))
                 .count();
             let more = if more > 0 { format!(" (and {more} similar)") } else { String::new() };
-            let old = is_culprit.then(|| old_state(history, op, struck)).flatten();
+            // A restart of a settled controller reveals what it has missed, and its fresh cache is not to blame.
+            let is_restart = struck.iter().any(|fault| fault.name == RESTART);
+            let old = (is_culprit && !is_restart).then(|| old_state(history, op, struck)).flatten();
             let old = old.or((is_culprit && op.is_extra && op.is_major)
                 .then(|| " <- does not happen without faults".to_owned()));
             format!("{} {}{more}{}", op.who, op.text, old.unwrap_or_default())
@@ -358,11 +361,13 @@ impl Story {
                 .or(extra)
                 .is_some_and(|it| op.place < it.place && (is_same(op) || op.signature == it.signature))
         });
+        let operators = &scenario.topology.places;
         let context = ops
             .iter()
             .rev()
             .filter(is_own)
             .filter(|op| struck.is_empty() && (op.is_major || is_about(op)))
+            .filter(|op| operators.is_empty() || operators.contains_key(&op.process))
             .take(3);
         for (op, is_culprit) in culprits.chain(
             steps

@@ -206,8 +206,12 @@ impl Health {
         let mut keys = BTreeSet::new();
         problems.retain(|problem| !is_accepted(&problem.key) && keys.insert(problem.key.clone()));
         problems.sort_by(|one, other| (one.kind, &one.key).cmp(&(other.kind, &other.key)));
-        let has_cause = problems.first().is_some_and(|first| first.kind < ProblemKind::Log);
-        for effect in problems.iter_mut().filter(|problem| has_cause && problem.kind >= ProblemKind::Log) {
+
+        // A log line may only repeat what a request or a connection has already shown.
+        let is_effect =
+            |problem: &Problem| problem.kind >= ProblemKind::Log || problem.key.starts_with("log ");
+        let has_cause = problems.first().is_some_and(|first| !is_effect(first));
+        for effect in problems.iter_mut().filter(|problem| has_cause && is_effect(problem)) {
             "fix the problems above first, because they may be the cause".clone_into(&mut effect.fix);
         }
         problems
