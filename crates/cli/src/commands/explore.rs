@@ -17,7 +17,7 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use directory::SearchDirectory;
 use explore::search::{
-    STRATEGIES, SYSTEMATIC, Search, SearchOptions, SearchState, fault_names, generates_workloads,
+    FailedRun, STRATEGIES, SYSTEMATIC, Search, SearchOptions, SearchState, fault_names, generates_workloads,
 };
 use indicatif::ProgressBar;
 use pipeline::failure::Failure;
@@ -245,7 +245,9 @@ fn spend(
             progress.bugs.len()
         ));
         let mut hits = search.batch(progress, end - progress.runs(), &|| budget.is_search_over())?;
-        hits.truncate(if args.stop_at_violation { 1 } else { hits.len() });
+        if args.stop_at_violation && !hits.iter().any(FailedRun::needs_no_fault) {
+            hits.truncate(1);
+        }
         if !hits.is_empty() {
             bar.set_message(format!("{unit}, bugs: {}; shrinking the failing run", progress.bugs.len()));
         }

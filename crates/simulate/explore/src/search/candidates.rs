@@ -311,6 +311,10 @@ fn patch_step(object: &Value, name: &str, patch: &Value) -> Value {
 
 /// Returns the JSON merge patch that undoes `patch`.
 fn reverse(patch: &Value, original: &Value) -> Value {
+    // An optional boolean that is unset often means "leave it as it is", so it is switched back instead.
+    if let (Some(switched), true) = (patch.as_bool(), original.is_null()) {
+        return (!switched).into();
+    }
     if patch.as_map().is_none() || original.as_map().is_none() {
         return original.clone();
     }
@@ -327,10 +331,10 @@ mod tests {
     #[test]
     fn a_reverted_change_removes_what_it_added_and_restores_what_it_replaced() {
         let original = value!({"spec": {"size": 1, "tls": {"enabled": false}, "ports": [1]}});
-        let patch = value!({"spec": {"size": 3, "tls": {"enabled": true, "secret": "a"}, "ports": [], "ui": {"port": 1}}});
+        let patch = value!({"spec": {"size": 3, "tls": {"enabled": true, "secret": "a"}, "ports": [], "ui": {"port": 1}, "web": true}});
         assert_eq!(
             reverse(&patch, &original).to_string(),
-            r#"{"spec":{"ports":[1],"size":1,"tls":{"enabled":false,"secret":null},"ui":null}}"#
+            r#"{"spec":{"ports":[1],"size":1,"tls":{"enabled":false,"secret":null},"ui":null,"web":false}}"#
         );
     }
 }

@@ -8,9 +8,9 @@ use super::prepare::is_judge;
 use super::severity::{Severity, is_incidental};
 use super::trial::SEED;
 use super::workloads::{PAUSE, Workload};
-use super::{Attempt, Baseline, FailedRun, QUIET, Search};
+use super::{Attempt, Baseline, FailedRun, Search};
 use object::{ObjectExt, Value, name_fits, value};
-use rules::faultless::{Difference, Hides};
+use rules::faultless::{Deviation, Difference, Hides};
 use scenario::rewrite::{span, with_faults};
 use scenario::{CONTROLLER_HEALTHY, Problem, Run, RunError, SAME_AS_BEFORE, SkipIdle, write_mask};
 use std::time::Duration;
@@ -48,7 +48,15 @@ fn may_remain(difference: &Difference) -> bool {
     // After two rollouts, another pod may rightly be labelled as the primary.
     let is_role = difference.mask.kind == "Pod"
         && matches!(&difference.mask.hides, Hides::Field(field) if field.0[0] == "metadata");
-    is_bookkeeping || is_role || KEPT.contains(&&*difference.mask.kind) || is_incidental(difference)
+
+    // A boolean that was unset is reverted to a value, which an operator may pass on.
+    let is_explicit =
+        matches!(&difference.deviation, Deviation::Field(_, [now, Value::Null]) if now.as_bool().is_some());
+    is_bookkeeping
+        || is_role
+        || is_explicit
+        || KEPT.contains(&&*difference.mask.kind)
+        || is_incidental(difference)
 }
 
 impl Search {
@@ -131,7 +139,7 @@ impl Search {
         let faults: Vec<Value> = self.options.processes.iter().zip(0..).map(restart).collect();
 
         let skip_idle =
-            SkipIdle { not_before: baseline.last_write.max(at), quiet: QUIET + baseline.election };
+            SkipIdle { not_before: baseline.last_write.max(at), quiet: baseline.quiet + baseline.election };
         let run = |skip_idle| self.run(with_faults(scenario, &faults), SEED, Some(baseline), skip_idle);
         let is_serious = |severity: Severity| severity != Severity::Harmless;
         if !run(Some(skip_idle))?.1.iter().any(|symptom| is_serious(symptom.severity)) {

@@ -52,6 +52,8 @@ pub const BUGS_MAX: usize = 100;
 
 /// How long the run of a user's program must be quiet to end early, in addition to a leader election.
 const QUIET: Duration = Duration::from_secs(10);
+/// The same if programs play pods. By default, a readiness probe takes 30 seconds to notice that one has failed.
+const QUIET_WITH_PODS: Duration = Duration::from_secs(40);
 /// Every so many random runs are simulated to their end, in case a fault has started a long timer.
 const FULL_RUN_EVERY: u64 = 8;
 
@@ -124,6 +126,8 @@ struct Baseline {
     last_write: Duration,
     /// How long a restarted program waits to become the leader.
     election: Duration,
+    /// How long a run must be quiet to end early.
+    quiet: Duration,
 }
 
 /// One run of a batch.
@@ -163,6 +167,13 @@ pub struct FailedRun {
     pub symptom: Symptom,
     /// The scenario of its workload.
     scenario: Value,
+}
+
+impl FailedRun {
+    /// Returns whether a change alone has caused it. Each change is tried only once, so a continued search would not find it again.
+    pub fn needs_no_fault(&self) -> bool {
+        self.attempt.faults.iter().all(|fault| fault["name"].str().starts_with(RESTART))
+    }
 }
 
 #[derive(Default)]
@@ -223,6 +234,7 @@ impl Search {
             writes: Writes::of(&run, written),
             is_healthy: run.problems.is_empty(),
             last_write: prepare::last_write(&run).unwrap_or_default(),
+            quiet: if run.pod_processes.is_empty() { QUIET } else { QUIET_WITH_PODS },
             election: prepare::election(&run, &self.options.processes),
         };
         Ok((run, baseline))
@@ -471,7 +483,8 @@ impl Search {
         // Failing connections are no writes, so such a run would look idle.
         let is_full = is_full || attempt.faults.iter().any(prepare::is_in_pod);
         let stops = |fault: &Value| ["crash", "pause", "isolate"].iter().any(|kind| !fault[*kind].is_null());
-        let quiet = QUIET + if attempt.faults.iter().any(stops) { baseline.election } else { Duration::ZERO };
+        let quiet = baseline.quiet
+            + if attempt.faults.iter().any(stops) { baseline.election } else { Duration::ZERO };
         let skip_idle = Some(SkipIdle { not_before: baseline.last_write, quiet })
             .filter(|_| !is_full && self.has_programs());
         let (mut run, mut symptoms) = self.run(written.clone(), attempt.seed, Some(baseline), skip_idle)?;

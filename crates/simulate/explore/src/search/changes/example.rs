@@ -15,6 +15,9 @@ const LENGTH_MAX: usize = 1_024;
 /// The lowest number of a generated port.
 const PORT_MIN: i64 = 9_000;
 
+/// The name of a referenced object. It differs from that of a generated sample, after which operators name their own objects.
+const REFERENCED: &str = "example-input";
+
 /// Values for the `format` of a string.
 const FORMATS: [(&str, &str); 10] = [
     ("byte", BASE64),
@@ -162,7 +165,7 @@ impl Generator {
                 if names::referenced_kind(name, true).is_some()
                     && schema["properties"]["name"]["type"] == "string" =>
             {
-                let mut reference = self.object(schema, depth).with(&["name"], WORD);
+                let mut reference = self.object(schema, depth).with(&["name"], REFERENCED);
                 reference
                     .set_or_omit(&["key"], (schema["properties"]["key"]["type"] == "string").then_some(WORD));
                 reference
