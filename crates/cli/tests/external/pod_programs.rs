@@ -53,6 +53,7 @@ fn a_crash_during_a_failover_is_found_and_the_fixed_operator_passes(cli: &Cli) {
 
     let summary = cli.read(&format!("{directory}/bug.md"));
     assert!(summary.contains("kubectl delete pod orders-") && summary.contains("all-ready"), "{summary}");
+    assert!(!summary.contains("EndpointSlice"), "{summary}");
     assert!(run(cli, &format!("replay {directory}"), 1).contains("matches the key"));
 
     let scenario = cli.read(&format!("{directory}/scenario.yaml"));

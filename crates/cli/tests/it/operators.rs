@@ -218,7 +218,8 @@ fn an_option_that_needs_the_file_of_an_init_container_is_left_out() {
          containers: [{{name: manager, image: b, args: [--prices=/data/prices.json, --cache=/data], {mounts}}}]}}"
     );
     let deployment = format!(
-        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: shops}}, spec: {{template: {{spec: {pod}}}}}}}\n"
+        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: shops}}, spec: {{\
+         selector: {{matchLabels: {{app: shops}}}}, template: {{metadata: {{labels: {{app: shops}}}}, spec: {pod}}}}}}}\n"
     );
     let cli = cli().with_input(deployment + &crd("Shop", SIZED));
 

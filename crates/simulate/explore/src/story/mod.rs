@@ -268,8 +268,16 @@ impl Story {
         let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
         let is_own = |op: &&Operation| !op.is_step && !op.process.starts_with('(');
 
-        let extra =
-            ops.iter().filter(is_own).filter(|op| op.is_extra && op.is_major).min_by_key(|op| !is_struck(op));
+        // Endpoints follow every change of a pod, so they explain nothing about a fault in another process.
+        let is_consequence = |op: &Operation| {
+            let is_endpoints = op.event.iter().any(|event| event.object.kind().starts_with("Endpoint"));
+            is_endpoints && !struck.is_empty() && !is_struck(op) && !is_about(op)
+        };
+        let extra = ops
+            .iter()
+            .filter(is_own)
+            .filter(|op| op.is_extra && op.is_major && !is_consequence(op))
+            .min_by_key(|op| !is_struck(op));
         let last =
             ops.iter().filter(is_own).rfind(|op| is_about(op) && op.at >= first).filter(|_| wrong.is_none());
         let mut lines = Vec::new();
