@@ -64,7 +64,7 @@ pub(crate) enum Command {
     Copy(copy::CopyArgs),
     Simulate(simulate::SimulateArgs),
     Calibrate(calibrate::CalibrateArgs),
-    Explore(explore::ExploreArgs),
+    Explore(Box<explore::ExploreArgs>),
     Corpus(corpus::CorpusArgs),
     Replay(replay::ReplayArgs),
     Up(up::UpArgs),

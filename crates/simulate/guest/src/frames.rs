@@ -224,7 +224,9 @@ impl Encoder<'_> {
         for number in [0, length as u32, kind, id, port.into(), words.len() as u32] {
             self.number(number);
         }
-        words.iter().for_each(|word| self.text(word));
+        for word in words {
+            self.text(word);
+        }
     }
 }
 

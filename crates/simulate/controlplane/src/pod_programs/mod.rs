@@ -26,10 +26,13 @@ use std::time::Duration;
 /// The exit code of a process that SIGKILL has ended.
 const KILLED: i32 = 137;
 
+/// A program, and the containers that it plays.
+type PodProgram = (ContainerSelector, Arc<dyn Program>);
+
 /// The programs of a cluster, the containers that they play, and what they have stored.
 #[derive(Default)]
 pub struct PodPrograms {
-    by_name: RefCell<BTreeMap<String, (ContainerSelector, Arc<dyn Program>)>>,
+    by_name: RefCell<BTreeMap<String, PodProgram>>,
     /// The latest container of each process.
     containers: RefCell<BTreeMap<String, Rc<PlayedContainer>>>,
     /// The contents of PVs and `emptyDir` volumes, by [`Mount::volume`].
