@@ -1,9 +1,9 @@
 //! Evaluates the rules that need no faults to find a bug in a user's controller.
 
 use super::Problem;
-use crate::format::{Earlier, PropertySpec, Scenario};
+use crate::format::{Earlier, ObjectSelector, PropertySpec, Scenario};
 use controlplane::World;
-use object::{Text, name_fits};
+use object::{ObjectExt, Text, name_fits};
 use rules::faultless::{Deviation, Difference, Hides, Mask, Tally};
 use rules::property::{Subject, Verdict, Violation};
 use sim::{Control, Instant};
@@ -11,6 +11,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
+use store::Snapshot;
 
 /// The objects at the times with which properties compare the end of the run.
 pub(super) type EarlierStates = Rc<RefCell<BTreeMap<Duration, Tally>>>;
@@ -29,22 +30,28 @@ pub(super) fn remember(at: Duration, states: &EarlierStates, tally: &Rc<RefCell<
 pub(super) fn same_as_before(
     name: &str,
     rule: &Earlier,
-    now: &Tally,
+    (now, state): (&Tally, &Snapshot),
     before: &Tally,
 ) -> (Verdict, Vec<Difference>) {
     let always = [Mask::field("", "status"), Mask { hides: Hides::Counts, ..Mask::default() }];
     let mut differences = now.differences(before, &[&always, &*rule.masks].concat());
 
+    let selects = |wanted: &ObjectSelector, [kind, namespace, name]: [&str; 3]| {
+        name_fits(&wanted.kind, kind)
+            && name_fits(&wanted.namespace, namespace)
+            && name_fits(&wanted.name, name)
+    };
     let is_selected = |it: &Mask| {
-        let mut objects = rule.objects.iter();
         rule.objects.is_empty()
-            || objects.any(|wanted| {
-                name_fits(&wanted.kind, &it.kind)
-                    && name_fits(&wanted.namespace, &it.namespace)
-                    && name_fits(&wanted.name, &it.name)
-            })
+            || rule.objects.iter().any(|wanted| selects(wanted, [&it.kind, &it.namespace, &it.name]))
     };
     differences.retain(|it| is_selected(&it.mask) && !matches!(it.deviation, Deviation::NotUpdated(_)));
+
+    // A misspelled entry would otherwise pass.
+    let exists = |wanted| state.iter().any(|(_, it)| selects(wanted, [it.kind(), it.namespace(), it.name()]));
+    if differences.is_empty() && !rule.objects.iter().all(exists) {
+        return (Verdict::of_run(name, None), differences);
+    }
 
     for difference in &mut differences {
         if matches!(difference.deviation, Deviation::Missing | Deviation::LeftOver) {

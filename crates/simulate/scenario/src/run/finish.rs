@@ -50,8 +50,12 @@ impl PreparedRun {
                     match tally.as_ref().zip(self.earlier.borrow().get(&rule.at)) {
                         None => run_rules::undecided(property),
                         Some((tally, before)) => {
-                            let (verdict, found) =
-                                controller_rules::same_as_before(&property.name, rule, tally, before);
+                            let (verdict, found) = controller_rules::same_as_before(
+                                &property.name,
+                                rule,
+                                (tally, view.snapshot()),
+                                before,
+                            );
                             differences = if differences.is_empty() { found } else { differences };
                             verdict
                         }

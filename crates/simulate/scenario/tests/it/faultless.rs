@@ -54,6 +54,20 @@ fn a_mask_hides_what_it_names_and_no_more() {
     }
 }
 
+#[test]
+fn a_comparison_with_earlier_objects_passes_only_if_it_has_some() {
+    let scale = "{at: 9s, changeField: {kind: ReplicaSet, name: web, field: spec.replicas, to: 4}}";
+    for (objects, outcome) in [
+        ("{kind: ReplicaSet, name: web}", Outcome::Violated),
+        ("{kind: Namespace, name: default}", Outcome::Held),
+        ("{kind: Namespace, name: default}, {kind: ReplicaSet, name: wbe}", Outcome::NeverReached),
+    ] {
+        let property = format!("{{rule: same-as-before, parameters: {{at: 8s, objects: [{objects}]}}}}");
+        let run = run(&format!("{CALM}faults: [{scale}]\nproperties: [{property}]"), 1);
+        assert_eq!(run.result.verdicts[0].outcome, outcome, "{objects}");
+    }
+}
+
 const LISTS: &str = r"
 topology: {controllers: [], schedulers: 0, kubelets: false, provisioner: false}
 objects:
