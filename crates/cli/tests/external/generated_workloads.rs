@@ -34,8 +34,8 @@ objects:
                 {size: {type: integer}, crew: {type: integer}, motto: {type: string}, remark: {type: string},
                  turbo: {type: boolean}, adrift: {type: boolean}}
 - {apiVersion: v1, kind: ConfigMap, metadata: {name: hull}}
-- {apiVersion: v1, kind: ConfigMap, metadata: {name: bow}}
-- {apiVersion: v1, kind: ConfigMap, metadata: {name: stern}}
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: bow}, data: {text: ""}}
+- {apiVersion: v1, kind: ConfigMap, metadata: {name: stern}, data: {text: ""}}
 steps:
 - {name: create, at: 5s, create: {apiVersion: sea.example/v1, kind: Boat, metadata: {name: a}, spec: {size: 1}}}
 deadlines: {liveness: 30s}
