@@ -32,6 +32,18 @@ pub struct PodProgram {
     booted: Arc<Mutex<Recent<Snapshot>>>,
 }
 
+/// How a program has ended, other than by exiting.
+#[derive(Debug, thiserror::Error)]
+enum Crash {
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// The line of its log that reports the panic.
+    #[error("{0}")]
+    Panic(String),
+    #[error("{0}")]
+    Terminated(Termination),
+}
+
 /// Keeps what a program has written to its volumes, however its process ends.
 struct StoreOnDrop {
     guest: Rc<RefCell<GuestExecutor>>,
@@ -82,15 +94,15 @@ impl PodProgram {
         Ok(booted)
     }
 
-    /// Runs the program until it ends, and returns its exit code, or else how it crashed.
+    /// Runs the program until it ends, and returns its exit code.
     async fn play(
         &self,
         ctx: &Ctx,
         place: &ProgramContext,
         played: &Rc<PlayedContainer>,
-    ) -> Result<i32, String> {
+    ) -> Result<i32, Crash> {
         let container = self.container(played, &place.world);
-        let booted = self.boot(&container).map_err(|error| error.to_string())?;
+        let booted = self.boot(&container)?;
 
         let process = ctx.process_name();
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
@@ -107,9 +119,9 @@ impl PodProgram {
 
         let ended = process::run(ctx, &guest, place, &mailbox, &mut None).await;
         match (ended.end, ended.lines.iter().find(|line| process::is_panic(line))) {
-            (_, Some(panic)) => Err(panic.clone()),
+            (_, Some(panic)) => Err(Crash::Panic(panic.clone())),
             (Termination::Exited(code), None) => Ok(code),
-            (other, None) => Err(other.to_string()),
+            (other, None) => Err(Crash::Terminated(other)),
         }
     }
 }
@@ -121,7 +133,7 @@ impl Program for PodProgram {
             let played = place.container.clone().expect("the program runs only in containers");
             let code = program.play(&ctx, &place, &played).await.unwrap_or_else(|crash| {
                 let cause = ErrorCause::PodProgram { container: played.spec["name"].str().into() };
-                place.world.program_errors.borrow_mut().add(&ctx, cause, &crash);
+                place.world.program_errors.borrow_mut().add(&ctx, cause, &crash.to_string());
                 PANICKED
             });
             played.exit(code);
