@@ -1,6 +1,6 @@
 //! `seaworthy explore` generates an operator's workloads from its CRD, within a budget.
 
-use crate::go_operators::cli_with_go;
+use crate::go_operators::{cli_with_go, run};
 use serde_json::Value;
 use testkit::Cli;
 
@@ -40,13 +40,6 @@ steps:
 - {name: create, at: 5s, create: {apiVersion: sea.example/v1, kind: Boat, metadata: {name: a}, spec: {size: 1}}}
 deadlines: {liveness: 30s}
 "#;
-
-#[track_caller]
-fn run(cli: &Cli, line: &str, code: i32) -> String {
-    let ran = cli.run(line.split(' '));
-    ran.exits(code);
-    (ran.stdout + &ran.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
-}
 
 /// Returns the progress of a search, without timings and the path of the operator.
 fn progress(cli: &Cli, directory: &str) -> Value {

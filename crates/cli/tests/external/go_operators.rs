@@ -24,6 +24,14 @@ pub(crate) fn cli_with_go() -> Option<Cli> {
     Some(names.iter().zip(values.lines()).fold(cli, |cli, (name, value)| cli.with_env(name, value)))
 }
 
+/// Runs a command line, checks its exit code, and returns its output on one line.
+#[track_caller]
+pub(crate) fn run(cli: &Cli, line: &str, code: i32) -> String {
+    let ran = cli.run(line.split(' '));
+    ran.exits(code);
+    (ran.stdout + &ran.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// Checks a Go module with `go vet` and `gofmt`.
 pub(crate) fn lint_go(module: &Path) {
     let vetted = Command::new("go").args(["vet", "./..."]).current_dir(module).output().expect("go starts");

@@ -1,6 +1,6 @@
 //! `seaworthy explore` finds the bugs that need no fault, and passes an operator only after testing it.
 
-use crate::go_operators::{cli_with_go, lint_go};
+use crate::go_operators::{cli_with_go, lint_go, run};
 use serde_json::Value;
 use testkit::Cli;
 
@@ -12,9 +12,7 @@ fn search(cli: &Cli, flaws: &str, directory: &str, options: &str, code: i32) -> 
     let file = format!("{directory}.yaml");
     cli.write(&file, SCENARIO.replace("guest:operator.wasm", &format!("guest:operator.wasm {flaws}")));
 
-    let ran = cli.run(["explore", &file, "-o", directory].into_iter().chain(options.split(' ')));
-    ran.exits(code);
-    (ran.stdout + &ran.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
+    run(cli, &format!("explore {file} -o {directory} {options}"), code)
 }
 
 fn workloads(cli: &Cli, directory: &str) -> Value {

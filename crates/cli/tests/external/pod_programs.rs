@@ -1,18 +1,11 @@
 //! A Go program plays the application in a pod, in `examples/pod-program`.
 
-use crate::go_operators::{cli_with_go, lint_go};
+use crate::go_operators::{cli_with_go, lint_go, run};
 use std::path::Path;
 use testkit::Cli;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const COMPONENT: &str = "    store: {program: \"guest:store.wasm\", pods: {container: store}}\n";
-
-#[track_caller]
-fn run(cli: &Cli, line: &str, code: i32) -> String {
-    let ran = cli.run(line.split(' '));
-    ran.exits(code);
-    (ran.stdout + &ran.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
-}
 
 #[test]
 #[ignore = "needs Go"]
