@@ -37,13 +37,9 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         draft.notes.extend(bug.is_unconfirmed.then(|| {
             format!("bug {} may only be a late recovery, because the longer run that confirms it did not finish in time", at + 1)
         }));
-
-        let is_harmless = bug.severity == Some(Severity::Harmless);
-        draft.notes.extend((!bug.is_minimal && !is_harmless).then(|| {
-            format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
-        }));
     }
 
+    draft.notes.extend(unshrunk_note(&progress.bugs));
     draft.notes.extend(
         (progress.bugs.len() >= BUGS_MAX).then(|| format!("only the first {BUGS_MAX} bugs are kept")),
     );
@@ -94,6 +90,22 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         quoted(directory)
     ));
     crate::campaign_report::conclude(draft)
+}
+
+/// Returns one note on the bugs that matter and are not fully shrunk.
+fn unshrunk_note(bugs: &[Bug]) -> Option<String> {
+    let unshrunk =
+        bugs.iter().zip(1..).filter(|(bug, _)| !bug.is_minimal && bug.severity != Some(Severity::Harmless));
+    let numbers: Vec<String> = unshrunk.map(|(_, number): (_, usize)| number.to_string()).collect();
+
+    let subject = match &numbers[..] {
+        [] => return None,
+        [one] => format!("bug {one} is"),
+        several => format!("bugs {} are", several.join(", ")),
+    };
+    Some(format!(
+        "{subject} not fully shrunk; run seaworthy explore on a bug's {SCENARIO_FILE} to shrink it further"
+    ))
 }
 
 /// Returns why a search that found no bug has tested nothing, if so.

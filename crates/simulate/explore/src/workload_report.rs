@@ -3,10 +3,10 @@
 use crate::search::Workloads;
 use report::{Gap, GapKind, Table, plural};
 
-/// Returns the runs of each workload.
+/// Returns the runs of each workload that had any. The others are among the gaps.
 pub(crate) fn table(workloads: &Workloads) -> Table {
     let mut table = Table::new("Runs by workload", ["workload", "runs", "systematic faults tried"]);
-    for workload in &workloads.kept {
+    for workload in workloads.kept.iter().filter(|workload| workload.runs > 0) {
         let name = if workload.name.is_empty() { "the scenario's steps" } else { &workload.name };
         let tried = workload
             .planned

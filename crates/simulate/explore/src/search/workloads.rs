@@ -1,8 +1,8 @@
 //! The workloads of an operator: short tests that each continue from the objects that the scenario creates.
 
-use super::Search;
 use super::candidates::{Candidate, Kind};
 use super::prepare::{ROOM_OF_PROGRAMS, SETTLE_MAX, is_judge, set_length};
+use super::{BATCH, Search};
 use object::{Value, value};
 use scenario::rewrite::{span, with_faults};
 use serde::{Deserialize, Serialize};
@@ -16,8 +16,9 @@ const FIELD: &str = "generateWorkloads";
 const TRIALS_PER_RUN: u64 = 4;
 /// No more changes are tried once this many workloads are kept.
 const WORKLOADS_MAX: usize = 64;
-/// A workload that continues another is scheduled as if it already had this many runs.
-const SEQUEL_HANDICAP: u64 = 8;
+/// The length of the first batch of a workload that changes one thing. Its first plans are the most promising, so a search
+/// finds more by reaching many workloads than by finishing a few.
+const FIRST_RUNS: u64 = 8;
 /// The time between the last write of one step and the next step.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);
 /// The clock is advanced to this long before a timer, so that the timer fires on time.
@@ -98,7 +99,7 @@ impl Workload {
 
     /// Returns the positions of the plans that a shard has yet to run.
     pub(super) fn plans_left(&self, share: Share) -> impl Iterator<Item = u64> + use<> {
-        let share = if self.is_first() || self.is_shared { share } else { Share::ALL };
+        let share = if self.is_lifecycle() { share } else { Share::ALL };
         let done = self.done();
         (0..self.planned.unwrap_or_default()).filter(move |at| share.has(*at) && !done.contains(at))
     }
@@ -113,8 +114,19 @@ impl Workload {
         self.systematic_runs = self.done.len() as u64;
     }
 
-    fn rank(&self, share: Share) -> (bool, u64) {
-        (!self.has_systematic_runs_left(share), self.runs + if self.is_sequel { SEQUEL_HANDICAP } else { 0 })
+    /// Returns whether it creates or deletes a sample, for which an operator writes the most.
+    fn is_lifecycle(&self) -> bool {
+        self.is_first() || self.is_shared
+    }
+
+    /// Returns how far it has got. The workload that is furthest behind gets the next batch.
+    fn progress(&self, share: Share) -> (bool, u64) {
+        (!self.has_systematic_runs_left(share), self.runs)
+    }
+
+    /// Returns the number of runs in its next batch.
+    pub(super) fn batch_size(&self) -> u64 {
+        if self.runs == 0 && !self.is_lifecycle() { FIRST_RUNS } else { BATCH }
     }
 
     /// Returns this workload followed by a change, which begins once the controllers have settled.
@@ -160,7 +172,8 @@ impl Workloads {
 
     /// Returns the index of the workload that gets the next runs.
     pub(super) fn next(&self, share: Share) -> usize {
-        (0..self.kept.len()).min_by_key(|at| self.kept[*at].rank(share)).unwrap_or_default()
+        let rank = |it: &Workload| (it.progress(share), !it.is_lifecycle(), it.is_sequel);
+        (0..self.kept.len()).min_by_key(|at| rank(&self.kept[*at])).unwrap_or_default()
     }
 
     /// Records which changes there are, unless that is known.
@@ -188,7 +201,7 @@ impl Workloads {
 
     /// Returns the changes that a shard should try next; none while the kept workloads need runs first.
     pub(super) fn due<'a>(&self, candidates: &'a [Candidate], share: Share) -> Vec<&'a Candidate> {
-        let has_had_runs = |it: &Workload| it.rank(share) >= (false, self.tried / TRIALS_PER_RUN);
+        let has_had_runs = |it: &Workload| it.progress(share) >= (false, self.tried / TRIALS_PER_RUN);
         if self.kept.len() >= WORKLOADS_MAX || !self.kept.iter().all(has_had_runs) {
             return Vec::new();
         }
@@ -284,6 +297,38 @@ mod tests {
 
         assert_eq!(merged.kept[0].systematic_runs, 5);
         assert_eq!(merged.kept[0].plans_left(Share::ALL).collect::<Vec<_>>(), [5, 6]);
+    }
+
+    #[test]
+    fn every_workload_gets_a_batch_before_any_gets_a_second_and_the_lifecycle_comes_first() {
+        let workload = |name: &str, is_shared, is_sequel| Workload {
+            name: name.to_owned(),
+            is_shared,
+            is_sequel,
+            ..Workload::default()
+        };
+        let kept = vec![
+            Workload::default(),
+            workload("delete", true, false),
+            workload("scale", false, false),
+            workload("recreate", true, true),
+            workload("revert", false, true),
+            workload("evict", false, false),
+        ];
+        let mut workloads = Workloads { kept, ..Workloads::default() };
+
+        let mut batches = Vec::new();
+        for _ in 0..7 {
+            let at = workloads.next(Share::ALL);
+            let next = &mut workloads.kept[at];
+            batches.push(format!("{} {}", next.name, next.batch_size()));
+            next.runs += next.batch_size();
+        }
+
+        assert_eq!(
+            batches,
+            [" 16", "delete 16", "recreate 16", "scale 8", "evict 8", "revert 8", "scale 16"]
+        );
     }
 
     #[test]
