@@ -280,7 +280,7 @@ fn outlook(bug: &Bug) -> String {
     let time = |seconds| timestamp(std::time::Duration::from_secs(seconds));
     match (bug.lasts_seconds, bug.recovers_seconds) {
         (Some(end), _) => format!(
-            ". It is still wrong at {}, which is beyond the longest backoff of a work queue",
+            ". It lasts in a run of {}, which is beyond the longest backoff of a work queue",
             time(end)
         ),
         (_, Some(at)) => format!(". In a longer run, this is over by {}", time(at)),

@@ -1,16 +1,15 @@
 //! Tells a failure that lasts from one that ends after the run has.
 
 use super::prepare::{last_write, set_length};
-use super::{Bug, FailedRun, Search, Severity, Symptom, shrink};
-use object::{GoDuration, Value, value};
+use super::{Bug, FailedRun, Search, Severity, shrink};
+use object::{GoDuration, Value};
 use scenario::RunError;
 use scenario::rewrite::{span, with_faults};
 use std::time::Duration;
 
-/// The longest backoff of the work queues of client-go and controller-runtime (`DefaultTypedControllerRateLimiter`).
-const BACKOFF_MAX: Duration = Duration::from_secs(1_000);
-/// The time in which a retry takes effect.
-const RETRY: Duration = Duration::from_secs(90);
+/// How much longer a confirming run lasts. The work queues of client-go and controller-runtime retry after at most 1,000
+/// seconds (`DefaultTypedControllerRateLimiter`), and the retry needs some time to take effect.
+const EXTENSION: Duration = Duration::from_secs(1_000 + 90);
 /// The default of `deadlines.liveness`.
 const LIVENESS: Duration = Duration::from_mins(10);
 
@@ -31,21 +30,11 @@ enum Outlook {
     Unknown,
 }
 
-/// A longer repetition of a failed run.
-struct Repetition {
-    symptoms: Vec<Symptom>,
-    /// The last write with or without faults.
-    last_write: Duration,
-    end: Duration,
-}
-
-fn duration_or(time: &Value, default: Duration) -> Duration {
-    GoDuration::parse(time.str()).map_or(default, GoDuration::to_std)
-}
-
 /// Returns a scenario whose properties are decided later.
-fn extended(scenario: &Value, by: Duration) -> Value {
-    let later = |time: &Value, default: Duration| duration_or(time, default) + by;
+fn extended(scenario: &Value) -> Value {
+    let later = |time: &Value, default: Duration| {
+        GoDuration::parse(time.str()).map_or(default, GoDuration::to_std) + EXTENSION
+    };
 
     let mut longer = scenario.clone();
     longer.set(&["deadlines", "liveness"], span(later(&scenario["deadlines"]["liveness"], LIVENESS)));
@@ -99,57 +88,28 @@ impl Search {
     }
 
     fn outlook(&self, hit: &FailedRun) -> Result<Outlook, RunError> {
-        // Only the clocks of operators can be advanced.
-        if self.generates_workloads()
-            && let Some(until) = self.outlasts_timers(hit)?
-        {
-            return Ok(Outlook::Lasts(until));
+        let scenario = extended(&hit.scenario);
+        let seed = hit.attempt.seed;
+        let baseline =
+            (!hit.attempt.faults.is_empty()).then(|| self.baseline(&scenario, seed)).transpose()?;
+        let baseline = baseline.map(|(_, baseline)| baseline);
+
+        let (run, symptoms) =
+            self.run(with_faults(&scenario, &hit.attempt.faults), seed, baseline.as_ref(), None)?;
+        if run.result.is_timed_out() || baseline.as_ref().is_some_and(|it| it.tally.is_none()) {
+            return Ok(Outlook::Unknown);
         }
 
-        let scenario = extended(&hit.scenario, BACKOFF_MAX + RETRY);
-        let Some(Repetition { symptoms, last_write, end }) = self.repeat(hit, &scenario)? else {
-            return Ok(Outlook::Unknown);
-        };
+        let end = run.result.virtual_time;
         if symptoms.iter().any(|symptom| symptom.key == hit.symptom.key) {
             return Ok(Outlook::Lasts(end));
         }
 
         Ok(match symptoms.into_iter().find(|symptom| symptom.severity != Severity::Harmless) {
             Some(symptom) => Outlook::Becomes(Box::new(FailedRun { symptom, scenario, ..hit.clone() }), end),
-            None => Outlook::Ends(last_write),
+            // After a restart, it is the run without faults that catches up.
+            None => Outlook::Ends(last_write(&run).max(baseline.map(|it| it.last_write)).unwrap_or(end)),
         })
-    }
-
-    /// Advances the clock past the longest backoff, which is much cheaper than simulating that time. Returns the time at
-    /// the end if the symptom is still there. If anything is written after the advance, the operator may be recovering in
-    /// several steps, which only a long run shows.
-    fn outlasts_timers(&self, hit: &FailedRun) -> Result<Option<Duration>, RunError> {
-        let at = duration_or(&hit.scenario["deadlines"]["runLength"], Duration::ZERO);
-        let mut scenario = extended(&hit.scenario, RETRY);
-        scenario.push(&["advanceClock"], value!({"at": span(at), "by": span(BACKOFF_MAX)}));
-
-        let lasts = |it: &Repetition| {
-            it.last_write < at && it.symptoms.iter().any(|symptom| symptom.key == hit.symptom.key)
-        };
-        Ok(self.repeat(hit, &scenario)?.filter(lasts).map(|it| it.end + BACKOFF_MAX))
-    }
-
-    /// Repeats a failed run in another scenario. Returns `None` if that is aborted.
-    fn repeat(&self, hit: &FailedRun, scenario: &Value) -> Result<Option<Repetition>, RunError> {
-        let seed = hit.attempt.seed;
-        let baseline = (!hit.attempt.faults.is_empty()).then(|| self.baseline(scenario, seed)).transpose()?;
-        let baseline = baseline.map(|(_, baseline)| baseline);
-
-        let (run, symptoms) =
-            self.run(with_faults(scenario, &hit.attempt.faults), seed, baseline.as_ref(), None)?;
-        if run.result.is_timed_out() || baseline.as_ref().is_some_and(|it| it.tally.is_none()) {
-            return Ok(None);
-        }
-
-        let end = run.result.virtual_time;
-        // After a restart, it is the run without faults that catches up.
-        let last_write = last_write(&run).max(baseline.map(|it| it.last_write)).unwrap_or(end);
-        Ok(Some(Repetition { symptoms, last_write, end }))
     }
 }
 
