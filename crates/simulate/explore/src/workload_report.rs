@@ -3,7 +3,7 @@
 use crate::search::Workloads;
 use report::{Gap, GapKind, Table, plural};
 
-/// Returns the runs of each workload that had any. The others are among the gaps.
+/// Returns the runs of each workload that had any. The gaps count the others.
 pub(crate) fn table(workloads: &Workloads) -> Table {
     let mut table = Table::new("Runs by workload", ["workload", "runs", "systematic faults tried"]);
     for workload in workloads.kept.iter().filter(|workload| workload.runs > 0) {
