@@ -124,6 +124,55 @@ fn each_problem_is_reported_with_a_fix_that_works() {
     assert!(check(&cli, &with_status(r#"{"phase":"Failed"}"#), delete, 1).contains("status.phase is Failed"));
     check(&cli, &with_status(r#"{"phase":"Running"}"#), delete, 0);
     check(&cli, &with_status(r#"{"phase":"Running"}"#), ("accepted", ""), 0);
+
+    a_denied_path_is_a_problem_only_while_it_is_retried(&cli);
+    an_invalid_image_is_named(&cli);
+    a_search_waits_for_pods_that_start_one_after_another(&cli);
+}
+
+fn a_denied_path_is_a_problem_only_while_it_is_retried(cli: &Cli) {
+    problem(cli, "GET /version/openshift", "denied get /version/openshift", "nonResourceURLs");
+    check(cli, "?GET /version/openshift", ("accepted", ""), 0);
+}
+
+fn an_invalid_image_is_named(cli: &Cli) {
+    let pod = "- create: {apiVersion: v1, kind: Pod, metadata: {name: app}, spec: {containers: [{name: app, image: IMAGE}]}}";
+    let output =
+        check(cli, &format!(r#"{SET_STATUS} {{"status":{{"phase":"Creating"}}}}"#), ("steps", pod), 1);
+
+    assert!(output.contains(r#"Pod default/app has the invalid image "IMAGE""#), "{output}");
+}
+
+fn a_search_waits_for_pods_that_start_one_after_another(cli: &Cli) {
+    let set_phase = |phase: &str| format!(r#"{SET_STATUS} {{"status":{{"phase":"{phase}"}}}}"#);
+    let last_pod = "GET /api/v1/namespaces/default/pods/slow-3".to_owned();
+    let requests = [set_phase("Creating"), last_pod, set_phase("Running")].join("', '");
+
+    let stateful_set = "
+- create:
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: slow}
+    spec:
+      replicas: 4
+      selector: {matchLabels: {app: slow}}
+      template:
+        metadata: {labels: {app: slow}}
+        spec: {containers: [{name: slow, image: slow, readinessProbe: {tcpSocket: {port: 80}}}]}
+generateWorkloads: true";
+    let scenario = SCENARIO
+        .replace("REQUEST", &requests)
+        .replace("# rules", r#"- {apiGroups: [""], resources: [pods], verbs: [get]}"#)
+        .replace("# steps", stateful_set);
+
+    for (ready_after, is_started) in [("35s", true), ("never", false)] {
+        let rule = format!("- {{pods: {{image: slow}}, readyAfter: {ready_after}}}");
+        cli.write("slow.yaml", scenario.replace("# behaviours", &rule));
+
+        let output = cli.run(["explore", "slow.yaml", "--runs", "1", "-o", ready_after]).transcript();
+        assert_eq!(output.contains("Widget default/one is not ready"), !is_started, "{output}");
+        assert_eq!(output.contains("in 1 run"), is_started, "{output}");
+    }
 }
 
 #[test]

@@ -65,6 +65,20 @@ fn a_program_is_configured_from_its_deployment() {
 }
 
 #[test]
+fn the_pod_of_an_operator_keeps_its_image_unless_that_is_a_placeholder() {
+    for (image, expected) in [("example/shop:2", "example/shop:2"), ("${IMG}", "registry.example/operator:1")]
+    {
+        let manager = MANAGER.replace("image: operator", &format!("image: {image}"));
+        let cli = cli().with_input(format!("{manager}{DEFINITION}"));
+        cli.run(["guest", "new", "-"]).exits(0);
+
+        let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
+        let pod = scenario["objects"].items().iter().find(|object| object.kind() == "Pod").unwrap();
+        assert_eq!(pod["spec"]["containers"][0]["image"], expected);
+    }
+}
+
+#[test]
 fn one_of_several_deployments_must_be_selected() {
     let cli = cli();
     cli.write("config/a.yaml", format!("{MANAGER}{DEFINITION}"));

@@ -47,11 +47,9 @@ impl ErrorCause {
     /// Returns whether a retry cannot help, so that a single occurrence matters.
     pub fn is_permanent(&self) -> bool {
         match self {
-            Self::Denied { .. }
-            | Self::Exec { .. }
-            | Self::Http { .. }
-            | Self::NoProgram { .. }
-            | Self::PodProgram { .. } => true,
+            // Programs request a path such as `/version/openshift` to find out which platform they run on.
+            Self::Denied { resource, .. } => !resource.starts_with('/'),
+            Self::Exec { .. } | Self::Http { .. } | Self::NoProgram { .. } | Self::PodProgram { .. } => true,
             Self::Rejected { code, .. } => *code == 403,
             Self::Connection { host, .. } => host.is_some(),
             // Programs also request a resource to find out whether it is served.

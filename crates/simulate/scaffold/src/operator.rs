@@ -2,7 +2,7 @@
 
 use crate::error::ScaffoldError;
 use crate::inputs::Options;
-use crate::manifests;
+use crate::{manifests, samples};
 use base64ct::{Base64, Encoding};
 use controlplane::Component;
 use object::{ObjectExt, Value, value};
@@ -23,6 +23,7 @@ const CLUSTER_SCOPED: [&str; 8] = [
 ];
 /// The maximum length of a process name, leaving room for a replica suffix.
 const NAME_BYTES_MAX: usize = 60;
+const EXAMPLE_IMAGE: &str = "registry.example/operator:1";
 
 pub(crate) struct Operator<'a> {
     manifests: &'a [Value],
@@ -253,7 +254,11 @@ impl<'a> Operator<'a> {
         }
         let placed = |object: Value| object.with(&["metadata", "namespace"], self.namespace);
         objects.push(placed(self.deployment.clone().with(&["spec", "replicas"], 0)));
-        let mut container = value!({"name": &self.container["name"], "image": &self.container["image"]});
+
+        // Some operators give their own image to the pods that they create, which a placeholder would keep from starting.
+        let image = &self.container["image"];
+        let image = if samples::placeholder(image).is_some() { &Value::from(EXAMPLE_IMAGE) } else { image };
+        let mut container = value!({"name": &self.container["name"], "image": image});
         container.set_or_omit(&["ports"], &self.container["ports"]);
         container.set_or_omit(&["securityContext"], &self.container["securityContext"]);
         let mut spec = value!({"containers": [container]});

@@ -79,7 +79,7 @@ pub(crate) fn find(crd: &Value, files: &[File], notes: &mut Vec<String>) -> Opti
 }
 
 /// Returns a value that the user of a sample is expected to replace, such as `${IMAGE}` or `<your-bucket>`.
-fn placeholder(value: &Value) -> Option<&str> {
+pub(crate) fn placeholder(value: &Value) -> Option<&str> {
     let Some(text) = value.as_str() else {
         // Scripts have variables of their own.
         let members =

@@ -37,6 +37,8 @@ const RANK_PER_LEVEL: usize = 2;
 const RANK_ABSENT: usize = 4;
 /// What each earlier change below the same parent adds to the rank.
 const RANK_PER_SIBLING: usize = 2;
+/// What a setting of a feature that is switched off adds to the rank.
+const RANK_SWITCHED_OFF: usize = 1_000;
 /// The rank of a change of an embedded Kubernetes type, which operators usually only copy.
 const RANK_EMBEDDED: usize = 1_000_000;
 
@@ -177,7 +179,7 @@ impl Walk<'_> {
         let names: BTreeSet<&str> =
             field.value.entries().chain(declared).map(|(key, _)| key.as_str()).collect();
         let mut found = Vec::new();
-        for name in names {
+        for name in names.iter().copied() {
             let schema = properties.get(name).unwrap_or(additional);
             found.extend(self.visit(&Field {
                 path: field.path.child(name),
@@ -200,6 +202,12 @@ impl Walk<'_> {
             found.push(self.candidate(&entry, Meaning::of_collection(field.name), vec![value]));
         }
 
+        let switch = names.into_iter().find(|key| names::is_switch(key));
+        if let Some(switch) = switch.filter(|key| field.value[*key].as_bool() == Some(false)) {
+            let settings = found.iter_mut().filter(|it| it.field != field.path.child(switch));
+            settings.for_each(|setting| setting.rank += RANK_SWITCHED_OFF);
+        }
+
         // Setting a field in an absent map creates the map, which then needs its required fields.
         if field.value.is_null() {
             let required = example::required(field.name, field.schema);
@@ -207,8 +215,8 @@ impl Walk<'_> {
         }
 
         // A feature that is switched on often needs its other fields, even if the schema does not require them.
-        let switch = properties.entries().map(|(key, _)| key.as_str()).find(|key| names::is_switch(key));
-        if let Some(switch) = switch.filter(|key| !field.value[*key].bool() && field.embedded.is_none()) {
+        let declared = switch.filter(|key| properties.get(key).is_some());
+        if let Some(switch) = declared.filter(|key| !field.value[*key].bool() && field.embedded.is_none()) {
             let filled = example::filled(field.schema, field.value).with(&[switch], true);
             let mut candidate = self.candidate(field, Meaning::Switch, vec![filled]);
             candidate.parent = field.path.clone();
@@ -242,7 +250,10 @@ impl Walk<'_> {
         // An operator acts on the size, the storage and the image of an embedded template.
         let embedded = field.embedded.filter(|_| !meaning.is_essential());
         let is_absent = field.path.get(self.sample).is_null();
-        let depth = if meaning.is_essential() && !field.value.is_null() { 0 } else { parent.0.len() };
+        // Switching a feature off makes an operator delete objects, which is where stale reads do harm.
+        let is_switched_on = meaning == Meaning::Switch && field.value.bool();
+        let comes_first = is_switched_on || meaning.is_essential() && !field.value.is_null();
+        let depth = if comes_first { 0 } else { parent.0.len() };
         let rank = meaning.rank()
             + depth * RANK_PER_LEVEL
             + if is_absent { RANK_ABSENT } else { 0 }

@@ -27,6 +27,10 @@ pub(super) const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
 
 /// The longest time that an operator is given to finish its work on one step.
 pub(super) const SETTLE_MAX: Duration = Duration::from_secs(120);
+/// How long after the last write of a pod an operator may still be working on it.
+const AFTER_POD: Duration = Duration::from_secs(45);
+/// The longest time that the pods of a sample are given to start one after another.
+const START_MAX: Duration = Duration::from_secs(6 * 60);
 /// controller-runtime's default duration of a leader's Lease, and the time in which a candidate retries.
 const LEASE: Duration = Duration::from_secs(15);
 const LEASE_RETRY: Duration = Duration::from_secs(5);
@@ -153,6 +157,10 @@ impl Search {
             if let Some(reason) = run.result.broken_off.as_ref().filter(|_| run.result.is_timed_out()) {
                 return Err(RunError::TimedOut { file: self.file.file().to_owned(), why: reason.clone() });
             }
+            if self.extend_while_starting(&run)? {
+                continue;
+            }
+
             let failed = run
                 .steps
                 .iter()
@@ -173,6 +181,24 @@ impl Search {
                 .push(format!("step {:?} fails even without faults and is skipped: {reason}", failed.name));
             self.written.set(&["steps"], units.concat());
         }
+    }
+
+    /// Makes the run longer if it ended while an operator's pods were still starting. Returns whether it did.
+    fn extend_while_starting(&mut self, run: &Run) -> Result<bool, RunError> {
+        let end = run.result.virtual_time;
+        let last_step = run.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+        let is_starting = !run.problems.is_empty() && last_pod_write(run) + AFTER_POD > end;
+        if !self.generates_workloads() || !is_starting || run.result.broken_off.is_some() {
+            return Ok(false);
+        }
+
+        let length = self.scenario()?.deadlines.run_length;
+        if length >= last_step + START_MAX {
+            return Ok(false);
+        }
+
+        set_length(&mut self.written, length + ROOM_OF_PROGRAMS);
+        Ok(true)
     }
 
     fn refuse(&self, message: String) -> RunError {
@@ -344,9 +370,17 @@ pub(super) fn last_write(run: &Run) -> Option<Duration> {
         .map(|(_, commit)| commit.at.elapsed())
 }
 
-/// Returns the first whole second after the controllers have finished their work on a step.
+fn last_pod_write(run: &Run) -> Duration {
+    let commits = run.history.iter().flat_map(|history| history.commits()).map(|(_, commit)| commit);
+    let mut of_pods = commits.filter(|commit| commit.events.iter().any(|event| event.object.kind() == "Pod"));
+    of_pods.next_back().map(|commit| commit.at.elapsed()).unwrap_or_default()
+}
+
+/// Returns the first whole second after the controllers have finished their work on a step. An operator that never stops
+/// writing counts as finished some time after the step and its pods.
 pub(super) fn settled_at(run: &Run, step: Duration) -> Duration {
-    Duration::from_secs(last_write(run).unwrap_or_default().clamp(step, step + SETTLE_MAX).as_secs() + 1)
+    let latest = (last_pod_write(run) + AFTER_POD).clamp(step + SETTLE_MAX, step + START_MAX);
+    Duration::from_secs(last_write(run).unwrap_or_default().clamp(step, latest).as_secs() + 1)
 }
 
 /// Returns how long the processes may need to become the leader; zero without leader election.

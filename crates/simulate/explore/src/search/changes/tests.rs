@@ -110,6 +110,25 @@ properties:
 }
 
 #[test]
+fn a_feature_is_switched_off_early_and_the_settings_of_one_that_is_off_come_last() {
+    let sample = queue(value!({
+        "backup": {"enabled": false, "replicas": 1},
+        "network": {"proxy": {"enabled": true}},
+        "port": 80,
+    }));
+
+    assert_eq!(
+        check(None, &sample),
+        [
+            "spec.network.proxy.enabled false",
+            "spec.backup.enabled true",
+            "spec.port 81",
+            "spec.backup.replicas 3"
+        ]
+    );
+}
+
+#[test]
 fn a_claim_is_added_whole_or_grows() {
     let crd = crd("
 properties:

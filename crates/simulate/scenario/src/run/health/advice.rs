@@ -185,8 +185,19 @@ fn for_pod(scenario: &Scenario, pod: &Value) -> String {
             "an init container of Pod {name} does not exit; set `topology.mergeBehaviours: true`"
         );
     }
+
     let containers =
         ["initContainerStatuses", "containerStatuses"].iter().flat_map(|list| status[*list].items());
+    if let Some(container) =
+        containers.clone().find(|it| it["state"]["waiting"]["reason"] == "InvalidImageName")
+    {
+        return format!(
+            "Pod {name} has the invalid image {}; replace it where it comes from, in the sample or in the operator's `args` or \
+             `env`",
+            quoted(container["image"].str())
+        );
+    }
+
     match containers.map(|it| &it["state"]["waiting"]).find(|waiting| !waiting["message"].is_null()) {
         Some(waiting) => format!(
             "Pod {name} is in {} ({}); add what it needs to `objects`, or change its rule under `behaviours`",
