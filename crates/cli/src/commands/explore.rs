@@ -212,9 +212,7 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         &file.resolve(&settings).map_err(scenario::RunError::from)?,
         &settings,
     );
-    draft.gaps.extend(search.gaps(&progress));
-    draft.notes.extend(search.notes);
-    let report = explore::search_report::report(&path, draft, &progress);
+    let report = explore::search_report::report(&path, draft, &search, &progress);
     output.keep(&report, console)?;
     Ok(CommandOutput::Report(Box::new(report)))
 }

@@ -1,6 +1,6 @@
 //! `seaworthy simulate` reports a controller that fails without faults, and the suggested line fixes the problem.
 
-use crate::go_operators::cli_with_go;
+use crate::go_operators::{cli_with_go, run};
 use testkit::Cli;
 
 const SCENARIO: &str = r#"
@@ -128,6 +128,23 @@ fn each_problem_is_reported_with_a_fix_that_works() {
     a_denied_path_is_a_problem_only_while_it_is_retried(&cli);
     an_invalid_image_is_named(&cli);
     a_search_waits_for_pods_that_start_one_after_another(&cli);
+    an_operator_that_changes_only_its_sample_passes_only_with_a_property(&cli);
+}
+
+fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cli) {
+    let scenario = SCENARIO
+        .replace("REQUEST", &format!(r#"{SET_STATUS} {{"status":{{"phase":"Running"}}}}"#))
+        .replace("# rules", r#"- {apiGroups: [""], resources: [secrets, events], verbs: [create]}"#)
+        .replace("# steps", "generateWorkloads: true");
+    cli.write("status.yaml", &scenario);
+
+    let output = run(cli, "explore status.yaml --runs 4 -o status", 3);
+    assert!(output.contains("the operator changed nothing but the sample"), "{output}");
+    assert!(output.contains("the operator's writes of Secret,"), "{output}");
+
+    let property = "properties: [{rule: holds, parameters: {kind: Widget, expression: '!has(object.spec)'}}]";
+    cli.write("property.yaml", scenario + property);
+    run(cli, "explore property.yaml --runs 4 -o property", 0);
 }
 
 fn a_denied_path_is_a_problem_only_while_it_is_retried(cli: &Cli) {

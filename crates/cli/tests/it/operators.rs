@@ -56,7 +56,7 @@ fn a_program_is_configured_from_its_deployment() {
     assert!(cli.run(["guest", "new", "-"]).exits(0).contains("no value for environment variable KEY"));
     let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
     let expected = value!({
-        "program": "guest:operator.wasm", "args": ["run", "--greeting=good $${morning}"],
+        "program": "guest:operator.wasm", "startAt": "1s", "args": ["run", "--greeting=good $${morning}"],
         "env": {"POD": "$(HOSTNAME)", "THE_LEVEL": "3", "WATCH_NAMESPACE": "system"},
         "files": {"/etc/level": "3"}, "folders": ["/scratch"],
     });
@@ -75,6 +75,35 @@ fn the_pod_of_an_operator_keeps_its_image_unless_that_is_a_placeholder() {
         let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
         let pod = scenario["objects"].items().iter().find(|object| object.kind() == "Pod").unwrap();
         assert_eq!(pod["spec"]["containers"][0]["image"], expected);
+    }
+}
+
+#[test]
+fn an_operator_that_may_change_deployments_but_not_create_them_gets_one() {
+    for (verbs, expected) in
+        [("list, patch", "Deployment"), ("create, patch", "Database"), ("list", "Database")]
+    {
+        let role = format!(
+            "---
+{{apiVersion: v1, kind: ServiceAccount, metadata: {{name: default}}}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {{name: scaler}}
+rules: [{{apiGroups: [apps], resources: [deployments], verbs: [{verbs}]}}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {{name: scaler}}
+roleRef: {{apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: scaler}}
+subjects: [{{kind: ServiceAccount, name: default}}]
+"
+        );
+        let cli = cli().with_input(format!("{MANAGER}{DEFINITION}{role}"));
+        cli.run(["guest", "new", "-"]).exits(0);
+
+        let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
+        assert_eq!(scenario["steps"][0]["create"][0].kind(), expected, "{verbs}");
     }
 }
 

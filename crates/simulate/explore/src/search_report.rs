@@ -1,7 +1,9 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, Bug, SearchState, Severity, describe_doubt, describe_symptom, is_restart};
+use crate::search::{
+    BUGS_MAX, Bug, Search, SearchState, Severity, describe_doubt, describe_symptom, is_restart,
+};
 use object::ObjectExt;
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
@@ -17,7 +19,7 @@ pub fn bug_directory(directory: &Path, at: usize, symptom: &str) -> PathBuf {
 }
 
 /// Completes the report of a search that is stored in `directory`.
-pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Report {
+pub fn report(directory: &Path, mut draft: Draft, search: &Search, progress: &SearchState) -> Report {
     let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
     bugs.sort_by_key(|(_, bug)| {
         let severity = bug.severity.unwrap_or(Severity::WrongState);
@@ -26,6 +28,8 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     let worst = bugs.first().map(|(at, bug)| bug_directory(directory, *at, &bug.symptom));
 
     let table = bug_table(&bugs);
+
+    draft.notes.extend(search.notes.iter().cloned());
 
     let mut findings = Vec::new();
     for (at, bug) in bugs {
@@ -46,9 +50,10 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     draft.notes.extend(progress.doubts.iter().map(|(doubt, runs)| {
         format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(doubt))
     }));
+    draft.gaps.extend(search.gaps(progress));
     draft.gaps.extend(crate::workload_report::gaps(&progress.workloads));
 
-    let unknown = why_unknown(progress);
+    let unknown = why_unknown(search, progress);
     let mut chapter = Chapter::new("explore", "Bug search");
     let runs = progress.runs() as usize;
     let [bugs, run_count, states] =
@@ -109,7 +114,7 @@ fn unshrunk_note(bugs: &[Bug]) -> Option<String> {
 }
 
 /// Returns why a search that found no bug has tested nothing, if so.
-fn why_unknown(progress: &SearchState) -> Option<&'static str> {
+fn why_unknown(search: &Search, progress: &SearchState) -> Option<&'static str> {
     if !progress.bugs.is_empty() {
         return None;
     }
@@ -119,6 +124,12 @@ fn why_unknown(progress: &SearchState) -> Option<&'static str> {
             "the search is inconclusive, because the controller wrote no object in any run; give it something to do with --sample, or with the steps of a scenario",
         );
     }
+    if search.changed_only_the_sample(progress) {
+        return Some(
+            "the search is inconclusive, because the operator changed nothing but the sample; pass a --sample that selects or includes objects to act on or, if it only writes a status, add a property about that to the scenario",
+        );
+    }
+
     progress.strategies.values().all(|score| score.valid == 0).then_some(
         "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget",
     )

@@ -80,6 +80,16 @@ pub(crate) fn read(
         &[&objects, &given],
         notes,
     );
+
+    if given.is_empty() && operator.acts_on_deployments() {
+        notes.push(
+            "Deployment example is made up, because the operator may change Deployments but not create them"
+                .to_owned(),
+        );
+        let beside = samples.last().map_or("", ObjectExt::namespace);
+        samples.insert(0, samples::deployment(beside));
+    }
+
     samples.splice(..0, given.into_iter().chain(made_up));
     place(&mut samples, namespace, &mut objects);
     Ok(Inputs { name: operator.name.clone(), processes: operator.processes(), component, objects, samples })

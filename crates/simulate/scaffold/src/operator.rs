@@ -134,6 +134,14 @@ impl<'a> Operator<'a> {
         roles.flat_map(|role| role["rules"].items()).collect()
     }
 
+    /// Returns whether it may change Deployments but not create them, and so acts on those of its users.
+    pub(crate) fn acts_on_deployments(&self) -> bool {
+        let deployments = value!({"spec": {"group": "apps", "names": {"plural": "deployments"}}});
+        let may = |verbs: &[&str]| self.rules().iter().any(|rule| allows(rule, verbs, &deployments, ""));
+
+        may(&["update", "patch"]) && !may(&["create"])
+    }
+
     /// Returns the namespace of the operator's RoleBindings, if it has no permissions in other namespaces.
     pub(crate) fn only_namespace(&self) -> Option<&'a str> {
         let namespace = |binding: &'a Value| {
@@ -159,7 +167,8 @@ impl<'a> Operator<'a> {
 
     /// Returns its entry under `components`.
     pub(crate) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
-        let mut component = value!({"program": program});
+        // At time 0 the API server is still starting, and would refuse the operator's first request.
+        let mut component = value!({"program": program, "startAt": "1s"});
         if self.deployment.is_null() {
             notes.push(
                 "the manifests contain no Deployment, so the operator runs without arguments and environment variables"

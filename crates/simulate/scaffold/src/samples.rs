@@ -142,6 +142,21 @@ pub(crate) fn missing_inputs(
     inputs
 }
 
+/// Returns a Deployment for an operator to act on.
+pub(crate) fn deployment(namespace: &str) -> Value {
+    let labels = value!({"app": "example"});
+    let pod = value!({"containers": [{"name": "app", "image": "registry.example/app:1.0.0"}]});
+
+    let mut deployment = value!({
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "example", "labels": &labels},
+        "spec": {"replicas": 2, "selector": {"matchLabels": &labels}, "template": {"metadata": {"labels": &labels}, "spec": pod}},
+    });
+    deployment.set_or_omit(&["metadata", "namespace"], namespace);
+    deployment
+}
+
 /// Adds a field to each object whose CEL rule asks for one of several, and that has none of them.
 fn with_alternatives(schema: &Value, value: &Value) -> Value {
     if value.as_list().is_some() {

@@ -62,7 +62,9 @@ fn steps(scenario: &Value) -> (String, Vec<(String, Vec<Value>)>) {
             continue;
         };
 
-        let objects: Vec<Value> = step[verb].items().iter().map(without_secrets).collect();
+        let given = &step[verb];
+        let objects = if given.as_map().is_some() { std::slice::from_ref(given) } else { given.items() };
+        let objects: Vec<Value> = objects.iter().map(without_secrets).collect();
         let known = files.iter().position(|(_, known)| *known == objects).unwrap_or(files.len());
         if known == files.len() {
             files.push((
@@ -204,4 +206,19 @@ fn shortened(line: &str) -> String {
         return line;
     };
     format!("{line:.LINE_START_CHARS$} … {}", line.chars().skip(skipped).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    #[test]
+    fn a_sample_that_is_created_again_uses_the_same_file() {
+        let sample = value!({"apiVersion": "example.com/v1", "kind": "Queue", "metadata": {"name": "a"}});
+        let (commands, files) = steps(&value!({"steps": [{"create": [&sample]}, {"create": &sample}]}));
+
+        assert_eq!(commands, "kubectl create -f sample.yaml\n".repeat(2));
+        assert_eq!(files, [("sample.yaml".to_owned(), vec![sample])]);
+    }
 }

@@ -45,7 +45,7 @@ const RANK_EMBEDDED: usize = 1_000_000;
 /// A new value for one field of a sample.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    /// A path of map keys that starts with `spec` or `data`. It never leads into a list.
+    /// A path of map keys, which usually starts with `spec` or `data`. It never leads into a list.
     pub field: FieldPath,
     /// The whole new value of the field. It is never null.
     pub to: Value,
@@ -86,16 +86,19 @@ pub fn of(crd: Option<&Value>, sample: &Value) -> Vec<Change> {
         Some((validator.create(sample).ok()?, validator))
     });
     let object = stored.as_ref().map_or(sample, |(object, _)| object);
-    let name = if object["spec"].is_null() && !object["data"].is_null() { "data" } else { "spec" };
-    let root = Field {
-        path: FieldPath::default().child(name),
-        name,
-        schema: &schema["properties"][name],
-        value: &object[name],
-        absent_parents: 0,
-        embedded: None,
-    };
-    let mut candidates = Walk { sample, fields_left: FIELDS_MAX }.visit(&root);
+
+    let mut walk = Walk { sample, fields_left: FIELDS_MAX };
+    let mut candidates = Vec::new();
+    for name in roots(schema, object) {
+        candidates.extend(walk.visit(&Field {
+            path: FieldPath::default().child(name),
+            name,
+            schema: &schema["properties"][name],
+            value: &object[name],
+            absent_parents: 0,
+            embedded: None,
+        }));
+    }
     sort(&mut candidates);
 
     let mut changes = Vec::<Change>::new();
@@ -116,6 +119,19 @@ pub fn of(crd: Option<&Value>, sample: &Value) -> Vec<Change> {
         }
     }
     changes
+}
+
+/// Returns the top-level fields that hold what the user wants. Some kinds have these in place of a `spec`.
+fn roots<'a>(schema: &Value, object: &'a Value) -> Vec<&'a str> {
+    if let Some(name) = ["spec", "data"].into_iter().find(|name| !object[*name].is_null()) {
+        return vec![name];
+    }
+    if schema.is_null() || !schema["properties"]["spec"].is_null() {
+        return vec!["spec"];
+    }
+
+    let names = object.entries().map(|(name, _)| name.as_str());
+    names.filter(|name| !matches!(*name, "apiVersion" | "kind" | "metadata" | "status")).collect()
 }
 
 /// Sorts by rank, so that each parent is represented before any parent has many changes.

@@ -76,7 +76,12 @@ impl Search {
             Outlook::Ends(at) => Bug {
                 symptom: format!(
                     "{}{LATE}",
-                    hit.symptom.object.as_ref().map_or("the controller", |object| &object.kind)
+                    hit.symptom
+                        .object
+                        .as_ref()
+                        .map(|it| &*it.kind)
+                        .filter(|kind| !kind.is_empty())
+                        .unwrap_or("the controller")
                 ),
                 cause: LATE_CAUSE.to_owned(),
                 severity: Some(Severity::Harmless),

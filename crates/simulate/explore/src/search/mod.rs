@@ -18,6 +18,7 @@ mod state;
 mod symptom;
 mod systematic;
 mod trial;
+mod untested;
 mod workloads;
 mod writes;
 
@@ -32,7 +33,6 @@ pub use writes::Writes;
 
 use generate::TriggerPoints;
 use object::Value;
-use report::{Gap, GapKind};
 use rules::faultless::Tally;
 use scenario::for_each_on;
 use scenario::rewrite::with_faults;
@@ -105,6 +105,8 @@ pub struct Search {
     settled: Duration,
     /// The kinds of the objects whose fields the workloads change.
     sample_kinds: BTreeSet<String>,
+    /// The kinds that the operator's roles allow it to write.
+    writable_kinds: BTreeSet<String>,
     /// Faults begin no earlier. Before its first step, an operator with generated workloads has nothing to reconcile.
     first_step: Duration,
     /// The last fault-free run of each workload, with its seed. Later batches with that seed need not repeat it.
@@ -440,34 +442,6 @@ impl Search {
             struck: shrink::decided(&attempt.faults, &run),
             cells: coverage::cells(&run, &self.options.processes),
         })
-    }
-
-    /// Returns what the scenario keeps the search from testing.
-    pub fn gaps(&self, progress: &SearchState) -> Vec<Gap> {
-        let mut gaps = Vec::new();
-
-        let judges = self.written["properties"].items().iter().filter(|property| prepare::is_judge(property));
-        if judges
-            .flat_map(|judge| judge["parameters"]["masks"].items())
-            .any(|mask| *mask == prepare::all_fields())
-        {
-            gaps.push(Gap::new(
-                GapKind::Excluded,
-                "the fields of objects",
-                "only which objects exist is compared",
-            ));
-        }
-
-        let is_sample = |state: &String| self.sample_kinds.contains(coverage::kind_of(state));
-        if self.generates_workloads()
-            && !progress.coverage.is_empty()
-            && progress.coverage.keys().all(is_sample)
-        {
-            let reason =
-                "it changed nothing but the sample; if it acts on other objects, add them with --sample";
-            gaps.push(Gap::new(GapKind::NotSimulated, "the work of the operator", reason));
-        }
-        gaps
     }
 
     /// Attributes failed runs to known bugs, and shrinks the others into new bugs until `is_over` returns

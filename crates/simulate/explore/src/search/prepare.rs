@@ -3,7 +3,7 @@
 
 use super::candidates::Settled;
 use super::trial::{SEED, TRIAL_QUIET};
-use super::{STRATEGIES, SYSTEMATIC, Search, SearchOptions, fault_names, shrink};
+use super::{STRATEGIES, SYSTEMATIC, Search, SearchOptions, fault_names, shrink, untested};
 use controlplane::Component;
 use document::unknown;
 use object::{ObjectExt, Value, value};
@@ -77,6 +77,7 @@ impl Search {
             candidates: Vec::new(),
             settled: Duration::ZERO,
             sample_kinds: BTreeSet::new(),
+            writable_kinds: BTreeSet::new(),
             first_step: Duration::ZERO,
             grounds: std::sync::Mutex::default(),
             notes: Vec::new(),
@@ -138,6 +139,7 @@ impl Search {
             at: self.settled,
         };
         self.sample_kinds = settled.samples().iter().map(|sample| sample.kind().to_owned()).collect();
+        self.writable_kinds = untested::writable_kinds(scenario);
         self.candidates = settled.candidates();
         Ok(())
     }

@@ -72,15 +72,20 @@ pub(super) fn is_incidental(difference: &Difference) -> bool {
         .is_some()
 }
 
+/// Returns whether an object is being deleted only in the run with faults. A finalizer keeps it, as for a PVC that is in use.
+fn is_terminating(difference: &Difference) -> bool {
+    matches!(
+        &difference.deviation,
+        Deviation::Field(field, [_, Value::Null]) if field.0 == ["metadata", "deletionTimestamp"]
+    )
+}
+
 /// Pods get their addresses in the order in which they start, and operators copy them into labels and configuration.
-fn differ_only_in_addresses(values: &[Value; 2]) -> bool {
-    let [own, other] = values.each_ref().map(|value| {
-        let text = value.to_string();
-        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
-        let is_address = |word: &&str| word.parse::<std::net::Ipv4Addr>().is_ok();
-        words.filter(is_address).fold(text.clone(), |text, address| text.replacen(address, "IP", 1))
-    });
-    own == other
+fn without_addresses(value: &Value) -> String {
+    let text = value.to_string();
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
+    let is_address = |word: &&str| word.parse::<std::net::Ipv4Addr>().is_ok();
+    words.filter(is_address).fold(text.clone(), |text, address| text.replacen(address, "IP", 1))
 }
 
 impl Context<'_> {
@@ -89,9 +94,9 @@ impl Context<'_> {
         let kind = &*difference.mask.kind;
         let [own, faultless] = difference.counts;
         let is_deleted_more = own.deleted > faultless.deleted;
-        if let Some(cause) =
-            self.divergence.extra_deletion(kind).filter(|_| is_deleted_more && self.is_loss(difference))
-        {
+        let is_loss = is_deleted_more && self.is_loss(difference)
+            || STATEFUL.contains(&kind) && is_terminating(difference);
+        if let Some(cause) = self.divergence.extra_deletion(kind).filter(|_| is_loss) {
             return (Severity::Critical, cause);
         }
         if let Some(reason) = self.harmless_reason(difference) {
@@ -141,6 +146,7 @@ impl Context<'_> {
 
         match &difference.deviation {
             Deviation::NotRestarted { .. } => return None,
+            _ if is_terminating(difference) => return None,
             _ if is_generated && are_some_left && REVISIONS.contains(&&**kind) => {
                 return Some(ROLLOUTS);
             }
@@ -159,8 +165,13 @@ impl Context<'_> {
             Deviation::Field(_, values) if values.iter().any(|it| *it == "<time>") => {
                 return Some("only a timestamp differs");
             }
-            Deviation::Field(_, values) if differ_only_in_addresses(values) => {
+            Deviation::Field(_, [own, faultless])
+                if without_addresses(own) == without_addresses(faultless) =>
+            {
                 return Some("only an IP address differs");
+            }
+            Deviation::Field(..) if self.is_swapped(difference) => {
+                return Some("two pods have swapped their roles, as after a failover");
             }
             Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
                 let last = field.0.last().map_or("", String::as_str);
@@ -178,6 +189,20 @@ impl Context<'_> {
         }
 
         self.is_as_before(difference).then_some("the controller skipped a change that the user reverted")
+    }
+
+    /// Returns whether a pod has a label or annotation that another pod has without faults, and the other way round.
+    fn is_swapped(&self, difference: &Difference) -> bool {
+        let of_pod = |it: &'_ Difference| match &it.deviation {
+            Deviation::Field(field, values) if it.mask.kind == "Pod" && field.0[0] == "metadata" => {
+                Some((field.clone(), values.each_ref().map(without_addresses)))
+            }
+            _ => None,
+        };
+
+        let Some((field, [own, faultless])) = of_pod(difference) else { return false };
+        let mirrored = Some((field, [faultless, own]));
+        self.differences.iter().any(|other| of_pod(other) == mirrored)
     }
 
     /// Returns whether the differing part is as it was before a change that the user reverted.
@@ -203,5 +228,49 @@ impl Context<'_> {
             }
             _ => false,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn difference(kind: &str, name: &str, field: [&str; 2], values: [Option<&str>; 2]) -> Difference {
+        let field = FieldPath(field.map(str::to_owned).into());
+        let values = values.map(|value| value.map_or(Value::Null, Value::from));
+
+        Difference {
+            mask: Mask { kind: kind.to_owned(), name: name.to_owned(), ..Mask::default() },
+            observed: String::new(),
+            how: String::new(),
+            faultless: String::new(),
+            surplus: None,
+            deviation: Deviation::Field(field, values),
+            counts: Default::default(),
+        }
+    }
+
+    /// Rates the first of the differences.
+    fn rate(differences: &[Difference]) -> Severity {
+        Context { differences, divergence: &Divergence::default(), reverted: None }.rate(&differences[0]).0
+    }
+
+    #[test]
+    fn a_pending_deletion_is_more_than_a_timestamp() {
+        let claim = |field| difference("PersistentVolumeClaim", "data", field, [Some("<time>"), None]);
+
+        assert_eq!(rate(&[claim(["metadata", "deletionTimestamp"])]), Severity::WrongState);
+        assert_eq!(rate(&[claim(["status", "resizedAt"])]), Severity::Harmless);
+    }
+
+    #[test]
+    fn swapped_roles_are_harmless_and_a_second_primary_is_not() {
+        let pod = |name, own, faultless| {
+            difference("Pod", name, ["metadata", "labels"], [Some(own), Some(faultless)])
+        };
+        let promoted = || pod("db-1", "primary", "follows 10.0.0.1");
+
+        assert_eq!(rate(&[promoted(), pod("db-0", "follows 10.0.0.2", "primary")]), Severity::Harmless);
+        assert_eq!(rate(&[promoted()]), Severity::WrongState);
     }
 }

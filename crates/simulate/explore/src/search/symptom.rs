@@ -26,7 +26,7 @@ const NOT_RESTORED: &str = "a revert does not restore ";
 const WRITES_FAIL: &str = "the operator's writes fail for good";
 const STAYS_UNHEALTHY: &str = "the operator stays unhealthy";
 /// The properties of a generated scenario. Their deadlines are not the user's choice.
-const GENERATED: [&str; 3] = ["no-orphans", "replicas-converge", "quiescent"];
+pub(super) const GENERATED: [&str; 3] = ["no-orphans", "replicas-converge", "quiescent"];
 /// The maximum number of differences that become symptoms of one run.
 const DIFFERENCES_MAX: usize = 200;
 

@@ -179,7 +179,10 @@ impl Writes {
 /// Returns whether a change restores an object to what it was before an earlier change.
 fn reverts(change: &Event, earlier: &Event) -> bool {
     let (now, Some(then)) = (&change.object, &earlier.previous) else { return false };
-    let is_same = |one: &Value, other: &Value| ["spec", "data"].iter().all(|top| one[*top] == other[*top]);
+    let is_same = |one: &Value, other: &Value| {
+        let mut tops = one.entries().chain(other.entries()).map(|(top, _)| top.as_str());
+        tops.all(|top| matches!(top, "metadata" | "status") || one[top] == other[top])
+    };
     now.uid() == then.uid() && is_same(now, then) && !is_same(then, &earlier.object)
 }
 

@@ -129,6 +129,19 @@ fn a_feature_is_switched_off_early_and_the_settings_of_one_that_is_off_come_last
 }
 
 #[test]
+fn a_kind_without_a_spec_has_its_top_level_fields_changed() {
+    let schema = value!({"type": "object", "properties": {"replicas": {"type": "integer"}}});
+    let mut crd = crd("{}");
+    let version = crd["spec"]["versions"][0].clone().with(&["schema", "openAPIV3Schema"], schema);
+    crd.set(&["spec", "versions"], vec![version]);
+
+    let mut sample = queue(Value::Null).with(&["replicas"], 1);
+    sample.remove(&["spec"]);
+
+    assert_eq!(check(Some(&crd), &sample), ["replicas 3"]);
+}
+
+#[test]
 fn a_claim_is_added_whole_or_grows() {
     let crd = crd("
 properties:
