@@ -99,7 +99,8 @@ roleRef: {{apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: scaler}
 subjects: [{{kind: ServiceAccount, name: default}}]
 "
         );
-        let manager = MANAGER.replace("      containers:", "      serviceAccountName: default\n      containers:");
+        let manager =
+            MANAGER.replace("      containers:", "      serviceAccountName: default\n      containers:");
         let cli = cli().with_input(format!("{manager}{DEFINITION}{role}"));
         cli.run(["guest", "new", "-"]).exits(0);
 

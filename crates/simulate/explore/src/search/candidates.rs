@@ -3,7 +3,7 @@
 use super::changes::{self, Change};
 use super::cluster_steps::target;
 use super::systematic::interleave;
-use object::{ObjectExt, Value, value};
+use object::{FieldPath, ObjectExt, Value, value};
 use report::duration::approximate;
 use rules::equivalence::is_sign_of_life;
 use scenario::{Run, Scenario};
@@ -23,6 +23,8 @@ const TIMER_MIN: Duration = Duration::from_secs(90);
 const TIMER_MAX: Duration = Duration::from_hours(366 * 24);
 /// How many of the earliest timers are tried. The latest is tried too, which makes all others fire.
 const TIMERS_MAX: usize = 4;
+/// How much of a new value the name of a change shows.
+const VALUE_CHARS_MAX: usize = 60;
 
 /// A change that may become a workload.
 #[derive(Clone, Debug, PartialEq)]
@@ -143,14 +145,13 @@ impl<'a> Settled<'a> {
             kind: Kind::Lifecycle,
         };
 
-        let edits = changes::of(self.crd_of(sample), sample).into_iter().map(|change| {
-            let of = if is_alone { String::new() } else { format!(" of {subject}") };
+        let of = if is_alone { String::new() } else { format!(" of {subject}") };
+        let changes = changes::of(self.crd_of(sample), sample);
+        let names = names_of(&changes, sample, &of);
+
+        let edits = changes.into_iter().zip(names).map(|(change, name)| {
             let patch = patch_of(&change);
-            let step = patch_step(
-                sample,
-                &format!("set {}{of} to {:.60}", change.field, change.to.to_string()),
-                &patch,
-            );
+            let step = patch_step(sample, &name, &patch);
 
             let referenced = new_references(sample, &change, &self.runs[0].state);
             let creation = (!referenced.is_empty())
@@ -300,6 +301,44 @@ fn new_references(sample: &Value, change: &Change, state: &Snapshot) -> Vec<Valu
     objects
 }
 
+/// Returns a different name for each change, since a workload is known by its name. `of` follows the field.
+fn names_of(changes: &[Change], sample: &Value, of: &str) -> Vec<String> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+
+    let name_of = |change: &Change| {
+        let (field, to) = within_list(change, change.field.get(sample));
+        let value = to.to_string();
+        let ellipsis = if value.chars().count() > VALUE_CHARS_MAX { "…" } else { "" };
+        let name = format!("set {field}{of} to {value:.VALUE_CHARS_MAX$}{ellipsis}");
+
+        match *counts.entry(name.clone()).and_modify(|count| *count += 1).or_insert(1) {
+            1 => name,
+            count => format!("{name} ({count})"),
+        }
+    };
+    changes.iter().map(name_of).collect()
+}
+
+/// Returns the field that really changes, and its new value. A change replaces a whole list even for one field of one item.
+fn within_list<'a>(change: &'a Change, mut from: &'a Value) -> (FieldPath, &'a Value) {
+    let mut field = change.field.clone();
+    let mut to = &change.to;
+    if from.as_list().is_none() {
+        return (field, to);
+    }
+
+    while !from.is_null() && from.items().len() == to.items().len() {
+        let items = to.items().iter().zip(from.items()).enumerate();
+        let items = items.map(|(index, (to, from))| (index.to_string(), from, to));
+        let members = to.entries().map(|(key, to)| (key.as_str().to_owned(), &from[key.as_str()], to));
+
+        let changed: Vec<_> = items.chain(members).filter(|(_, from, to)| from != to).collect();
+        let [(name, inner_from, inner_to)] = &changed[..] else { break };
+        (field, from, to) = (field.child(name), inner_from, inner_to);
+    }
+    (field, to)
+}
+
 fn patch_of(change: &Change) -> Value {
     let path: Vec<&str> = change.field.0.iter().map(String::as_str).collect();
     Value::map().with(&path, &change.to)
@@ -327,6 +366,19 @@ fn reverse(patch: &Value, original: &Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn changes_of_one_long_list_have_different_names() {
+        let sample = value!({"spec": {"pools": [{"about": "x".repeat(60), "size": 1}]}});
+        let names = names_of(&changes::of(None, &sample), &sample, "");
+        let distinct: std::collections::BTreeSet<_> = names.iter().collect();
+
+        assert_eq!(names[0], "set spec.pools.0.size to 3");
+        assert_eq!(distinct.len(), names.len(), "{names:?}");
+
+        let long = Change { field: FieldPath::default().child("spec"), to: "x".repeat(61).into() };
+        assert!(names_of(&[long.clone(), long], &sample, "")[1].ends_with("x… (2)"));
+    }
 
     #[test]
     fn a_reverted_change_removes_what_it_added_and_restores_what_it_replaced() {
