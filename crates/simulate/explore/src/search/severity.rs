@@ -246,7 +246,7 @@ mod tests {
             faultless: String::new(),
             surplus: None,
             deviation: Deviation::Field(field, values),
-            counts: Default::default(),
+            counts: [rules::faultless::Counts { created: 1, deleted: 0, left: 1 }; 2],
         }
     }
 
