@@ -145,6 +145,15 @@ fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cl
     let property = "properties: [{rule: holds, parameters: {kind: Widget, expression: '!has(object.spec)'}}]";
     cli.write("property.yaml", scenario + property);
     run(cli, "explore property.yaml --runs 4 -o property", 0);
+
+    // An operator without a custom resource has done its work if it changes the sample.
+    let built_in = SCENARIO
+        .replace("REQUEST", r#"PATCH /api/v1/namespaces/default/configmaps/one {"data":{"seen":"yes"}}"#)
+        .replace("example.com/v1, kind: Widget", "v1, kind: ConfigMap")
+        .replace("# steps", "generateWorkloads: true");
+    cli.write("built-in.yaml", built_in);
+    let output = cli.run(["explore", "built-in.yaml", "--runs", "4", "-o", "built-in"]).transcript();
+    assert!(output.contains(" in 4 runs") && !output.contains("nothing but the sample"), "{output}");
 }
 
 fn a_denied_path_is_a_problem_only_while_it_is_retried(cli: &Cli) {

@@ -72,8 +72,8 @@ fn the_pod_of_an_operator_keeps_its_image_unless_that_is_a_placeholder() {
         let cli = cli().with_input(format!("{manager}{DEFINITION}"));
         cli.run(["guest", "new", "-"]).exits(0);
 
-        let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
-        let pod = scenario["objects"].items().iter().find(|object| object.kind() == "Pod").unwrap();
+        let objects = yaml::parse_all(&cli.read("scenario.objects.yaml")).unwrap();
+        let pod = objects.iter().find(|object| object.kind() == "Pod").unwrap();
         assert_eq!(pod["spec"]["containers"][0]["image"], expected);
     }
 }

@@ -96,6 +96,13 @@ impl Search {
         if search.generates_workloads() {
             search.first_step = scenario.steps.first().and_then(|step| step.at).unwrap_or_default();
             search.settled = settled_at(&pilot, last_step);
+
+            // A prepared scenario runs longer, and so pods that never rest would move its deadlines each time it is resumed.
+            let allowed = scenario.deadlines.faults_stop.saturating_sub(room);
+            if allowed > last_step + SETTLE_MAX {
+                search.settled = search.settled.min(allowed);
+            }
+
             stop_faults_at(
                 &mut search.written,
                 scenario.deadlines.faults_stop.max(search.settled + room),

@@ -76,8 +76,10 @@ impl Search {
     pub(crate) fn changed_only_the_sample(&self, progress: &SearchState) -> bool {
         let is_generated = |it: &Value| prepare::is_judge(it) || GENERATED.contains(&it["rule"].str());
         let is_sample = |state: &String| self.sample_kinds.contains(coverage::kind_of(state));
+        // Without a custom resource, the sample consists of the very objects that the operator is meant to change.
+        let defines_sample = |it: &Value| self.sample_kinds.contains(it["spec"]["names"]["kind"].str());
 
-        self.generates_workloads()
+        self.written["objects"].items().iter().any(defines_sample)
             && self.written["properties"].items().iter().all(is_generated)
             && !progress.coverage.is_empty()
             && progress.coverage.keys().all(is_sample)
