@@ -133,7 +133,7 @@ fn each_problem_is_reported_with_a_fix_that_works() {
 
 fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cli) {
     let scenario = SCENARIO
-        .replace("REQUEST", &format!(r#"{SET_STATUS} {{"status":{{"phase":"Running"}}}}"#))
+        .replace("REQUEST", &format!(r#"*{SET_STATUS} {{"status":{{"phase":"Running"}}}}"#))
         .replace("# rules", r#"- {apiGroups: [""], resources: [secrets, events], verbs: [create]}"#)
         .replace("# steps", "generateWorkloads: true");
     cli.write("status.yaml", &scenario);
@@ -148,7 +148,7 @@ fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cl
 
     // An operator without a custom resource has done its work if it changes the sample.
     let built_in = SCENARIO
-        .replace("REQUEST", r#"PATCH /api/v1/namespaces/default/configmaps/one {"data":{"seen":"yes"}}"#)
+        .replace("REQUEST", r#"*PATCH /api/v1/namespaces/default/configmaps/one {"data":{"seen":"yes"}}"#)
         .replace("example.com/v1, kind: Widget", "v1, kind: ConfigMap")
         .replace("# steps", "generateWorkloads: true");
     cli.write("built-in.yaml", built_in);
