@@ -129,6 +129,19 @@ fn each_problem_is_reported_with_a_fix_that_works() {
     an_invalid_image_is_named(&cli);
     a_search_waits_for_pods_that_start_one_after_another(&cli);
     an_operator_that_changes_only_its_sample_passes_only_with_a_property(&cli);
+    a_search_with_a_pod_that_never_rests_can_be_resumed(&cli);
+}
+
+fn a_search_with_a_pod_that_never_rests_can_be_resumed(cli: &Cli) {
+    let scenario = SCENARIO
+        .replace("REQUEST", &format!(r#"*{SET_STATUS} {{"status":{{"phase":"Running"}}}}"#))
+        .replace("# behaviours", "- {pods: {image: db}, exits: {after: 10s, code: 1}}")
+        .replace("# steps", "generateWorkloads: true\ndeadlines: {runLength: 3m}");
+    cli.write("restless.yaml", scenario);
+
+    run(cli, "explore restless.yaml --runs 1 -o restless", 3);
+    let output = run(cli, "explore restless/scenario.yaml --runs 1 -o restless", 3);
+    assert!(output.contains(" in 2 runs"), "{output}");
 }
 
 fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cli) {

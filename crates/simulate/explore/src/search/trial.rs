@@ -6,7 +6,7 @@
 use super::candidates::{self, Candidate, Kind};
 use super::prepare::settled_at;
 use super::symptom::are_steps_done;
-use super::workloads::{Workload, Workloads};
+use super::workloads::{PAUSE, Workload, Workloads};
 use super::{Attempt, FailedRun, Search, SearchState, describe_symptom};
 use crate::story::changed_fields;
 use object::ObjectExt;
@@ -197,7 +197,9 @@ impl Search {
         }
 
         if !is_restart {
-            workload.settled = settled_at(&run, began).as_secs();
+            // The restart below must still fit into the scenario, even if pods never rest.
+            let latest = workload.faults_stop().saturating_sub(2 * PAUSE);
+            workload.settled = settled_at(&run, began).min(latest).as_secs();
         }
         if let Some(problem) = run.problems.first() {
             let bugs = Vec::from_iter(self.failing_writes(&workload, &run)?);
