@@ -170,7 +170,7 @@ impl Context<'_> {
             {
                 return Some("only an IP address differs");
             }
-            Deviation::Field(..) if self.is_swapped(difference) => {
+            Deviation::Field(_, values) if self.is_swapped(difference) || self.follows_swap(kind, values) => {
                 return Some("two pods have swapped their roles, as after a failover");
             }
             Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
@@ -203,6 +203,13 @@ impl Context<'_> {
         let Some((field, [own, faultless])) = of_pod(difference) else { return false };
         let mirrored = Some((field, [faultless, own]));
         self.differences.iter().any(|other| of_pod(other) == mirrored)
+    }
+
+    /// Returns whether a Service that selects a role has another endpoint, rather than none, after pods have swapped roles.
+    fn follows_swap(&self, kind: &str, values: &[Value; 2]) -> bool {
+        matches!(kind, "Endpoints" | "EndpointSlice")
+            && values.iter().all(|value| !value.is_empty())
+            && self.differences.iter().any(|other| self.is_swapped(other))
     }
 
     /// Returns whether the differing part is as it was before a change that the user reverted.
@@ -269,8 +276,13 @@ mod tests {
             difference("Pod", name, ["metadata", "labels"], [Some(own), Some(faultless)])
         };
         let promoted = || pod("db-1", "primary", "follows 10.0.0.1");
+        let demoted = || pod("db-0", "follows 10.0.0.2", "primary");
+        let endpoint = |own| difference("Endpoints", "db", ["subsets", "hostname"], [own, Some("db-0")]);
 
-        assert_eq!(rate(&[promoted(), pod("db-0", "follows 10.0.0.2", "primary")]), Severity::Harmless);
+        assert_eq!(rate(&[promoted(), demoted()]), Severity::Harmless);
+        assert_eq!(rate(&[endpoint(Some("db-1")), promoted(), demoted()]), Severity::Harmless);
+
         assert_eq!(rate(&[promoted()]), Severity::WrongState);
+        assert_eq!(rate(&[endpoint(None), promoted(), demoted()]), Severity::WrongState);
     }
 }
