@@ -156,6 +156,9 @@ fn an_operator_that_changes_only_its_sample_passes_only_with_a_property(cli: &Cl
     assert!(output.contains("the operator's writes of Secret,"), "{output}");
 
     let property = "properties: [{rule: holds, parameters: {kind: Widget, expression: '!has(object.spec)'}}]";
+    cli.write("idle.yaml", scenario.clone() + &property.replace("Widget", "Secret"));
+    run(cli, "explore idle.yaml --runs 4 -o idle", 3);
+
     cli.write("property.yaml", scenario + property);
     run(cli, "explore property.yaml --runs 4 -o property", 0);
 

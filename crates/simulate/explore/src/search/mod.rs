@@ -107,6 +107,8 @@ pub struct Search {
     sample_kinds: BTreeSet<String>,
     /// The kinds that the operator's roles allow it to write.
     writable_kinds: BTreeSet<String>,
+    /// Whether a property of the user's applies to an object.
+    has_own_property: bool,
     /// Faults begin no earlier. Before its first step, an operator with generated workloads has nothing to reconcile.
     first_step: Duration,
     /// The last fault-free run of each workload, with its seed. Later batches with that seed need not repeat it.

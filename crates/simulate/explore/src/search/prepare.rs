@@ -78,6 +78,7 @@ impl Search {
             settled: Duration::ZERO,
             sample_kinds: BTreeSet::new(),
             writable_kinds: BTreeSet::new(),
+            has_own_property: false,
             first_step: Duration::ZERO,
             grounds: std::sync::Mutex::default(),
             notes: Vec::new(),
@@ -89,6 +90,7 @@ impl Search {
         search.check_health(&pilot)?;
         search.check_user_rules(&pilot, &scenario)?;
         search.choose_processes(&pilot, &scenario)?;
+        search.has_own_property = untested::has_own_property(&scenario, &pilot);
 
         let room = if scenario.topology.places.is_empty() { ROOM } else { ROOM_OF_PROGRAMS };
         let last_step = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();

@@ -4,7 +4,8 @@ use super::symptom::GENERATED;
 use super::{Search, SearchState, coverage, prepare};
 use object::{ObjectExt, Value};
 use report::{Gap, GapKind};
-use scenario::Scenario;
+use rules::property::Outcome;
+use scenario::{Run, Scenario};
 use schema::Schema;
 use std::collections::BTreeSet;
 
@@ -42,6 +43,15 @@ pub(super) fn writable_kinds(scenario: &Scenario) -> BTreeSet<String> {
         .collect()
 }
 
+/// Returns whether a property of the user's applied to an object in a run without faults.
+pub(super) fn has_own_property(scenario: &Scenario, pilot: &Run) -> bool {
+    let is_generated = |rule: &str| rule == rules::faultless::RULE || GENERATED.contains(&rule);
+    let own = scenario.properties.iter().filter(|property| !is_generated(&property.rule));
+
+    own.filter_map(|property| pilot.result.verdict(&property.name))
+        .any(|verdict| verdict.outcome != Outcome::NeverReached)
+}
+
 impl Search {
     /// Returns what the scenario keeps the search from testing.
     pub(crate) fn gaps(&self, progress: &SearchState) -> Vec<Gap> {
@@ -74,13 +84,12 @@ impl Search {
 
     /// Returns whether an operator wrote only to the sample, and no property of the user's says that this is its work.
     pub(crate) fn changed_only_the_sample(&self, progress: &SearchState) -> bool {
-        let is_generated = |it: &Value| prepare::is_judge(it) || GENERATED.contains(&it["rule"].str());
         let is_sample = |state: &String| self.sample_kinds.contains(coverage::kind_of(state));
         // Without a custom resource, the sample consists of the very objects that the operator is meant to change.
         let defines_sample = |it: &Value| self.sample_kinds.contains(it["spec"]["names"]["kind"].str());
 
         self.written["objects"].items().iter().any(defines_sample)
-            && self.written["properties"].items().iter().all(is_generated)
+            && !self.has_own_property
             && !progress.coverage.is_empty()
             && progress.coverage.keys().all(is_sample)
     }
