@@ -307,7 +307,10 @@ fn names_of(changes: &[Change], sample: &Value, of: &str) -> Vec<String> {
 
     let name_of = |change: &Change| {
         let (field, to) = within_list(change, change.field.get(sample));
-        let value = to.to_string();
+
+        // A value that is derived from a password, or cut short, would no longer be recognized in the report.
+        let key = field.0.last().map_or("", String::as_str);
+        let value = redact::value(&Value::map().with(&[key], to))[key].to_string();
         let ellipsis = if value.chars().count() > VALUE_CHARS_MAX { "…" } else { "" };
         let name = format!("set {field}{of} to {value:.VALUE_CHARS_MAX$}{ellipsis}");
 
@@ -366,6 +369,14 @@ fn reverse(patch: &Value, original: &Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_a_change_does_not_reveal_a_password() {
+        let sample = value!({"spec": {"password": "topsecret9", "users": [{"password": "topsecret9"}]}});
+        let names = names_of(&changes::of(None, &sample), &sample, "").join("\n");
+
+        assert!(names.contains("set spec.password to") && !names.contains("topsecret"), "{names}");
+    }
 
     #[test]
     fn changes_of_one_long_list_have_different_names() {
