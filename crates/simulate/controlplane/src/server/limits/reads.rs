@@ -11,7 +11,7 @@ use std::time::Duration;
 use store::Snapshot;
 
 /// The memory of a list as multiples of its objects' JSON: for reading them from etcd, for the list itself, and for the
-/// buffer of an encoder that does not stream. docs/concepts/performance.md has the measurements.
+/// buffer of an encoder that does not stream. docs/concepts/accuracy.md has the measurements.
 const DECODED_COPIES: u64 = 5;
 const LISTED_COPIES: u64 = 1;
 const ENCODED_COPIES: u64 = 2;
