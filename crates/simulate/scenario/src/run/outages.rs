@@ -6,6 +6,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
 
+/// The outage of a Service whose last pods were replaced before their kubelets had reported that they stopped.
+const OUTAGE_MIN: Duration = Duration::from_secs(1);
+
 /// A Service that had ready pods and then had none for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceOutage {
@@ -30,6 +33,8 @@ struct Service {
     name: Text,
     /// The number of its ready pods.
     ready: usize,
+    /// In a simulation, how many of those have been told to stop.
+    stopping: usize,
     silent_since: Option<Duration>,
     longest: Duration,
 }
@@ -50,6 +55,7 @@ impl OutageTracker {
                 namespace,
                 name,
                 ready: 0,
+                stopping: 0,
                 silent_since: None,
                 longest: Duration::ZERO,
             });
@@ -65,11 +71,27 @@ impl OutageTracker {
     pub(crate) fn observe(&mut self, commit: &Commit) {
         for Event { kind, object, previous, .. } in &commit.events {
             if !self.services.is_empty() && object.kind() == "Pod" {
-                self.note(
-                    previous.as_ref(),
-                    (*kind != EventKind::Deleted).then_some(object),
-                    commit.at.elapsed(),
-                );
+                let after = (*kind != EventKind::Deleted).then_some(object);
+                self.note(previous.as_ref(), after, commit.at.elapsed());
+                self.note_stopping(previous.as_ref(), after);
+            }
+        }
+    }
+
+    /// Records an outage once all ready pods of a Service have been told to stop. A simulated pod can start faster than the old
+    /// one's kubelet reports its end, and that race must not decide whether there is an outage.
+    fn note_stopping(&mut self, before: Option<&Value>, after: Option<&Value>) {
+        let [before, after] = [before, after].map(|pod| pod.filter(|pod| is_stopping(pod)));
+
+        for index in before.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            let service = &mut self.services[index];
+            service.stopping = service.stopping.saturating_sub(1);
+        }
+        for index in after.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            let service = &mut self.services[index];
+            service.stopping += 1;
+            if service.stopping >= service.ready {
+                service.longest = service.longest.max(OUTAGE_MIN);
             }
         }
     }
@@ -115,6 +137,14 @@ impl OutageTracker {
         });
         outages.collect()
     }
+}
+
+/// Returns whether a pod is still Ready, although it terminates without a `preStop` hook that would keep it serving.
+fn is_stopping(pod: &Value) -> bool {
+    let containers = pod["spec"]["containers"].items();
+    pod.is_deleting()
+        && pod.is_ready()
+        && containers.iter().all(|container| container["lifecycle"]["preStop"].is_null())
 }
 
 impl Service {
