@@ -211,7 +211,8 @@ mod tests {
         {
             let selector = Selector::parse(text).unwrap();
             for namespace in ["a", "a-b", "b", "c"] {
-                let scanned: Vec<&Value> = view.pods_matching(namespace, &selector).collect();
+                let scanned: Vec<&Value> =
+                    view.list_in("pods", namespace).filter(|pod| selector.matches(pod.labels())).collect();
                 assert_eq!(indexes.pods(namespace, &selector), scanned, "{namespace}: {text}");
                 found += scanned.len();
             }

@@ -101,7 +101,8 @@ impl Resources {
         }
     }
 
-    fn raise_to(&mut self, other: &Self) {
+    /// Raises each amount to at least that of `other`.
+    pub fn raise_to(&mut self, other: &Self) {
         for (name, amount) in &other.0 {
             let present = self.0.entry(name.clone()).or_default();
             *present = (*present).max(*amount);

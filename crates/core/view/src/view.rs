@@ -4,6 +4,7 @@ use crate::collect::{Problem, collect};
 use crate::deprecated_api::RequestedApi;
 use crate::known_kind::KnownKind;
 use crate::logs::Logs;
+use crate::lookup::{FieldContent, LookupField, Lookups};
 use crate::plurals::Plurals;
 use crate::unread::Unread;
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value};
@@ -15,13 +16,14 @@ use store::{IndexBy, Indexes, ResourceName, Snapshot};
 /// All objects at one moment, and the resources that could not be read.
 ///
 /// Resources are named `"pods"`, `"deployments.apps"`, or by a [`GroupResource`]. Lists are sorted by
-/// `namespace/name`, like an API server's. Cloning increments two reference counts.
+/// `namespace/name`, like an API server's. Cloning increments three reference counts.
 #[derive(Clone, Debug)]
 pub struct View {
     snapshot: Snapshot,
     now: Time,
     latest: Time,
     about: Arc<ViewMetadata>,
+    lookups: Arc<Lookups>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -41,11 +43,15 @@ struct ViewMetadata {
 static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
 static INVOLVED_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["involvedObject", "uid"]));
 static REGARDING_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["regarding", "uid"]));
+static LABELS: LazyLock<LookupField> =
+    LazyLock::new(|| LookupField::new(&["metadata", "labels"], FieldContent::Labels));
+static SELECTOR: LazyLock<LookupField> =
+    LazyLock::new(|| LookupField::new(&["spec", "selector"], FieldContent::Selector));
 
 impl View {
     /// Wraps a snapshot in O(1).
     pub fn new(snapshot: Snapshot, now: Time) -> Self {
-        Self { snapshot, now, latest: now, about: NOTHING.clone() }
+        Self { snapshot, now, latest: now, about: NOTHING.clone(), lookups: Arc::default() }
     }
 
     /// Builds a view from objects or Lists. Resources are derived from kinds by [`Plurals`].
@@ -63,6 +69,7 @@ impl View {
             now,
             latest: now,
             about: Arc::new(ViewMetadata { problems, plurals, ..ViewMetadata::default() }),
+            lookups: Arc::default(),
         }
     }
 
@@ -302,9 +309,55 @@ impl View {
     pub fn pods_matching<'a>(
         &'a self,
         namespace: &str,
-        selector: &'a Selector,
-    ) -> impl Iterator<Item = &'a Value> {
-        self.list_in("pods", namespace).filter(|pod| selector.matches(pod.labels()))
+        selector: &Selector,
+    ) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let required =
+            selector.requirements().iter().filter_map(|requirement| selector.exact(requirement.key()));
+        let required: Vec<&str> = required.collect();
+
+        let mut pods = self.candidates("pods", Some(namespace), &LABELS, &required);
+        pods.retain(|pod| selector.matches(pod.labels()));
+        pods.into_iter()
+    }
+
+    /// Returns the Services in a namespace that select pods with these labels.
+    pub fn services_selecting(&self, namespace: &str, labels: &Value) -> Vec<&Value> {
+        let mut services = self.possibly_selecting("services", namespace, labels);
+
+        services.retain(|service| {
+            let selector = &service["spec"]["selector"];
+            !selector.is_empty() && Selector::from_map(selector).matches(labels)
+        });
+        services
+    }
+
+    /// Returns the PDBs in a namespace that select pods with these labels.
+    pub fn budgets_selecting(&self, namespace: &str, labels: &Value) -> Vec<&Value> {
+        let mut budgets = self.possibly_selecting("poddisruptionbudgets.policy", namespace, labels);
+
+        budgets.retain(|budget| {
+            Selector::from_label_selector(&budget["spec"]["selector"])
+                .is_ok_and(|selector| selector.matches(labels))
+        });
+        budgets
+    }
+
+    fn possibly_selecting(&self, resource: &str, namespace: &str, labels: &Value) -> Vec<&Value> {
+        let values: Vec<&str> = labels.entries().map(|(_, value)| value.str()).collect();
+        self.candidates(resource, Some(namespace), &SELECTOR, &values)
+    }
+
+    /// Returns the objects whose field may match, in one or all namespaces. The caller must compare them.
+    ///
+    /// `strings` are the other side of the comparison: the values that a selector requires, those of some labels, or one string.
+    pub fn candidates<'a>(
+        &self,
+        resource: impl Into<ResourceName<'a>>,
+        namespace: Option<&str>,
+        field: &LookupField,
+        strings: &[&str],
+    ) -> Vec<&Value> {
+        self.lookups.candidates(&self.snapshot, resource.into().into(), namespace, field, strings)
     }
 
     pub fn with_label<'a>(

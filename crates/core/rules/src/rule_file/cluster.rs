@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cel::EvalError;
 use object::{GroupResource, Map, ObjectExt, OwnerReference, Selector, Value};
 use store::IndexBy;
-use view::{Unread, View};
+use view::{LookupField, Unread, View};
 
 use super::KindName;
 
@@ -155,6 +155,24 @@ impl<'a, 'i> Cluster<'a, 'i> {
             self.view.snapshot().list(&kind.resource, Some(namespace).filter(|only| !only.is_empty()));
         let objects = objects.inspect(|_| self.cost.update(|cost| cost + 1));
         objects.filter(|object| selector.matches(object.labels())).collect()
+    }
+
+    /// Like [`Cluster::list`], but leaves out objects whose field cannot match the strings.
+    pub(super) fn candidates(
+        &self,
+        kind: &str,
+        namespace: &str,
+        field: &LookupField,
+        strings: &[&str],
+    ) -> Vec<&'a Value> {
+        let kind = self.related(kind);
+        let namespace = if kind.is_cluster_scoped { "" } else { namespace };
+        self.require_complete(kind, namespace);
+
+        let namespace = Some(namespace).filter(|only| !only.is_empty());
+        let objects = self.view.candidates(&kind.resource, namespace, field, strings);
+        self.cost.update(|cost| cost + objects.len() as u64);
+        objects
     }
 
     pub(super) fn get(&self, kind: &str, namespace: &str, name: &str) -> Option<&'a Value> {

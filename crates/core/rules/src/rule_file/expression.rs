@@ -8,6 +8,7 @@ use object::yaml::Position;
 
 use super::field_uses::{FieldUse, Origin, Tracer};
 use super::functions::{FUNCTIONS, kinds_read_by};
+use super::join::Join;
 use super::kind::KindName;
 use super::parse::line_of;
 use super::path;
@@ -19,6 +20,7 @@ pub(super) const BUILT_IN_VARIABLES: [&str; 2] = ["object", "now"];
 pub(super) struct Expression {
     pub(super) text: String,
     pub(super) program: Program,
+    pub(super) joins: Vec<Join>,
     origin: Origin,
 }
 
@@ -175,7 +177,9 @@ impl<'t> Compiler<'t> {
                 self.field_uses.push((line_of(node), field));
             }
         }
-        Ok(Expression { text: source.trim().to_owned(), program, origin })
+
+        let joins = Join::all_of(program.syntax());
+        Ok(Expression { text: source.trim().to_owned(), program, joins, origin })
     }
 
     /// Creates an error at a character of a node's text. Quotes and folded lines make the file differ from that text, so

@@ -12,6 +12,7 @@ use report::Evidence;
 
 use super::cluster::{Cluster, EVENT, WORKLOADS};
 use super::expression::{BUILT_IN_VARIABLES, Expression};
+use super::join::Join;
 use super::path;
 use crate::age::Age;
 use crate::format::cause;
@@ -94,7 +95,9 @@ impl<'a, 'c> Evaluator<'a, 'c> {
     }
 
     pub(super) fn evaluate(&self, expression: &'a Expression) -> Result<Val<'a>, EvalError> {
-        let evaluation = expression.program.evaluate_on(self, COST_MAX);
+        let evaluation = expression
+            .program
+            .evaluate_on(&WithJoins { evaluator: self, joins: &expression.joins }, COST_MAX);
         self.cost.update(|cost| cost.saturating_add(evaluation.cost));
         evaluation.value
     }
@@ -264,6 +267,40 @@ impl<'a> Host<'a> for Evaluator<'a, '_> {
             _ => return Err(EvalError::NoSuchOverload(Some(function.into()))),
         };
         Ok((value, CALL_COST + self.cluster.take_cost()))
+    }
+}
+
+/// The evaluator of one expression, whose lists are narrowed by its joins.
+struct WithJoins<'a, 'c, 'e> {
+    evaluator: &'e Evaluator<'a, 'c>,
+    joins: &'a [Join],
+}
+
+impl<'a> WithJoins<'a, '_, '_> {
+    /// Returns the result of a call, if it lists the objects of a join.
+    fn joined(&self, function: &str, args: &[Val<'a>]) -> Option<Vec<&'a Value>> {
+        let (namespace, kind) = match (function, args) {
+            ("objects", [kind]) => (self.evaluator.namespace(), kind.as_str()?),
+            ("allObjects", [kind]) => ("", kind.as_str()?),
+            _ => return None,
+        };
+
+        let join = self.joins.iter().find(|join| *join.kind == *kind)?;
+        let strings = join.strings(self.evaluator.object)?;
+        Some(self.evaluator.cluster.candidates(kind, namespace, &join.field, &strings))
+    }
+}
+
+impl<'a> Host<'a> for WithJoins<'a, '_, '_> {
+    fn variable(&self, position: usize) -> Result<Val<'a>, EvalError> {
+        self.evaluator.variable(position)
+    }
+
+    fn call(&self, function: &str, args: &[Val<'a>]) -> Result<(Val<'a>, u64), EvalError> {
+        match self.joined(function, args) {
+            Some(objects) => Ok((list(objects), CALL_COST + self.evaluator.cluster.take_cost())),
+            None => self.evaluator.call(function, args),
+        }
     }
 }
 

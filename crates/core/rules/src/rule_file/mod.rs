@@ -12,6 +12,7 @@ mod field_check;
 mod field_uses;
 mod functions;
 mod grace;
+mod join;
 mod kind;
 mod mistakes;
 mod parse;

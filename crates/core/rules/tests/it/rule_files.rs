@@ -152,6 +152,61 @@ fn a_rule_that_is_costly_on_every_object_is_stopped() {
     assert!(result.errors[0].contains("was stopped at Pod a/"), "{:?}", result.errors);
 }
 
+/// Returns Deployments that each have a PDB, except for `app-7`. The PDB of `app-9` has only an expression.
+fn many_deployments(count: usize) -> View {
+    let objects = (0..count).flat_map(|number| {
+        let name = format!("app-{number}");
+        let labels = value!({"app": name.as_str(), "team": "shop"});
+        let metadata = value!({"namespace": "shop", "name": name.as_str()});
+        let selector = match number {
+            9 => value!({"matchExpressions": [{"key": "app", "operator": "In", "values": [name]}]}),
+            _ => value!({"matchLabels": &labels}),
+        };
+
+        let spec = value!({"selector": selector, "template": {"metadata": {"labels": labels}}});
+        let deployment = value!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": &metadata, "spec": &spec});
+        let budget = value!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec});
+        [deployment].into_iter().chain((number != 7).then_some(budget))
+    });
+    View::from_objects(objects, now())
+}
+
+#[test]
+fn a_rule_that_looks_up_related_objects_stays_within_the_cost_limit() {
+    let view = many_deployments(5_000);
+    let selects = "selects(pdb.spec.selector, object.spec.template.metadata.labels)";
+
+    for require in [
+        format!("objects('PodDisruptionBudget').exists(pdb, {selects})"),
+        format!("size(allObjects('PodDisruptionBudget').filter(pdb, has(pdb.spec) && {selects})) == 1"),
+        format!("!objects('PodDisruptionBudget').all(pdb, !{selects})"),
+        "objects('PodDisruptionBudget').exists(pdb, selects(object.spec.selector, pdb.spec.template.metadata.labels))".into(),
+        "objects('PodDisruptionBudget').exists_one(pdb, pdb.metadata.name == object.metadata.name)".into(),
+    ] {
+        let result = run(&view, &format!("require: \"{require}\""));
+        let names: Vec<&str> = result.findings.iter().map(|finding| finding.object.name.as_str()).collect();
+        assert_eq!((names, &result.errors[..]), (vec!["app-7"], &[][..]), "{require}");
+    }
+}
+
+#[test]
+fn a_list_keeps_the_unrelated_objects_that_an_expression_needs() {
+    let view = many_deployments(50);
+    let related = "pdb.metadata.name == object.metadata.name";
+
+    for require in [
+        format!("objects('PodDisruptionBudget').exists(pdb, {related} || pdb.metadata.name == 'app-1')"),
+        format!("objects('PodDisruptionBudget').exists(pdb, !({related}))"),
+        format!("!objects('PodDisruptionBudget').all(pdb, {related})"),
+        format!("size(objects('PodDisruptionBudget').map(pdb, {related})) == 49"),
+        format!(
+            "size(objects('PodDisruptionBudget').filter(pdb, {related})) < size(objects('PodDisruptionBudget'))"
+        ),
+    ] {
+        assert_eq!(run(&view, &format!("require: \"{require}\"")).outcome, Outcome::Pass, "{require}");
+    }
+}
+
 #[test]
 fn objects_that_were_not_read_are_neither_a_pass_nor_a_failure() {
     let needs_quota = "require: size(objects('ResourceQuota')) > 0";

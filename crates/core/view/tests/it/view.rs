@@ -205,3 +205,28 @@ fn a_view_has_its_own_time_and_source() {
     assert!(view.clone().at(newest).age(pod).is_zero());
     assert_eq!(view.now(), now());
 }
+
+#[test]
+fn selectors_find_the_same_in_a_large_namespace_as_a_scan() {
+    let texts = ["", "app=1", "app=1,tier=2", "app=1,tier=1", "tier in (0,1)", "app!=1", "!tier", "app=none"];
+    let labels = |number: usize| match number % 7 {
+        0 => Value::Null,
+        _ => value!({"app": (number % 40).to_string(), "tier": (number % 3).to_string()}),
+    };
+
+    let objects = (0..200).flat_map(|number| {
+        let name = format!("object-{number}");
+        let service = object("v1", "Service", "shop", &name).with(&["spec", "selector"], labels(number));
+        [pod("shop", &name).with(&["metadata", "labels"], labels(number)), service]
+    });
+    let view = View::from_objects(objects, now());
+
+    for selector in texts.map(|text| Selector::parse(text).unwrap()) {
+        let scanned = view.list("pods").filter(|pod| selector.matches(&pod["metadata"]["labels"]));
+        assert_eq!(names(view.pods_matching("shop", &selector)), names(scanned), "{selector}");
+    }
+    for labels in (1..7).map(labels) {
+        let scanned = view.list("services").filter(|service| service["spec"]["selector"] == labels);
+        assert_eq!(names(view.services_selecting("shop", &labels).into_iter()), names(scanned), "{labels}");
+    }
+}
