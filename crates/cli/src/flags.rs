@@ -253,6 +253,10 @@ pub(crate) struct UpgradeArgs {
     #[arg(long, value_name = "KIND", help_heading = "Upgrade")]
     controllers: Option<ControllerKind>,
 
+    /// Simulate every pod of a large cluster, instead of one of each group of interchangeable Deployments
+    #[arg(long, help_heading = "Upgrade")]
+    full_simulation: bool,
+
     /// Write a runbook for the maintenance window to this .html or .md file. Can be repeated
     ///
     /// The runbook has the go or no-go decision, the blockers, the expected downtime, and each step with the commands of your
@@ -279,6 +283,7 @@ impl UpgradeArgs {
             platform: self.platform.clone(),
             plan: self.plan.clone(),
             emulate: self.emulate,
+            full_simulation: self.full_simulation,
             controllers: match self.controllers {
                 Some(ControllerKind::Real) => Controllers::Real,
                 Some(ControllerKind::Model) => Controllers::Model,

@@ -59,7 +59,7 @@ pub fn run(
     let copy = &scenario::simulation::import(view);
     let managers = &|release| frontend.built_controllers(release);
     for (draft, origin) in [(&mut report, ClusterOrigin::User), (&mut self_test, ClusterOrigin::Demo)] {
-        draft.chapters.push(trial::test_resilience(view, copy, origin, parameters, seed, managers));
+        draft.chapters.push(trial::test_resilience(view, copy, origin, parameters, seed, managers, false));
     }
 
     begin(4, "rehearsing the upgrade");
@@ -71,7 +71,7 @@ pub fn run(
         managers,
         progress: &|stage| show_stage(&bar, stage),
     };
-    let (chapters, runbook) = test.next_version(parameters);
+    let (chapters, runbook) = test.next_version(parameters, false);
 
     // The self-test is about Seaworthy, so it has no decision on the upgrade.
     self_test.chapters.extend(trial::expect_demo_upgrade(&demo, chapters.clone()));

@@ -9,8 +9,10 @@ use crate::stages::{Cluster, Job, Needs};
 use crate::upgrade::{Upgrade, refuse};
 use crate::{input, memory};
 use indicatif::ProgressBar;
+use rehearse::Stage;
 use report::{Draft, Headline};
 use std::cell::RefCell;
+use std::sync::{Mutex, PoisonError};
 use trial::{ClusterOrigin, UpgradeTest};
 
 pub struct Trial {
@@ -46,46 +48,50 @@ impl Job for Trial {
         sim::quiet_panics();
         memory::warn_if_short(view.snapshot(), 1, cluster.frontend);
         let bar = cluster.frontend.progress("trial");
-        let begin = parts(&bar, "trial", if change.is_none() { 3 } else { 4 });
+        let begin = parts(&bar, "trial", if change.is_none() { 2 } else { 3 });
 
         begin(1, "running checks");
-        draft.chapters.push(trial::validate(view, parameters, input::manifests(cluster.loaded)));
+        let (health, copy) = in_parallel(
+            || trial::validate(view, parameters, input::manifests(cluster.loaded)),
+            || scenario::simulation::import(view),
+        );
+        draft.chapters.push(health);
 
-        begin(2, "simulating failures");
-        let notes = RefCell::new(Vec::new());
-        let managers = &|release| upgrade.options.controllers.find(release, cluster.frontend, &notes);
-        let copy = &scenario::simulation::import(view);
-        draft.chapters.push(trial::test_resilience(
-            view,
-            copy,
-            ClusterOrigin::User,
-            parameters,
-            *seed,
-            managers,
-        ));
+        // The lock also keeps the two simulations from building the same controllers at once.
+        let notes = Mutex::new(RefCell::new(Vec::new()));
+        let frontend = cluster.frontend;
+        let managers = &|release| {
+            let notes = notes.lock().unwrap_or_else(PoisonError::into_inner);
+            upgrade.options.controllers.find(release, frontend, &notes)
+        };
 
-        begin(3, "rehearsing the upgrade");
         let context = cluster.input.contexts().first().copied();
-        let test = UpgradeTest {
-            view,
-            copy,
-            seed: *seed,
-            context,
-            managers,
-            progress: &|stage| show_stage(&bar, stage),
-        };
-        let (chapters, runbook) = match &plan {
-            Some(plan) => {
-                test.run(plan).map(|(chapters, runbook)| (chapters, Some(runbook))).map_err(refuse)?
-            }
-            None => test.next_version(parameters),
-        };
+        let progress = &|stage: &Stage<'_>| show_stage(&bar, stage);
+        let test = UpgradeTest { view, copy: &copy, seed: *seed, context, managers, progress };
+
+        let is_full = upgrade.options.full_simulation;
+
+        begin(2, "simulating failures and the upgrade");
+        let (upgraded, resilience) = in_parallel(
+            || match &plan {
+                Some(plan) => test.run(plan).map(|(chapters, runbook)| (chapters, Some(runbook))),
+                None => Ok(test.next_version(parameters, is_full)),
+            },
+            || trial::test_resilience(view, &copy, ClusterOrigin::User, parameters, *seed, managers, is_full),
+        );
+
+        let (chapters, runbook) = upgraded.map_err(refuse)?;
+        draft.chapters.push(resilience);
         draft.chapters.extend(chapters);
         draft.runbook = runbook;
-        draft.notes.extend(plan.iter().flat_map(|plan| upgrade.notes(view, plan)).chain(notes.take()));
+
+        // The order in which the simulations asked for controllers is a matter of chance.
+        let mut notes = notes.into_inner().unwrap_or_else(PoisonError::into_inner).take();
+        notes.sort();
+        draft.notes.extend(plan.iter().flat_map(|plan| upgrade.notes(view, plan)).chain(notes));
 
         if let Some(change) = change {
-            begin(4, "applying the new manifests");
+            begin(3, "applying the new manifests");
             change.test(cluster, draft, *seed)?;
         }
         bar.finish_and_clear();
@@ -105,6 +111,16 @@ impl Job for Trial {
         let Some(directory) = &self.fixes else { return Ok(()) };
         fixes::add(directory, &self.upgrade, self.seed, cluster, draft)
     }
+}
+
+/// Runs the first job on this thread, and the second on another.
+fn in_parallel<A, B: Send>(first: impl FnOnce() -> A, second: impl FnOnce() -> B + Send) -> (A, B) {
+    std::thread::scope(|scope| {
+        let other = scope.spawn(second);
+        let own = first();
+
+        (own, other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
 }
 
 /// Returns a function that shows which part of the command begins. The parts differ too much for one estimate of the

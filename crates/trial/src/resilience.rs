@@ -7,6 +7,7 @@
 use crate::losses::{LossSelection, test_losses};
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
+use rehearse::Bystanders;
 use report::{
     Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Gap, GapKind, Goal, Impact, ObjectRef,
     Outcome, Standing, Table, plural,
@@ -66,6 +67,7 @@ pub fn test_resilience(
     parameters: &rules::Parameters,
     seed: u64,
     managers: ControllerManagerLookup<'_>,
+    simulates_every_pod: bool,
 ) -> Chapter {
     let mut chapter = Chapter::new(ID, TITLE);
     chapter.errors.extend(simulation::read_errors(view));
@@ -101,7 +103,9 @@ pub fn test_resilience(
         "stalled-watch",
         "a stalled pod watch does not multiply the pods of a ReplicaSet",
     );
-    match stall_watch(&mut chapter, &state, origin, seed, managers) {
+
+    let bystanders = &if simulates_every_pod { Bystanders::default() } else { Bystanders::of(&state) };
+    match stall_watch(&mut chapter, &state, bystanders, origin, seed, managers) {
         Ok(None) if origin == ClusterOrigin::User && rules::cluster_version(view).is_none() => {
             chapter.headline = format!(
                 "the cluster is affected by kubernetes#129795 (too many pods after a stalled watch) if it \
@@ -128,7 +132,7 @@ pub fn test_resilience(
         chapter.prose.extend((!stalled.is_empty()).then(|| format!("Result: {stalled}.")));
         blame_version(&mut chapter, view);
 
-        test_losses(&mut chapter, &state, parameters, LossSelection::WithinBudget, seed);
+        test_losses(&mut chapter, &state, bystanders, parameters, LossSelection::WithinBudget, seed);
         if chapter.findings.iter().any(|finding| finding.counts() && finding.code == Code::REPLICASET_RUNAWAY)
         {
             chapter.headline += "; this version has a known bug";
@@ -160,6 +164,7 @@ fn blame_version(chapter: &mut Chapter, view: &View) {
 fn stall_watch(
     chapter: &mut Chapter,
     state: &InitialState,
+    bystanders: &Bystanders,
     origin: ClusterOrigin,
     seed: u64,
     managers: ControllerManagerLookup<'_>,
@@ -173,6 +178,7 @@ fn stall_watch(
 
     let version = state.version();
     let manager = managers(version.into());
+    let state = &bystanders.leave_out(state, |deployment| *deployment == subject.scaled);
     let runs = play(state, &subject, seed, manager.as_ref())?;
     let wanted = 2 * subject.replicas;
     if peak(&runs[1].result) < wanted as f64 {

@@ -30,7 +30,11 @@ pub struct UpgradeTest<'a> {
 
 impl UpgradeTest<'_> {
     /// Rehearses the next minor version and its rollback.
-    pub fn next_version(self, parameters: &Parameters) -> (Vec<Chapter>, Option<Runbook>) {
+    pub fn next_version(
+        self,
+        parameters: &Parameters,
+        simulates_every_pod: bool,
+    ) -> (Vec<Chapter>, Option<Runbook>) {
         let view = self.view;
         let to = match Plan::next_version(view, None) {
             Ok(to) => to,
@@ -39,7 +43,7 @@ impl UpgradeTest<'_> {
 
         let plan = Plan::new(view, None, &to.to_string())
             .and_then(|plan| plan.with_parameters(view, parameters.clone()));
-        match plan.and_then(|plan| self.run(&plan)) {
+        match plan.and_then(|plan| self.run(&Plan { simulates_every_pod, ..plan })) {
             Ok((chapters, runbook)) => (chapters, Some(runbook)),
             Err(error) => (vec![failed(&error)], None),
         }

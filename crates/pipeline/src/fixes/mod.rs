@@ -28,6 +28,7 @@ struct RepeatedTrial<'a> {
     parameters: &'a Parameters,
     /// `None` tests the next minor version.
     plan: Option<&'a Plan>,
+    is_full: bool,
     seed: u64,
     managers: ControllerManagerLookup<'a>,
     bar: &'a ProgressBar,
@@ -35,13 +36,13 @@ struct RepeatedTrial<'a> {
 
 impl RepeatedTrial<'_> {
     fn run(&self, view: &View, copy: &InitialState) -> Result<TrialRun, String> {
-        let Self { parameters, plan, seed, managers, bar } = *self;
+        let Self { parameters, plan, is_full, seed, managers, bar } = *self;
         bar.unset_length();
         bar.set_position(0);
 
         let mut chapters = vec![
             trial::validate(view, parameters, None),
-            trial::test_resilience(view, copy, ClusterOrigin::User, parameters, seed, managers),
+            trial::test_resilience(view, copy, ClusterOrigin::User, parameters, seed, managers, is_full),
         ];
 
         let test = UpgradeTest {
@@ -57,7 +58,7 @@ impl RepeatedTrial<'_> {
                 let (chapters, runbook) = test.run(plan).map_err(|error| error.to_string())?;
                 (chapters, Some(runbook))
             }
-            None => test.next_version(parameters),
+            None => test.next_version(parameters, is_full),
         };
         chapters.extend(of_upgrade);
 
@@ -82,7 +83,9 @@ pub(crate) fn add(
     let notes = RefCell::new(Vec::new());
     let managers = &|release| upgrade.options.controllers.find(release, cluster.frontend, &notes);
     let bar = &cluster.frontend.progress("testing fixes");
-    let repeated = RepeatedTrial { parameters: &config.parameters, plan: plan.as_ref(), seed, managers, bar };
+    let is_full = upgrade.options.full_simulation;
+    let repeated =
+        RepeatedTrial { parameters: &config.parameters, plan: plan.as_ref(), is_full, seed, managers, bar };
 
     let trials = Cell::new(0);
     let trial = |patched: &View, copy: &InitialState| -> Result<TrialRun, String> {

@@ -48,6 +48,7 @@ pub struct UpgradeOptions {
     pub platform: Option<String>,
     pub plan: Option<PathBuf>,
     pub emulate: bool,
+    pub full_simulation: bool,
     pub controllers: Controllers,
 }
 
@@ -85,10 +86,14 @@ impl Upgrade {
 
     /// Returns the plan of the file, or generates one.
     pub(crate) fn plan(&self, view: &View, config: &Config) -> Result<Plan, Failure> {
-        if let Some(plan) = &self.given {
-            return Ok(plan.clone());
-        }
+        let plan = match &self.given {
+            Some(plan) => plan.clone(),
+            None => self.generated_plan(view, config)?,
+        };
+        Ok(Plan { simulates_every_pod: self.options.full_simulation, ..plan })
+    }
 
+    fn generated_plan(&self, view: &View, config: &Config) -> Result<Plan, Failure> {
         let mut parameters = config.parameters.clone();
         if let Some(platform) = &self.options.platform {
             parameters

@@ -21,6 +21,7 @@ use control_plane::ControlPlane;
 use findings::{Findings, Harm};
 use loss::{Kind, Loss};
 use object::{ObjectExt, Value};
+use rehearse::Bystanders;
 use report::{Chapter, Gap, GapKind, Impact, ObjectRef, Outcome, abbreviate};
 use rules::Parameters;
 use scenario::InitialState;
@@ -34,6 +35,8 @@ use workloads::Workloads;
 struct Cluster<'a> {
     state: &'a InitialState,
     view: &'a View,
+    /// The Deployments that the simulation of a lost node needs only if they have a pod there.
+    bystanders: &'a Bystanders,
     workloads: Workloads<'a>,
     control_plane: ControlPlane<'a>,
 }
@@ -45,6 +48,7 @@ type Losses<'a> = Result<Vec<Loss<'a>>, &'static str>;
 pub fn test_losses(
     chapter: &mut Chapter,
     state: &InitialState,
+    bystanders: &Bystanders,
     parameters: &Parameters,
     selection: LossSelection,
     seed: u64,
@@ -53,7 +57,11 @@ pub fn test_losses(
     let start_times = rehearse::start_times(view);
     let state = &state.clone().with_start_times(start_times.iter().copied());
     let workloads = Workloads::of(view, &start_times);
-    let cluster = &Cluster { state, view, workloads, control_plane: ControlPlane::of(view) };
+
+    // The user's rules can be about any object.
+    let has_rules = !parameters.rules().is_empty();
+    let bystanders = if has_rules { &Bystanders::default() } else { bystanders };
+    let cluster = &Cluster { state, view, bystanders, workloads, control_plane: ControlPlane::of(view) };
 
     let kinds = [
         (Kind::Node, nodes(cluster, &mut chapter.gaps)),
@@ -80,7 +88,6 @@ pub fn test_losses(
         return;
     }
 
-    let has_rules = !parameters.rules().is_empty();
     let (results, control) = match Search::new(cluster, losses, selection, has_rules, seed).run() {
         Ok(found) => found,
         Err(error) => return chapter.errors.push(format!("a loss could not be simulated: {error}")),

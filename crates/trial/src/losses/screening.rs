@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
+use view::placement::matches_selector;
 
 /// A pod that waits longer than this on an unreachable node counts as never evicted.
 const TOLERATION_MAX: Duration = Duration::from_hours(2);
@@ -28,6 +29,8 @@ pub(super) struct Prediction {
 pub(super) struct Screening<'a> {
     cluster: &'a Cluster<'a>,
     scheduler: DryRun,
+    /// Whether the current loss leaves a node that satisfies the node affinity of a PV, by that affinity as JSON.
+    reachable: BTreeMap<String, bool>,
 }
 
 impl<'a> Screening<'a> {
@@ -38,7 +41,7 @@ impl<'a> Screening<'a> {
         for pod in cluster.view.list("pods").filter(|pod| pod.is_deleting()) {
             scheduler.remove_pod(pod);
         }
-        Self { cluster, scheduler }
+        Self { cluster, scheduler, reachable: BTreeMap::new() }
     }
 
     pub(super) fn predict(&mut self, loss: &Loss<'_>) -> Prediction {
@@ -79,6 +82,7 @@ impl<'a> Screening<'a> {
     fn reschedule(&mut self, loss: &Loss<'_>, removes_nodes: bool) -> Prediction {
         let Cluster { view, workloads, .. } = self.cluster;
         self.cut_power(loss, removes_nodes);
+        self.reachable.clear();
 
         // The node controller taints the nodes of a zone one after the other.
         let turns: BTreeMap<&str, usize> =
@@ -94,7 +98,7 @@ impl<'a> Screening<'a> {
 
             for pod in &loss.pods[&id] {
                 let turn = turns[pod.node_name()];
-                match self.replace(pod, loss.nodes[turn], turn) {
+                match self.replace(pod, loss.nodes[turn], &turns) {
                     Ok((replacement, delay)) => {
                         placed.push(replacement);
                         delays.push(delay);
@@ -152,7 +156,12 @@ impl<'a> Screening<'a> {
     }
 
     /// Schedules the replacement of a lost pod, and returns it with the time at which its containers can start.
-    fn replace(&mut self, pod: &Value, node: &Value, turn: usize) -> Result<(Value, Duration), Obstacle> {
+    fn replace(
+        &mut self,
+        pod: &Value,
+        node: &Value,
+        turns: &BTreeMap<&str, usize>,
+    ) -> Result<(Value, Duration), Obstacle> {
         let view = self.cluster.view;
         if let Some(obstacle) = pinned_by_owner(view, pod) {
             return Err(obstacle);
@@ -160,7 +169,15 @@ impl<'a> Screening<'a> {
 
         let mut replacement = pod.clone().with(&["metadata", "uid"], format!("{}-replacement", pod.uid()));
         replacement.remove(&["spec", "nodeName"]);
-        let delay = delay(view, pod, node, turn);
+        let delay = delay(view, pod, node, turns[node.name()]);
+
+        // Offering such a pod to every node, several times, would take most of the time for a lost zone.
+        if self.has_stranded_volume(pod, turns) {
+            remove_from_containers(&mut replacement, "resources");
+            replacement.remove(&["spec", "resources"]);
+            remove_spread(&mut replacement);
+            return Err(self.without_volumes(replacement));
+        }
 
         let Ok(target) = self.scheduler.place(&replacement) else {
             // Releasing the old pod would not help if its replacement could run nowhere else.
@@ -191,18 +208,31 @@ impl<'a> Screening<'a> {
             Err(_) => {}
         }
 
-        // The anti-affinity of other pods selects its labels.
-        pod.remove(&["metadata", "labels"]);
-        remove_from_containers(&mut pod, "ports");
-        pod.remove(&["spec", "topologySpreadConstraints"]);
-        pod.remove(&["spec", "affinity", "podAffinity"]);
-        pod.remove(&["spec", "affinity", "podAntiAffinity"]);
-        if self.scheduler.place(&pod).is_ok() {
-            return Obstacle::Spread;
-        }
+        remove_spread(&mut pod);
+        if self.scheduler.place(&pod).is_ok() { Obstacle::Spread } else { self.without_volumes(pod) }
+    }
 
+    /// Tells whether its volumes or its own choice of nodes keep a pod from every node, if nothing else does.
+    fn without_volumes(&mut self, mut pod: Value) -> Obstacle {
         pod.remove(&["spec", "volumes"]);
         if self.scheduler.place(&pod).is_ok() { Obstacle::Volume } else { Obstacle::NoOtherNode }
+    }
+
+    /// Returns whether a pod has a PV that only the `lost` nodes can use.
+    fn has_stranded_volume(&mut self, pod: &Value, lost: &BTreeMap<&str, usize>) -> bool {
+        let view = self.cluster.view;
+
+        volumes(view, pod).any(|volume| {
+            // The scheduler ignores `matchFields` in a PV, so those are left to it.
+            let required = &volume["spec"]["nodeAffinity"]["required"];
+            let terms = required["nodeSelectorTerms"].items();
+            if terms.is_empty() || terms.iter().any(|term| !term["matchFields"].is_empty()) {
+                return false;
+            }
+
+            let can_use = |node: &Value| matches_selector(required, node) && !lost.contains_key(node.name());
+            !*self.reachable.entry(required.to_string()).or_insert_with(|| view.list("nodes").any(can_use))
+        })
     }
 
     /// Returns whether the moved pods with the largest requests would fit once more.
@@ -323,12 +353,7 @@ pub(super) fn evicted_after(pod: &Value, turn: usize) -> Option<Duration> {
 
 /// Returns whether a pod has a volume that must be detached before another node can use it.
 pub(super) fn has_exclusive_attachment(view: &View, pod: &Value) -> bool {
-    let volume_of = |name: &str| {
-        let claim = view.get("persistentvolumeclaims", pod.namespace(), name)?;
-        view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())
-    };
-
-    claims(pod).filter_map(volume_of).any(|volume| {
+    volumes(view, pod).any(|volume| {
         let is_shared = volume["spec"]["accessModes"].items().iter().any(|mode| mode.str().ends_with("Many"));
         let is_attached = |name: &str| {
             let driver = view.get("csidrivers.storage.k8s.io", "", name);
@@ -336,6 +361,24 @@ pub(super) fn has_exclusive_attachment(view: &View, pod: &Value) -> bool {
         };
         !is_shared && volume["spec"]["csi"]["driver"].as_str().is_some_and(is_attached)
     })
+}
+
+/// Returns the PVs of a pod's PVCs.
+fn volumes<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
+    claims(pod).filter_map(|name| {
+        let claim = view.get("persistentvolumeclaims", pod.namespace(), name)?;
+        view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())
+    })
+}
+
+/// Removes what keeps a pod apart from other pods, or beside them.
+fn remove_spread(pod: &mut Value) {
+    // The anti-affinity of other pods selects its labels.
+    pod.remove(&["metadata", "labels"]);
+    remove_from_containers(pod, "ports");
+    pod.remove(&["spec", "topologySpreadConstraints"]);
+    pod.remove(&["spec", "affinity", "podAffinity"]);
+    pod.remove(&["spec", "affinity", "podAntiAffinity"]);
 }
 
 fn unreachable(effect: &str) -> Value {

@@ -55,7 +55,9 @@ pub(super) fn run(
     seed: u64,
 ) -> Result<InitialState, SimulationError> {
     let state = match loss.kind {
-        Kind::Node => cluster.state.clone(),
+        Kind::Node => cluster.bystanders.leave_out(cluster.state, |deployment| {
+            cluster.workloads.find(deployment).is_none_or(|id| loss.pods.contains_key(&id))
+        }),
         Kind::Zone => cluster.state.clone().without_zone(loss.name),
         // Deleting the pods one by one would let the last of them approve the replacement of the first.
         Kind::Webhook => cluster.state.only(|object| {
@@ -108,7 +110,13 @@ pub(super) fn observe(
     let predicted: BTreeMap<WorkloadId, &Effect> =
         prediction.effects.iter().map(|it| (it.workload, it)).collect();
 
-    let effects = (0..cluster.workloads.all.len()).filter_map(|id| {
+    let is_left_out = |id: &WorkloadId| {
+        loss.kind == Kind::Node
+            && !loss.pods.contains_key(id)
+            && cluster.bystanders.contains(&cluster.workloads.all[*id].name)
+    };
+
+    let effects = (0..cluster.workloads.all.len()).filter(|id| !is_left_out(id)).filter_map(|id| {
         let pods = pods.get(&id).map_or(&[][..], Vec::as_slice);
         observer.effect(id, pods, predicted.get(&id).copied())
     });

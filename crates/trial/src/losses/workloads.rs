@@ -102,15 +102,10 @@ impl Workload<'_> {
 
     /// Returns whether clients wait for it: a Service selects its pods for more than their metrics, and it is no controller.
     pub(super) fn has_clients(&self, view: &View) -> bool {
-        let labels = self.pods[0].labels();
-        let serves = |service: &Value| {
-            let selector = &service["spec"]["selector"];
-            let selects = selector.entries().all(|(key, value)| labels[key.as_str()] == *value);
-            !selector.is_empty() && selects && !is_for_metrics(service)
-        };
+        let services = view.services_selecting(&self.name.namespace, self.pods[0].labels());
 
         let is_controller = self.name.name.split('-').any(|word| matches!(word, "operator" | "controller"));
-        !is_controller && view.list_in("services", &self.name.namespace).any(serves)
+        !is_controller && !services.into_iter().all(is_for_metrics)
     }
 }
 

@@ -84,6 +84,7 @@ fn report(seed: u64) -> Report {
         &rules::Parameters::default(),
         seed,
         &|_| None,
+        false,
     ));
     draft.conclude()
 }
@@ -156,7 +157,7 @@ fn rehearsed(demo: &DemoCluster, rollback: Outcome) -> Chapter {
         progress: &|_| {},
     };
     let mut chapters =
-        trial::expect_demo_upgrade(demo, upgrade.next_version(&rules::Parameters::default()).0);
+        trial::expect_demo_upgrade(demo, upgrade.next_version(&rules::Parameters::default(), false).0);
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();
     assert_eq!(titles, ["Upgrade to 1.37", "Rollback to 1.36"]);
     assert_eq!(chapters[1].outcome, rollback, "{:?}", chapters[1]);

@@ -49,10 +49,18 @@ fn whole_trial(view: &View, copy: &InitialState) -> TrialRun {
     let parameters = &Parameters::default();
     let managers = &|_| None;
     let mut run = health(view, copy);
-    run.chapters.push(trial::test_resilience(view, copy, ClusterOrigin::User, parameters, 1, managers));
+    run.chapters.push(trial::test_resilience(
+        view,
+        copy,
+        ClusterOrigin::User,
+        parameters,
+        1,
+        managers,
+        false,
+    ));
 
     let test = UpgradeTest { view, copy, seed: 1, context: None, managers, progress: &|_| {} };
-    let (chapters, runbook) = test.next_version(parameters);
+    let (chapters, runbook) = test.next_version(parameters, false);
     run.chapters.extend(chapters);
     run.runbook = runbook;
 

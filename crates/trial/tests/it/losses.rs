@@ -1,6 +1,6 @@
 //! Tests the single points of failure that the loss of a node, a zone or a webhook reveals.
 
-mod groups;
+pub(crate) mod groups;
 
 use object::{ObjectExt, Time, Value, value};
 use report::{Chapter, Finding, GapKind, Outcome};
@@ -9,11 +9,11 @@ use schema::KubernetesVersion;
 use trial::{LossSelection, test_losses};
 use view::View;
 
-const HOST: &str = "kubernetes.io/hostname";
-const ZONE: &str = "topology.kubernetes.io/zone";
+pub(crate) const HOST: &str = "kubernetes.io/hostname";
+pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// Returns a node in the zone that its first letter names.
-fn node(name: &str, processors: u64) -> Value {
+pub(crate) fn node(name: &str, processors: u64) -> Value {
     value!({
         "apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": {HOST: name, ZONE: &name[..1]}},
         "status": {
@@ -43,11 +43,11 @@ fn workload(kind: &str, name: &str, replicas: i64, spec: Value) -> Value {
     })
 }
 
-fn deployment(name: &str, replicas: i64, spec: Value) -> Value {
+pub(crate) fn deployment(name: &str, replicas: i64, spec: Value) -> Value {
     workload("Deployment", name, replicas, spec)
 }
 
-fn service(name: &str) -> Value {
+pub(crate) fn service(name: &str) -> Value {
     value!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "shop"},
         "spec": {"selector": {"app": name}, "ports": [{"port": 443, "targetPort": 8443}]},
@@ -61,13 +61,13 @@ fn preferring(key: &str, value: &str) -> Value {
     value!({"affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}})
 }
 
-fn one_per_node(name: &str) -> Value {
+pub(crate) fn one_per_node(name: &str) -> Value {
     let terms = value!([{"labelSelector": {"matchLabels": {"app": name}}, "topologyKey": HOST}]);
     value!({"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}})
 }
 
 /// Returns a Deployment with a PVC and a PV that is only available where a node label has a value.
-fn with_volume(name: &str, key: &str, value: &str) -> [Value; 3] {
+pub(crate) fn with_volume(name: &str, key: &str, value: &str) -> [Value; 3] {
     let terms = value!([{"matchExpressions": [{"key": key, "operator": "In", "values": [value]}]}]);
     let volume = value!({
         "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
@@ -89,7 +89,7 @@ fn with_volume(name: &str, key: &str, value: &str) -> [Value; 3] {
 }
 
 /// Starts the workloads among `objects`, and then adds `late` to the running cluster.
-fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
+pub(crate) fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
     let now = Time::parse("2026-03-02T12:00:00Z").expect("a time");
     let state = InitialState::of(&View::from_objects(objects, now), KubernetesVersion::V1_36);
     assert_eq!(state.skipped(), []);
@@ -101,7 +101,14 @@ fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
 
 fn lose(state: &InitialState, selection: LossSelection) -> Chapter {
     let mut chapter = Chapter::new("withstand", "Resilience");
-    test_losses(&mut chapter, state, &rules::Parameters::default(), selection, 1);
+    test_losses(
+        &mut chapter,
+        state,
+        &rehearse::Bystanders::default(),
+        &rules::Parameters::default(),
+        selection,
+        1,
+    );
     chapter.judge();
 
     assert_eq!(chapter.errors, Vec::<String>::new());

@@ -4,3 +4,4 @@ mod demo;
 mod fixes;
 mod losses;
 mod new_manifests;
+mod sampling;

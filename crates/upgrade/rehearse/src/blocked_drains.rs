@@ -3,7 +3,7 @@
 pub(crate) mod crash_loops;
 
 use crate::simulated::runner::drain_of;
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, Value, int_or_percent};
 use redact::shell_word;
 use report::{Code, Finding, Impact, ObjectRef, Outcome};
 use scenario::Run;
@@ -128,7 +128,14 @@ fn budget_remedy(budget: &Value) -> String {
 
 /// Returns the PDBs that select a pod.
 pub(crate) fn budgets_of<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
-    view.list_in("poddisruptionbudgets.policy", pod.namespace()).filter(|budget| {
-        Selector::from_label_selector(&budget["spec"]["selector"]).is_ok_and(|of| of.matches(pod.labels()))
-    })
+    view.budgets_selecting(pod.namespace(), pod.labels()).into_iter()
+}
+
+/// Returns how many of the `expected` pods a PDB keeps healthy, or `None` if it sets no limit.
+pub(crate) fn desired_healthy(budget: &Value, expected: i64) -> Option<i64> {
+    match (&budget["spec"]["maxUnavailable"], &budget["spec"]["minAvailable"]) {
+        (Value::Null, Value::Null) => None,
+        (Value::Null, min) => Some(int_or_percent(min, expected, true)),
+        (max, _) => Some((expected - int_or_percent(max, expected, true)).max(0)),
+    }
 }

@@ -42,6 +42,7 @@ pub use pod_times::start_times;
 pub use runbook::runbook;
 pub use scenario::simulation::{Minor, Release};
 pub use simulated::progress::{Progress, Stage};
+pub use simulated::sample::Bystanders;
 pub use simulated::unknown_version::CONTROL_PLANE_UPGRADE;
 pub use simulated::upgrade::{NODE_DRAIN, upgrade_headline};
 pub use simulated::{RehearsalResult, rehearse, rehearse_copy};

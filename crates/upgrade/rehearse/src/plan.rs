@@ -48,6 +48,8 @@ pub struct Plan {
     pub logs: Option<String>,
     /// The parameters of the checks, and the user's rules. They are not part of the document.
     pub parameters: Parameters,
+    /// Whether a simulation keeps all Deployments of a large cluster. This is not part of the document either.
+    pub simulates_every_pod: bool,
 }
 
 /// Upgrades one part of the cluster.
@@ -154,6 +156,7 @@ impl Plan {
             tests,
             logs: None,
             parameters: Parameters::default(),
+            simulates_every_pod: false,
         }
     }
 

@@ -112,6 +112,7 @@ impl Plan {
             tests,
             logs,
             parameters,
+            simulates_every_pod: false,
         })
     }
 }

@@ -1,7 +1,7 @@
 //! The tests of a plan, which must pass after an upgrade if they passed before it.
 
 mod by_hand;
-mod choice;
+pub(crate) mod choice;
 mod generated;
 mod kind;
 

@@ -5,7 +5,7 @@
 
 use super::{Blockage, blocked};
 use crate::PlanStep;
-use object::{ObjectExt, Selector, Value, int_or_percent};
+use object::{ObjectExt, Selector, Value};
 use report::{Chapter, Finding, ObjectRef};
 use view::View;
 
@@ -25,7 +25,7 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
 
 fn blocked_by(view: &View, budget: &Value, nodes: &[&str]) -> Option<Finding> {
     let selector = Selector::from_label_selector(&budget["spec"]["selector"]).ok()?;
-    let selected = view.list_in("pods", budget.namespace()).filter(|pod| selector.matches(pod.labels()));
+    let selected = view.pods_matching(budget.namespace(), &selector);
     let pods: Vec<&Value> = selected.filter(|pod| !pod.is_finished() && !pod.is_deleting()).collect();
 
     let crashing: Vec<&Value> = pods.iter().copied().filter(|pod| crashes_before_ready(pod)).collect();
@@ -52,11 +52,7 @@ fn blocked_by(view: &View, budget: &Value, nodes: &[&str]) -> Option<Finding> {
 fn first_blocked_node<'n>(budget: &Value, pods: &[&Value], nodes: &[&'n str]) -> Option<&'n str> {
     let spec = &budget["spec"];
     let expected = i64::try_from(pods.len()).ok()?;
-    let desired = match (&spec["maxUnavailable"], &spec["minAvailable"]) {
-        (Value::Null, Value::Null) => return None,
-        (Value::Null, min) => int_or_percent(min, expected, true),
-        (max, _) => (expected - int_or_percent(max, expected, true)).max(0),
-    };
+    let desired = super::desired_healthy(budget, expected)?;
 
     // A pod that is not Ready for another reason may still become Ready.
     let mut healthy = pods.iter().map(|pod| i64::from(!crashes_before_ready(pod))).sum::<i64>();

@@ -58,7 +58,10 @@ impl Runner<'_> {
             }
         };
 
-        let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> = BTreeMap::new();
+        let backlog = self.backlog(nodes);
+        let omitted = self.omitted_downtimes(nodes).into_iter();
+        let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> =
+            omitted.map(|downtime| (downtime.service.clone(), downtime)).collect();
         for outage in outages {
             let selector = before.get("services", &outage.namespace, &outage.service);
             let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));
@@ -66,7 +69,8 @@ impl Runner<'_> {
             let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
 
             let mut duration = DurationRange::exactly(outage.duration.max(Duration::from_secs(1)))
-                + extra.fold(DurationRange::default(), DurationRange::later);
+                + extra.fold(DurationRange::default(), DurationRange::later)
+                + backlog;
             let mut now =
                 after.pods_matching(&outage.namespace, &selector).filter(|pod| pod.is_ready()).peekable();
             let recovers = now.peek().is_some();
@@ -93,6 +97,31 @@ impl Runner<'_> {
         }
     }
 
+    /// Returns the downtimes that the drain of some nodes causes among the Services that are left out of the copy.
+    pub(super) fn omitted_downtimes(&self, nodes: &[String]) -> Vec<ServiceDowntime> {
+        let Some(sample) = self.sample else { return Vec::new() };
+        let backlog = self.backlog(nodes);
+
+        let downtime = |(service, pod)| {
+            let pods = self.replaced(sample.whole, std::iter::once(pod)).into_values().next()?;
+            let start = DurationRange::exactly(pods.times.start.shortest.max(Duration::from_secs(1)));
+            Some(ServiceDowntime {
+                service,
+                duration: start + pods.extra_downtime() + backlog,
+                recovers: true,
+            })
+        };
+        sample.outages(nodes).into_iter().filter_map(downtime).collect()
+    }
+
+    /// Returns how long a replacement may wait behind those of the pods that are left out of the copy.
+    fn backlog(&self, nodes: &[String]) -> DurationRange {
+        DurationRange {
+            shortest: Duration::ZERO,
+            longest: self.sample.map(|it| it.backlog(nodes)).unwrap_or_default(),
+        }
+    }
+
     /// Returns the duration of a wave, and how much longer than in the simulation one of its nodes stays cordoned.
     fn estimate_wave(
         &self,
@@ -103,15 +132,19 @@ impl Runner<'_> {
         let (mut slowest, mut cordoned, mut ready) =
             <(DurationRange, DurationRange, DurationRange)>::default();
         let mut one_by_one = Duration::ZERO;
+        let whole = self.sample.map_or(before, |sample| sample.whole);
+
         for node in nodes {
             let platform = &self.platforms.of(node).unwrap_or(self.platforms.main()).facts;
             let evicted = before.pods_on_node(node).filter(|pod| steps::is_evicted_by_drain(pod));
+            let omitted = self.sample.into_iter().flat_map(|sample| sample.pods_on(node));
+
             let mut extra = Duration::ZERO;
-            for pods in self.replaced(before, evicted).into_values() {
+            for pods in self.replaced(whole, evicted.chain(omitted)).into_values() {
                 let PodTimes { start, stop, .. } = pods.times;
                 // A PDB makes each eviction wait for the replacement of the previous pod.
                 let waits =
-                    if pods.count > 1 && has_budget(before, pods.example) { pods.count - 1 } else { 0 };
+                    if pods.count > 1 && has_budget(whole, pods.example) { pods.count - 1 } else { 0 };
                 extra = extra.max(stop.width() + start.width().saturating_mul(waits));
                 ready = ready.later(start);
             }
@@ -123,8 +156,11 @@ impl Runner<'_> {
             one_by_one += drain + added.longest;
         }
         let at_once = self.platforms.main().facts.nodes_at_once(self.input.count("nodes"));
-        let longest =
-            slowest.longest.max(one_by_one / u32::try_from(at_once).unwrap_or(u32::MAX)) + ready.longest;
+        let omitted =
+            self.sample.map(|sample| sample.drain_time(nodes) + sample.backlog(nodes)).unwrap_or_default();
+        let longest = slowest.longest.max(one_by_one / u32::try_from(at_once).unwrap_or(u32::MAX))
+            + omitted
+            + ready.longest;
         (DurationRange { shortest: slowest.shortest.max(ready.shortest), longest }, cordoned)
     }
 

@@ -168,8 +168,15 @@ impl<'a> MinorUpgrade<'a> {
             }
             _ => self.judge_control_plane(done, baseline),
         };
+
         let outages = baseline.new_outages(&run.outages);
-        let longest = outages.iter().map(|outage| outage.duration).max();
+        let mut longest = outages.iter().map(|outage| outage.duration).max();
+        if let Some(sample) = self.runner.sample {
+            sample.check_step(run, step.nodes());
+            let omitted = self.runner.omitted_downtimes(step.nodes());
+            longest = longest.max(omitted.iter().map(|downtime| downtime.duration.shortest).max());
+        }
+
         self.forecasts.push(self.runner.estimate(done, &outages));
         match longest {
             Some(longest) => format!("{seen}; {}", format::outage(longest)),
@@ -210,12 +217,17 @@ impl<'a> MinorUpgrade<'a> {
     pub(super) fn finish(mut self, control: &ControlRun) -> (Vec<Finding>, Vec<StepForecast>) {
         let new = self.new_failures(control, &self.copy);
         let end = self.copy.state.view();
+        let whole = self.runner.sample.map(|sample| sample.whole);
+
         for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
-            downtime.recovers = findings::has_ready_pod(&end, &downtime.service);
+            let service = &downtime.service;
+            let is_omitted =
+                whole.is_some() && end.get("services", &service.namespace, &service.name).is_none();
+            downtime.recovers = is_omitted || findings::has_ready_pod(&end, service);
         }
         let silent = findings::silent(
             forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total),
-            &end,
+            whole.unwrap_or(&end),
         );
         let consequence = after_blocked_drain(&self.runner.platforms.main().facts);
         let findings = self

@@ -11,6 +11,7 @@ mod preflight;
 pub(crate) mod progress;
 mod rollback;
 pub(crate) mod runner;
+pub(crate) mod sample;
 pub(crate) mod unknown_version;
 pub(crate) mod upgrade;
 mod user_rules;
@@ -22,6 +23,7 @@ use progress::ProgressCounter;
 use report::runbook::Runbook;
 use report::{Chapter, Evidence, Figure, Gap, GapKind, Outcome, plural};
 use runner::{ClusterCopy, Runner};
+use sample::Sample;
 use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
 use scenario::{InitialState, SkippedObjects, simulation};
 use schema::Schema;
@@ -140,29 +142,38 @@ pub fn rehearse_copy(
 
     let times = &WorkloadTimes::of_cluster(view);
     let copy = copy.with_surge_nodes(&waves, surge_pool).with_start_times(times.shortest_starts());
-    let (state, _) = copy.at(plan.from.api());
-    let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
 
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::SETTLE + times.slowest_start();
-    let progress = &ProgressCounter::new(
-        progress,
-        seeds.len() * upgrade::parts(view, plan, platforms.main().facts.restores_etcd),
-    );
+    let parts = seeds.len() * upgrade::parts(view, plan, platforms.main().facts.restores_etcd);
 
-    let runs = scenario::for_each(&seeds, |seed| {
-        let runner = Runner {
-            plan,
-            platforms,
-            managers: &managers,
-            times,
-            input: view,
-            seed: *seed,
-            settle,
-            may_use_all_cores: seeds.len() == 1,
-        };
-        Rehearsal::new(view, runner, progress).run(copy.clone())
-    });
+    let rehearse_all = |sample: Option<&Sample<'_>>| {
+        let (state, _) = sample.map_or(&copy, |sample| &sample.state).at(plan.from.api());
+        let start = ClusterCopy { state, apis: plan.from, components: plan.from };
+        let progress = &ProgressCounter::new(progress, parts);
+
+        scenario::for_each(&seeds, |seed| {
+            let runner = Runner {
+                plan,
+                platforms,
+                managers: &managers,
+                times,
+                input: view,
+                sample,
+                seed: *seed,
+                settle,
+                may_use_all_cores: seeds.len() == 1,
+            };
+            Rehearsal::new(view, runner, progress).run(start.clone())
+        })
+    };
+
+    let whole = copy.view();
+    let mut sample = Sample::of(&copy, &whole, view, plan, times);
+    let mut runs = rehearse_all(sample.as_ref());
+    if sample.take_if(|sample| sample.is_refuted()).is_some() {
+        runs = rehearse_all(None);
+    }
 
     let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
     let mut chapters = merge(chapters);
@@ -170,10 +181,11 @@ pub fn rehearse_copy(
     add_forecast(&mut chapters, plan, &forecast);
 
     if let Some(first) = chapters.first_mut() {
-        simulation::describe_stand_ins(first, &copy.state);
+        first.prose.extend(sample.as_ref().map(Sample::describe));
+        simulation::describe_stand_ins(first, &copy);
         first.gaps.extend(left_out(imported));
         first.gaps.extend(unverified_surge);
-        first.gaps.extend(placement::gaps(&copy.state, plan));
+        first.gaps.extend(placement::gaps(&copy, plan));
         first.errors.extend(simulation::read_errors(view));
         first.judge();
         if !first.errors.is_empty() {

@@ -2,6 +2,7 @@
 
 use crate::plan::duration_text;
 use crate::pod_times::WorkloadTimes;
+use crate::simulated::sample::Sample;
 use crate::{Plan, Release, platform};
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value, value};
@@ -52,6 +53,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) times: &'a WorkloadTimes<'a>,
     /// The cluster as it was read.
     pub(crate) input: &'a View,
+    /// What is left out of the copy, if anything.
+    pub(crate) sample: Option<&'a Sample<'a>>,
     pub(crate) seed: u64,
     /// How long a run continues after its last step.
     pub(crate) settle: Duration,

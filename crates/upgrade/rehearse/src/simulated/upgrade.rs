@@ -99,7 +99,15 @@ impl<'a> Rehearsal<'a> {
                 forward.checks.push(skipped_drain(self.view));
             }
 
+            let predicted = forward.findings.len();
             let upgraded = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
+            if let Some(sample) = self.runner.sample {
+                sample.check_findings(forward.findings[predicted..].iter().chain(&back.findings));
+                if upgraded.is_err() || !forward.errors.is_empty() || !back.errors.is_empty() {
+                    sample.refute();
+                }
+            }
+
             crash_loops::predict(&mut forward, self.view, steps);
             lossy::predict(&mut forward, self.view, steps);
             addons::report_not_simulated(&mut forward, &mut back, steps);

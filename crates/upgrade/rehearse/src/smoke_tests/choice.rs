@@ -38,7 +38,7 @@ pub(super) fn replicas(deployment: &Value) -> i64 {
 }
 
 /// Returns a healthy Deployment of an application, preferably one that a restart and a scale-up do not disturb.
-pub(super) fn deployment(view: &View) -> Option<&Value> {
+pub(crate) fn deployment(view: &View) -> Option<&Value> {
     let is_healthy = |of: &&Value| {
         (1..=REPLICAS_MAX).contains(&replicas(of))
             && of["status"]["readyReplicas"].int() == replicas(of)
@@ -51,6 +51,10 @@ pub(super) fn deployment(view: &View) -> Option<&Value> {
     let with_cluster_role: BTreeSet<(&str, &str)> =
         subjects.map(|of| (of["namespace"].str(), of["name"].str())).collect();
     let extensions = api_extensions(view);
+    let autoscalers = view.list("horizontalpodautoscalers.autoscaling");
+    let autoscaled: BTreeSet<(&str, &str)> =
+        autoscalers.map(|hpa| (hpa.namespace(), hpa["spec"]["scaleTargetRef"]["name"].str())).collect();
+
     let preference = |of: &&Value| {
         let pod = &of["spec"]["template"]["spec"];
         let is_controller = with_cluster_role.contains(&(of.namespace(), pod["serviceAccountName"].str()));
@@ -58,9 +62,7 @@ pub(super) fn deployment(view: &View) -> Option<&Value> {
             pod["volumes"].items().iter().any(|volume| !volume["persistentVolumeClaim"].is_null());
         let restarts_with_downtime = has_claim || of["spec"]["strategy"]["type"] == "Recreate";
         // An HPA or an operator would undo the changes of the tests.
-        let scales_it = |hpa: &Value| hpa["spec"]["scaleTargetRef"]["name"] == of.name();
-        let is_managed = of.controller_of().is_some()
-            || view.list_in("horizontalpodautoscalers.autoscaling", of.namespace()).any(scales_it);
+        let is_managed = of.controller_of().is_some() || autoscaled.contains(&(of.namespace(), of.name()));
         (!is_controller, !restarts_with_downtime, !is_managed, replicas(of), Reverse(of.full_name()))
     };
     view.list("deployments.apps")
@@ -76,7 +78,7 @@ fn is_system_namespace(name: &str) -> bool {
 }
 
 /// Returns the Services that the API server calls: those of admission webhooks and APIServices.
-fn api_extensions(view: &View) -> Vec<&Value> {
+pub(crate) fn api_extensions(view: &View) -> Vec<&Value> {
     let configurations = [
         "validatingwebhookconfigurations.admissionregistration.k8s.io",
         "mutatingwebhookconfigurations.admissionregistration.k8s.io",
@@ -91,7 +93,7 @@ fn api_extensions(view: &View) -> Vec<&Value> {
 }
 
 /// Returns whether the cluster itself depends on a Deployment, so that a test must not restart it.
-fn is_add_on(deployment: &Value, api_extensions: &[&Value]) -> bool {
+pub(crate) fn is_add_on(deployment: &Value, api_extensions: &[&Value]) -> bool {
     let template = &deployment["spec"]["template"];
     let selects_it = |service: &&Value| {
         let selector = &service["spec"]["selector"];

@@ -1,0 +1,76 @@
+//! Works out what the drains of a plan do to an unconstrained Deployment, where that needs no simulation.
+
+use super::deployments::Deployment;
+use super::waves::Waves;
+use crate::blocked_drains::desired_healthy;
+use crate::pod_times::WorkloadTimes;
+use object::Value;
+use report::ObjectRef;
+use std::time::Duration;
+use view::externally_managed::on_cordon;
+
+/// What the controllers, the kubelets and the retry of a refused eviction add to the replacement of a pod.
+const OVERHEAD: Duration = Duration::from_secs(10);
+/// Without a PDB, pods in fewer waves than this can end up in one wave by chance, and then take their Service down.
+const SAFE_WAVES_MIN: usize = 4;
+
+/// A Deployment that blocks no drain.
+pub(super) struct Drained<'a> {
+    pub(super) deployment: Deployment<'a>,
+    /// Whether the plan evicts any of its pods.
+    pub(super) is_evicted: bool,
+    /// Whether one wave evicts all pods behind its Services at once.
+    pub(super) goes_down: bool,
+    /// How long its pods can hold up a drain while the controllers have nothing else to do.
+    pub(super) time: Duration,
+}
+
+impl<'a> Drained<'a> {
+    /// Returns `None` if only a simulation shows whether its drains finish, or whether its Services stay up.
+    pub(super) fn of(
+        deployment: Deployment<'a>,
+        waves: &Waves<'_>,
+        times: &WorkloadTimes<'_>,
+        timeout: Duration,
+    ) -> Option<Self> {
+        let pods = &deployment.pods;
+        let replicas = i64::try_from(pods.len()).ok()?;
+        let protected = match deployment.budgets[..] {
+            [] => 0,
+            [budget] if on_cordon(budget).is_none() => desired_healthy(budget, replicas)?,
+            _ => return None,
+        };
+
+        let at_once = u32::try_from(replicas - protected).ok().filter(|allowed| *allowed > 0)?;
+        let times = times.of(&ObjectRef::of(deployment.object), pods[0]);
+        let counts = waves.count(pods);
+
+        let mut time = Duration::ZERO;
+        for (wave, count) in counts.iter().filter_map(|(wave, count)| Some(((*wave)?, *count))) {
+            // An earlier wave may have moved one more pod here.
+            let waits = if protected > 0 { (count + 1).div_ceil(at_once) - 1 } else { 0 };
+            let own = times.stop.shortest + (times.start.shortest + times.stop.shortest + OVERHEAD) * waits;
+
+            // Only an eviction that waits for a replacement also waits for the controllers.
+            let backlog = if protected > 0 { waves.backlog(wave) } else { Duration::ZERO };
+            if own + backlog + OVERHEAD > timeout {
+                return None;
+            }
+            time = time.max(own);
+        }
+
+        let is_exposed = protected == 0 && !deployment.services.is_empty() && !counts.contains_key(&None);
+        let goes_down = is_exposed && counts.len() == 1;
+
+        let has_hook = |container: &Value| !container["lifecycle"]["preStop"].is_null();
+        let is_uncertain = if goes_down {
+            // A preStop hook may bridge the outage. The restore of etcd is simulated with the canary, and names its outages.
+            pods[0]["spec"]["containers"].items().iter().any(has_hook) || counts.contains_key(&waves.canary)
+        } else {
+            is_exposed && counts.len() < SAFE_WAVES_MIN
+        };
+
+        let is_evicted = counts.keys().any(Option::is_some);
+        (!is_uncertain).then_some(Self { deployment, is_evicted, goes_down, time })
+    }
+}

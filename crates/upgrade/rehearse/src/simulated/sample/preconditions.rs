@@ -1,0 +1,66 @@
+//! What makes a plan or a cluster treat each Deployment in its own way, so that none can stand for another.
+
+use crate::findings::has_ready_pod;
+use crate::{Plan, PlanStep, SmokeTest, TestKind, smoke_tests};
+use object::{ObjectExt, Value};
+use report::ObjectRef;
+use std::collections::BTreeSet;
+use view::View;
+
+const ADMISSION: &str = "admissionregistration.k8s.io";
+/// The resources that are written when the pod of a Deployment is replaced.
+const WRITTEN: [&str; 7] =
+    ["*", "deployments", "endpoints", "endpointslices", "poddisruptionbudgets", "pods", "replicasets"];
+
+/// Returns false if the user has asked for every pod, or has written rules, tests, steps or faults, which can be about any object.
+pub(super) fn plan_allows(plan: &Plan, input: &View) -> bool {
+    let generated = smoke_tests::tests(input);
+    let is_harmless = |test: &SmokeTest| !matches!(test.kind, TestKind::Steps(_)) || generated.contains(test);
+
+    // The generated steps only change the images of add-ons, which always stay in the copy.
+    let changes_only_add_ons = |step: &PlanStep| {
+        let mut actions = step.steps.items().iter().chain(step.back.items());
+        step.faults.is_empty() && actions.all(|action| action["apply"].namespace() == "kube-system")
+    };
+
+    !plan.simulates_every_pod
+        && plan.parameters.rules().is_empty()
+        && plan.tests.iter().all(is_harmless)
+        && plan.steps.iter().all(changes_only_add_ons)
+}
+
+/// Returns the Services of the webhooks that must approve the replacement of a pod. While they are up, they approve every one.
+///
+/// Returns `None` if one is already down, or if an admission policy judges the replacements.
+pub(super) fn admission_services(whole: &View) -> Option<BTreeSet<ObjectRef>> {
+    let list =
+        |resource: &str| whole.list(format!("{resource}.{ADMISSION}").as_str()).collect::<Vec<&Value>>();
+
+    let mut policies =
+        ["validatingadmissionpolicies", "mutatingadmissionpolicies"].into_iter().flat_map(list);
+    if policies.any(|policy| intercepts(&policy["spec"]["matchConstraints"]["resourceRules"])) {
+        return None;
+    }
+
+    let configurations =
+        ["validatingwebhookconfigurations", "mutatingwebhookconfigurations"].into_iter().flat_map(list);
+    let services: BTreeSet<ObjectRef> = configurations
+        .flat_map(|configuration| configuration["webhooks"].items())
+        .filter(|webhook| webhook["failurePolicy"] != "Ignore" && intercepts(&webhook["rules"]))
+        .map(|webhook| &webhook["clientConfig"]["service"])
+        .filter(|service| !service.is_null())
+        .map(|service| ObjectRef::new("v1", "Service", service["namespace"].str(), service["name"].str()))
+        .collect();
+
+    services.iter().all(|service| has_ready_pod(whole, service)).then_some(services)
+}
+
+fn intercepts(rules: &Value) -> bool {
+    let is_written =
+        |resource: &Value| WRITTEN.contains(&resource.str().split('/').next().unwrap_or_default());
+    let is_built_in = |group: &Value| !group.str().contains('.') || *group == "discovery.k8s.io";
+
+    rules.items().iter().any(|rule| {
+        rule["apiGroups"].items().iter().any(is_built_in) && rule["resources"].items().iter().any(is_written)
+    })
+}
