@@ -10,10 +10,11 @@ const PEER: &str = "peer";
 const USAGE: &str = "\
 usage: cargo xtask bench-scale [OPTION]... [CASE]...
 
-Runs the cases whose names begin with a CASE, or all cases. The names begin with trial-2k, trial-20k, trial-150k,
-rolling-update, load, demo, overload and peer.
+Runs the cases whose names begin with a CASE, or all cases. The names begin with trial-2k, trial-20k, trial-small,
+trial-150k, calls, lookups, scanners, rolling-update, load, demo, overload and peer.
 
   --binary FILE         the program to measure, instead of a release build of this directory
+  --baseline FILE       another build, which runs the cases of check and trial too
   --time-limit SECONDS  the limit of each run of seaworthy (1800)
   --kubernetes DIR      the peer's kube-* programs and etcd, instead of those that cargo xtask reference builds
   --kwok FILE           the peer's kwok, instead of the one in PATH";
@@ -21,6 +22,7 @@ rolling-update, load, demo, overload and peer.
 #[derive(Default)]
 struct Options {
     binary: Option<PathBuf>,
+    baseline: Option<PathBuf>,
     time_limit: Option<String>,
     kubernetes: Option<PathBuf>,
     kwok: Option<PathBuf>,
@@ -41,6 +43,7 @@ impl Options {
             };
             match argument.as_str() {
                 "--binary" => options.binary = Some(path()?),
+                "--baseline" => options.baseline = Some(path()?),
                 "--kubernetes" => options.kubernetes = Some(path()?),
                 "--kwok" => options.kwok = Some(path()?),
                 "--time-limit" => options.time_limit = Some(rest.next().ok_or_else(usage)?.clone()),
@@ -60,6 +63,9 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     command.args(&options.cases);
     if let Some(binary) = &options.binary {
         command.arg("--binary").arg(binary);
+    }
+    if let Some(baseline) = &options.baseline {
+        command.arg("--baseline").arg(baseline);
     }
     if let Some(seconds) = &options.time_limit {
         command.args(["--time-limit", seconds]);

@@ -8,11 +8,18 @@ const TIME: &str = "2026-03-02T12:00:00Z";
 
 /// Returns nodes, and Deployments named from `app-0` with their pods.
 pub(crate) fn cluster(pods: usize, nodes: usize) -> impl Iterator<Item = Value> {
-    let apps = (0..pods / REPLICAS).flat_map(move |number| {
+    with_replicas(pods, nodes, REPLICAS)
+}
+
+/// Like [`cluster`], with another number of pods in each Deployment.
+pub(crate) fn with_replicas(pods: usize, nodes: usize, replicas: usize) -> impl Iterator<Item = Value> {
+    let apps = (0..pods / replicas).flat_map(move |number| {
         let app = format!("app-{number}");
-        let workloads = [deployment(&app), replica_set(&app)];
-        let pods =
-            (0..REPLICAS).map(move |replica| pod(&app, replica, (number * REPLICAS + replica) % nodes));
+        let workloads = [
+            workload("Deployment", &app, &app, None, replicas),
+            workload("ReplicaSet", &format!("{app}-5d"), &app, Some(("Deployment", &app)), replicas),
+        ];
+        let pods = (0..replicas).map(move |replica| pod(&app, replica, number * replicas + replica, nodes));
         workloads.into_iter().chain(pods)
     });
     (0..nodes).map(node).chain(apps)
@@ -54,8 +61,8 @@ fn template(app: &str) -> Value {
     })
 }
 
-fn workload(kind: &str, name: &str, app: &str, owner: Option<(&str, &str)>) -> Value {
-    let all = i64::try_from(REPLICAS).unwrap_or_default();
+fn workload(kind: &str, name: &str, app: &str, owner: Option<(&str, &str)>, replicas: usize) -> Value {
+    let all = i64::try_from(replicas).unwrap_or_default();
     value!({
         "apiVersion": "apps/v1", "kind": kind, "metadata": metadata(name, app, owner),
         "spec": {"replicas": all, "selector": {"matchLabels": {"app": app}}, "template": template(app)},
@@ -65,22 +72,17 @@ fn workload(kind: &str, name: &str, app: &str, owner: Option<(&str, &str)>) -> V
     })
 }
 
-fn deployment(app: &str) -> Value {
-    workload("Deployment", app, app, None)
-}
-
-fn replica_set(app: &str) -> Value {
-    workload("ReplicaSet", &format!("{app}-5d"), app, Some(("Deployment", app)))
-}
-
-fn pod(app: &str, replica: usize, node: usize) -> Value {
+/// `number` counts the pods of the whole cluster.
+fn pod(app: &str, replica: usize, number: usize, nodes: usize) -> Value {
+    let node = number % nodes;
+    let address = format!("10.{}.{}.{}", 1 + number / 62_500, number / 250 % 250, number % 250 + 2);
     let name = format!("{app}-5d-{replica:03}");
     let condition = |kind: &str| value!({"type": kind, "status": "True", "lastTransitionTime": TIME});
     value!({
         "apiVersion": "v1", "kind": "Pod", "metadata": metadata(&name, app, Some(("ReplicaSet", &format!("{app}-5d")))),
         "spec": template(app)["spec"].clone().with(&["nodeName"], format!("node-{node}")),
         "status": {
-            "phase": "Running", "podIP": format!("10.1.{}.{}", node % 250, replica + 2), "startTime": TIME,
+            "phase": "Running", "podIP": address, "startTime": TIME,
             "conditions": [condition("Initialized"), condition("PodScheduled"), condition("ContainersReady"), condition("Ready")],
             "containerStatuses": [{
                 "name": "app", "ready": true, "restartCount": 0, "image": format!("registry.example/{app}:1.0.0"),

@@ -2,17 +2,22 @@
 
 use crate::child::{Run, Runner};
 use crate::inputs::{self, Shape};
+use crate::peers;
 use crate::table::Table;
 use object::{Value, yaml};
 use std::path::PathBuf;
 
 type Case = fn(&mut Bench);
 
-pub(crate) const CASES: [(&str, Case); 15] = [
-    ("trial-2k-plain", |bench| drop(bench.trial(Shape::Plain, 2_000, 200))),
-    ("trial-20k-plain", |bench| bench.growth(Shape::Plain)),
-    ("trial-2k-realistic", |bench| drop(bench.trial(Shape::Realistic, 2_000, 200))),
-    ("trial-20k-realistic", |bench| bench.growth(Shape::Realistic)),
+pub(crate) const CASES: [(&str, Case); 20] = [
+    ("trial-2k-plain", |bench| drop(bench.compare(TRIAL, Shape::Plain, 2_000, 200))),
+    ("trial-2k-realistic", |bench| drop(bench.compare(TRIAL, Shape::Realistic, 2_000, 200))),
+    ("trial-20k-plain", |bench| bench.growth(TRIAL, Shape::Plain, 20_000)),
+    ("trial-20k-realistic", |bench| bench.growth(TRIAL, Shape::Realistic, 20_000)),
+    ("trial-small-plain", |bench| bench.growth(TRIAL, Shape::Small, 5_000)),
+    ("trial-small-realistic", |bench| bench.growth(TRIAL, Shape::SmallRealistic, 5_000)),
+    ("calls", |bench| bench.calls()),
+    ("lookups", |bench| bench.lookups()),
     ("rolling-update", |bench| bench.rollout(100)),
     ("load", |bench| bench.load(&inputs::load("update", 400, 1_000))),
     ("load-get", |bench| bench.load(&inputs::load("get", 100, 10_000))),
@@ -22,37 +27,80 @@ pub(crate) const CASES: [(&str, Case); 15] = [
     ("demo", |bench| drop(bench.measure("demo", &["demo"]))),
     ("overload-daemonset", |bench| bench.overload("overload-daemonset", &["cores=8", "updates=100"])),
     ("overload-node-agent", |bench| bench.overload("overload-node-agent", &["cores=32", "memory=64Gi"])),
-    ("trial-150k-plain", |bench| drop(bench.trial(Shape::Plain, 150_000, 5_000))),
-    ("trial-150k-realistic", |bench| drop(bench.trial(Shape::Realistic, 150_000, 5_000))),
+    ("trial-150k-plain", |bench| bench.largest(Shape::Plain)),
+    ("trial-150k-realistic", |bench| bench.largest(Shape::Realistic)),
+    ("scanners", peers::scanners),
     // `cargo xtask bench-scale` then gives the same rollout to upstream's control plane.
     ("peer", |bench| bench.rollout(1_000)),
 ];
 
-const CLUSTER: &str = "cluster.json";
+pub(crate) const CLUSTER: &str = "cluster.json";
+const CHECK: &[&str] = &["check"];
+const TRIAL: &[&str] = &["trial"];
 const SCENARIO: &str = "scenario.yaml";
 
 pub(crate) struct Bench {
     pub runner: Runner,
     pub binary: PathBuf,
+    /// Another build, which runs the cases of `check` and `trial` too.
+    pub baseline: Option<PathBuf>,
     pub table: Table,
 }
 
 impl Bench {
-    fn trial(&mut self, shape: Shape, pods: usize, nodes: usize) -> Option<Run> {
+    pub(crate) fn write_cluster(&self, shape: Shape, pods: usize, nodes: usize) {
         let path = self.runner.directory.join(CLUSTER);
         inputs::write_cluster(&path, shape, pods, nodes).expect("the build directory is writable");
-
-        self.measure(&format!("trial, {pods} pods on {nodes} nodes"), &["trial", "--manifests", CLUSTER])
     }
 
-    /// Shows how the cost of a trial grows with ten times the pods and nodes.
-    fn growth(&mut self, shape: Shape) {
-        let small = self.trial(shape, 2_000, 200);
-        let large = self.trial(shape, 20_000, 2_000);
+    /// Runs a command on the cluster that was written last.
+    fn on_cluster(&mut self, command: &[&str], pods: usize) -> Option<Run> {
+        self.measure(&format!("{}, {pods} pods", command[0]), &[command, &["--manifests", CLUSTER]].concat())
+    }
 
-        let ratio = |figure: fn(&Run) -> f64| Some(figure(large.as_ref()?) / figure(small.as_ref()?));
-        self.table.figure("CPU time, times that of 2,000 pods", ratio(|run| run.cpu_seconds));
-        self.table.figure("memory, times that of 2,000 pods", ratio(|run| run.peak_mb));
+    /// Runs a command on a new cluster, and also with the baseline.
+    fn compare(&mut self, command: &[&str], shape: Shape, pods: usize, nodes: usize) -> Option<Run> {
+        self.write_cluster(shape, pods, nodes);
+        let run = self.on_cluster(command, pods);
+
+        if let Some(baseline) = &self.baseline {
+            let measured = self.runner.measure(baseline, &[command, &["--manifests", CLUSTER]].concat());
+            let old = self.table.run("the baseline", measured);
+            self.table.figure("times as fast as the baseline", ratio(&old, &run, |run| run.cpu_seconds));
+        }
+        run
+    }
+
+    /// Shows how the cost of a command grows with ten times the pods and nodes.
+    fn growth(&mut self, command: &[&str], shape: Shape, pods: usize) {
+        self.write_cluster(shape, pods / 10, pods / 100);
+        let small = self.on_cluster(command, pods / 10);
+        let large = self.compare(command, shape, pods, pods / 10);
+
+        self.table.figure("CPU time, times that of a tenth", ratio(&large, &small, |run| run.cpu_seconds));
+        self.table.figure("memory, times that of a tenth", ratio(&large, &small, |run| run.peak_mb));
+    }
+
+    fn calls(&mut self) {
+        self.growth(CHECK, Shape::Calling, 5_000);
+        self.growth(TRIAL, Shape::Calling, 5_000);
+    }
+
+    /// Checks rules that look up other objects. A baseline may stop them at their cost limit, so it does not run.
+    fn lookups(&mut self) {
+        let rules = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/lookups.yaml");
+        let baseline = self.baseline.take();
+
+        self.growth(&["check", "--rules", rules], Shape::Small, 5_000);
+        self.baseline = baseline;
+    }
+
+    /// Compares `trial` with `check` on the largest cluster that Kubernetes supports.
+    fn largest(&mut self, shape: Shape) {
+        let check = self.compare(CHECK, shape, 150_000, 5_000);
+        let trial = self.on_cluster(TRIAL, 150_000);
+
+        self.table.figure("CPU time, times that of check", ratio(&trial, &check, |run| run.cpu_seconds));
     }
 
     fn rollout(&mut self, pods: i64) {
@@ -94,9 +142,13 @@ impl Bench {
         self.measure(what, &["simulate", SCENARIO, "--seeds", "1"])
     }
 
-    fn measure(&mut self, what: &str, arguments: &[&str]) -> Option<Run> {
+    pub(crate) fn measure(&mut self, what: &str, arguments: &[&str]) -> Option<Run> {
         self.table.run(what, self.runner.measure(&self.binary, arguments))
     }
+}
+
+fn ratio(one: &Option<Run>, other: &Option<Run>, figure: fn(&Run) -> f64) -> Option<f64> {
+    Some(figure(one.as_ref()?) / figure(other.as_ref()?))
 }
 
 /// Returns the requests of a scenario's `load` fault per second of CPU time.

@@ -75,7 +75,7 @@ impl Runner {
     /// Returns the wall time and the peak memory of one run.
     fn run(&self, program: &Path, arguments: &[&str]) -> std::io::Result<(Duration, f64)> {
         let mut command = Command::new(program);
-        command.args(arguments).args(["--format", "json"]).current_dir(&self.directory);
+        command.args(arguments).args(["-o", "json"]).current_dir(&self.directory);
         command.env_clear().env("HOME", &self.directory).stdin(Stdio::null());
         command.stdout(File::create(self.directory.join("stdout"))?);
         command.stderr(File::create(self.directory.join("stderr"))?);

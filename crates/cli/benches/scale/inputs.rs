@@ -1,6 +1,6 @@
 //! The clusters and scenarios that are measured.
 
-use crate::{cluster, realistic};
+use crate::{cluster, realistic, small};
 use object::{Value, json, value, yaml};
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -11,6 +11,11 @@ pub(crate) enum Shape {
     /// Identical Deployments with short specs.
     Plain,
     Realistic,
+    /// Plain Deployments of one pod in one namespace, each with a Service and a PDB.
+    Small,
+    SmallRealistic,
+    /// Like `Small`, but each Deployment calls two others, and has a NetworkPolicy that admits its callers.
+    Calling,
 }
 
 /// Writes a healthy cluster as one List.
@@ -26,6 +31,9 @@ pub(crate) fn write_cluster(path: &Path, shape: Shape, pods: usize, nodes: usize
     match shape {
         Shape::Plain => cluster::cluster(pods, nodes).for_each(|object| write(&object)),
         Shape::Realistic => realistic::generate(pods, nodes, &mut write),
+        Shape::SmallRealistic => realistic::generate_small(pods, nodes, &mut write),
+        Shape::Small => small::cluster(pods, nodes).for_each(|object| write(&object)),
+        Shape::Calling => small::calling_cluster(pods, nodes).for_each(|object| write(&object)),
     }
     written?;
     writeln!(file, "]}}")?;

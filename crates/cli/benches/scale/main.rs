@@ -1,4 +1,4 @@
-//! Measures the time and memory that the simulator needs for large clusters: `cargo xtask bench-scale`.
+//! Measures the time and memory that the checks and the simulator need for large clusters: `cargo xtask bench-scale`.
 //!
 //! docs/concepts/performance.md describes the method.
 
@@ -9,8 +9,10 @@ mod child;
 #[path = "../cluster/mod.rs"]
 mod cluster;
 mod inputs;
+mod peers;
 #[path = "../cluster/realistic/mod.rs"]
 mod realistic;
+mod small;
 mod table;
 
 use cases::{Bench, CASES};
@@ -50,6 +52,7 @@ fn parse() -> Result<(Bench, Vec<String>), String> {
     let mut bench = Bench {
         runner: Runner { directory, time_limit: TIME_LIMIT, exit_code: 0 },
         binary: env!("CARGO_BIN_EXE_seaworthy").into(),
+        baseline: None,
         table: Table::default(),
     };
 
@@ -60,6 +63,7 @@ fn parse() -> Result<(Bench, Vec<String>), String> {
         let program = |path: String| std::fs::canonicalize(&path).map_err(|error| format!("{path}: {error}"));
         match argument.as_str() {
             "--binary" => bench.binary = program(value()?)?,
+            "--baseline" => bench.baseline = Some(program(value()?)?),
             "--time-limit" => {
                 let seconds = value()?.parse().map_err(|_| "--time-limit needs a number of seconds")?;
                 bench.runner.time_limit = Duration::from_secs(seconds);

@@ -23,12 +23,7 @@ const STATEFUL_REPLICAS_MAX: usize = 6;
 
 /// Passes each object of the cluster to `output`. `pods` includes two DaemonSet pods on each node.
 pub(crate) fn generate(pods: usize, nodes: usize, output: &mut dyn FnMut(&Value)) {
-    let pods_on = vec![0; nodes];
-    let volumes_on = vec![Vec::new(); nodes];
-    let mut cluster = Cluster { output, objects: 0, pods_on, volumes_on, placed_in: [0; ZONES] };
-    cluster.infrastructure();
-    cluster.daemon_set("log-agent");
-    cluster.daemon_set("network-agent");
+    let mut cluster = Cluster::begin(nodes, output);
     let mut left = pods.saturating_sub(2 * nodes);
     let mut number = 0;
     while left > 0 {
@@ -49,6 +44,17 @@ pub(crate) fn generate(pods: usize, nodes: usize, output: &mut dyn FnMut(&Value)
         number += 1;
     }
     // Nodes come last, because their status lists the attached volumes.
+    cluster.nodes();
+}
+
+/// Like [`generate`], for Deployments of one pod that are all in one namespace.
+pub(crate) fn generate_small(deployments: usize, nodes: usize, output: &mut dyn FnMut(&Value)) {
+    let mut cluster = Cluster::begin(nodes, output);
+    cluster.namespace("shop");
+
+    for number in 0..deployments {
+        cluster.deployment(&App { namespace: "shop", name: &format!("app-{number}"), number, replicas: 1 });
+    }
     cluster.nodes();
 }
 
@@ -73,7 +79,19 @@ struct App<'a> {
     replicas: usize,
 }
 
-impl Cluster<'_> {
+impl<'a> Cluster<'a> {
+    /// Writes what every cluster has before its workloads.
+    fn begin(nodes: usize, output: &'a mut dyn FnMut(&Value)) -> Self {
+        let pods_on = vec![0; nodes];
+        let volumes_on = vec![Vec::new(); nodes];
+        let mut cluster = Self { output, objects: 0, pods_on, volumes_on, placed_in: [0; ZONES] };
+
+        cluster.infrastructure();
+        cluster.daemon_set("log-agent");
+        cluster.daemon_set("network-agent");
+        cluster
+    }
+
     /// Adds the metadata that the API server sets, writes the object and returns it.
     fn add(&mut self, object: Value) -> Value {
         self.objects += 1;
