@@ -199,7 +199,9 @@ fn redacted<T: Serialize + serde::de::DeserializeOwned>(value: T) -> T {
     if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
         return value;
     }
-    serde_json::from_value(tree).expect("only free text has changed")
+
+    // `from_value` would compile a second parser for every type of the report.
+    serde_json::from_str(&tree.to_string()).expect("only free text has changed")
 }
 
 /// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
