@@ -1,7 +1,7 @@
 //! The `--help` pages. The command reference is generated from them, which also pins the commands and flags.
 
 use crate::common::cli;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use testkit::Cli;
 
 const REFERENCE: &str = "../../docs/reference/commands";
@@ -56,22 +56,73 @@ fn block(help: &str) -> String {
     format!("```text\n{}\n```\n", lines.join("\n"))
 }
 
-fn section(page: &Page) -> String {
-    let details = page.text.split_once('\n').unwrap_or_default().1;
-    format!(
-        "{} {}\n\n{}.\n\n{}",
-        "#".repeat(page.path.len().min(2)),
-        page.command_line(),
-        page.summary(),
-        block(details)
-    )
+/// Splits a help page before each option and each heading.
+fn entries(help: &str) -> Vec<String> {
+    let mut entries = vec![String::new()];
+    for line in help.lines().map(str::trim_end) {
+        if option_name(line).is_some() || line.starts_with(char::is_alphabetic) {
+            entries.push(String::new());
+        }
+        *entries.last_mut().expect("it starts with one") += &format!("{line}\n");
+    }
+    entries
 }
 
-fn overview(pages: &[Page]) -> String {
+/// Returns the long name of the option that an entry describes.
+fn option_name(entry: &str) -> Option<&str> {
+    let line = entry.lines().next().filter(|line| line.starts_with("  -") || line.starts_with("      --"))?;
+    line.split_whitespace().find(|word| word.starts_with("--"))
+}
+
+/// Returns the options that several pages describe in the same words, by name.
+fn shared_options(pages: &[Page]) -> BTreeMap<String, String> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for entry in pages.iter().flat_map(|page| entries(&page.text)) {
+        *counts.entry(entry.trim_end().to_owned()).or_default() += 1;
+    }
+
+    // If an option has several descriptions, the most common one is inserted last, and stays.
+    let mut repeated: Vec<(String, usize)> = counts.into_iter().filter(|(_, count)| *count > 1).collect();
+    repeated.sort_by_key(|(_, count)| *count);
+    repeated.into_iter().filter_map(|(entry, _)| Some((option_name(&entry)?.to_owned(), entry))).collect()
+}
+
+fn section(page: &Page, shared: &BTreeMap<String, String>) -> String {
+    let details = page.text.split_once('\n').unwrap_or_default().1;
+    let is_shared = |entry: &String| {
+        option_name(entry).and_then(|name| shared.get(name)).is_some_and(|text| text == entry.trim_end())
+    };
+
+    let mut own = Vec::new();
+    let mut names = Vec::new();
+    let mut entries = entries(details).into_iter().peekable();
+    while let Some(entry) = entries.next() {
+        let options: Vec<String> =
+            std::iter::from_fn(|| entries.next_if(|next| option_name(next).is_some())).collect();
+        names.extend(
+            options
+                .iter()
+                .filter(|option| is_shared(option))
+                .filter_map(|option| Some(format!("`{}`", option_name(option)?))),
+        );
+
+        // A heading goes with its last option.
+        if options.is_empty() || !options.iter().all(is_shared) {
+            own.push(entry);
+            own.extend(options.into_iter().filter(|option| !is_shared(option)));
+        }
+    }
+
+    let heading = format!("{} {}", "#".repeat(page.path.len().min(2)), page.command_line());
+    let link = format!("[Shared options](README.md#shared-options): {}.", names.join(", "));
+    format!("{heading}\n\n{}.\n\n{}\n{link}\n", page.summary(), block(&own.concat()))
+}
+
+fn overview(pages: &[Page], shared: &BTreeMap<String, String>) -> String {
     let mut text = vec![
         "# Commands\n".to_owned(),
-        "Each page shows what `seaworthy help COMMAND` prints. [Configuration](../configuration.md) describes the flags and\n\
-         environment variables that the commands share.\n"
+        "Each page shows what `seaworthy help COMMAND` prints, apart from the [shared options](#shared-options).\n\
+         [Configuration](../configuration.md) describes the configuration file and the environment variables.\n"
             .to_owned(),
     ];
     for (job, names) in command_lists(&pages[0].text) {
@@ -86,18 +137,23 @@ fn overview(pages: &[Page]) -> String {
     }
     let (_, options) = pages[0].text.split_once("\nOptions:").expect("the top level has options");
     text.push(format!("## Global options and exit codes\n\n{}", block(&format!("Options:{options}"))));
+
+    let shared: Vec<&str> = shared.values().map(String::as_str).collect();
+    text.push(format!("## Shared options\n\n{}", block(&format!("Options:\n{}", shared.join("\n\n")))));
     text.join("\n")
 }
 
 #[test]
 fn the_command_reference_is_current() {
     let pages = pages(&cli(), &[]);
+    let shared = shared_options(&pages);
     let of_command = |pages: &[Page]| {
-        (format!("{}.md", pages[0].path[0]), pages.iter().map(section).collect::<Vec<_>>().join("\n"))
+        let sections: Vec<String> = pages.iter().map(|page| section(page, &shared)).collect();
+        (format!("{}.md", pages[0].path[0]), sections.join("\n"))
     };
     let files = pages[1..].chunk_by(|one, next| one.path[0] == next.path[0]).map(of_command);
     let mut names = BTreeSet::new();
-    for (name, text) in files.chain([("README.md".to_owned(), overview(&pages))]) {
+    for (name, text) in files.chain([("README.md".to_owned(), overview(&pages, &shared))]) {
         testkit::expect_file(
             env!("CARGO_MANIFEST_DIR"),
             &format!("{REFERENCE}/{name}"),

@@ -10,7 +10,7 @@ const INTRODUCTION: &str = "\
 # Checks
 
 This page lists the checks of [`seaworthy check`](commands/check.md): the finding codes that each check reports, the check's
-parameters, and the resources that the check reads. Each finding code links to a page with an example, usual causes and fixes.
+parameters, and the resources that the check reads. [Finding codes](codes/README.md) says what each code means.
 
 ```sh
 # Run one check, with a longer grace period
@@ -64,14 +64,13 @@ fn document() -> String {
             check.layer.as_str(),
             check.description
         );
-        page.push_str("| Code | Worst severity | Stages | Meaning |\n|---|---|---|---|\n");
+        page.push_str("| Code | Worst severity | Stages |\n|---|---|---|\n");
         for rule in check.rules {
             let stages: Vec<&str> = check.stages_of(rule).iter().map(|stage| stage.as_str()).collect();
             let code = rule.code;
             let outcome = rule.code.outcome();
-            let meaning = rule.code.meaning();
             let stages = stages.join(", ");
-            let _ = writeln!(page, "| [`{code}`](codes/{code}.md) | {outcome} | {stages} | {meaning} |");
+            let _ = writeln!(page, "| [`{code}`](codes/{code}.md) | {outcome} | {stages} |");
         }
         if !check.parameters.is_empty() {
             page.push_str("\n| Parameter | Default | Description |\n|---|---|---|\n");
