@@ -40,7 +40,7 @@ impl<'a> Revision<'a> {
 }
 
 /// Returns the revisions of a workload, the newest first.
-pub(super) fn of<'a>(view: &'a View, workload: &Value) -> Vec<Revision<'a>> {
+pub(super) fn of<'a>(view: &'a View, workload: &'a Value) -> Vec<Revision<'a>> {
     let resource =
         if workload.kind() == "Deployment" { "replicasets.apps" } else { "controllerrevisions.apps" };
     let is_owned = |object: &&Value| {
@@ -49,8 +49,14 @@ pub(super) fn of<'a>(view: &'a View, workload: &Value) -> Vec<Revision<'a>> {
             .is_some_and(|owner| owner.kind == workload.kind() && owner.name == workload.name())
     };
 
+    // The UID finds them without a scan, but objects in files may have none.
+    let mut candidates: Vec<&Value> = view.owned_by(workload.uid()).map(|(_, object)| object).collect();
+    if candidates.is_empty() {
+        candidates = view.list_in(resource, workload.namespace()).collect();
+    }
+
     let mut revisions: Vec<Revision<'a>> =
-        view.list_in(resource, workload.namespace()).filter(is_owned).filter_map(Revision::of).collect();
+        candidates.into_iter().filter(is_owned).filter_map(Revision::of).collect();
     revisions.sort_by_key(|revision| std::cmp::Reverse(revision.number));
     revisions
 }

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use crate::container::{image_name, long_running, primary};
@@ -128,13 +128,8 @@ fn undeclared(
 ) {
     let Some((owner, pod)) = backends.first_key_value() else { return };
 
-    let selects_pod = |other: &&Value| {
-        let selector = &other["spec"]["selector"];
-        !selector.is_empty()
-            && other["spec"]["clusterIP"] != "None"
-            && Selector::from_map(selector).matches(pod.labels())
-    };
-    let services = context.view().list_in("services", service.namespace()).filter(selects_pod);
+    let services = context.view().services_selecting(service.namespace(), pod.labels());
+    let services = services.into_iter().filter(|other| other["spec"]["clusterIP"] != "None");
     let used: Vec<&Value> = services.flat_map(|service| service["spec"]["ports"].items()).collect();
 
     // Operators often declare only a port for their metrics or probes, and serve others too.

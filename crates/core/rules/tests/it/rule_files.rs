@@ -157,7 +157,7 @@ fn many_deployments(count: usize) -> View {
     let objects = (0..count).flat_map(|number| {
         let name = format!("app-{number}");
         let labels = value!({"app": name.as_str(), "team": "shop"});
-        let metadata = value!({"namespace": "shop", "name": name.as_str()});
+        let metadata = value!({"namespace": "shop", "name": name.as_str(), "labels": &labels});
         let selector = match number {
             9 => value!({"matchExpressions": [{"key": "app", "operator": "In", "values": [name]}]}),
             _ => value!({"matchLabels": &labels}),
@@ -180,7 +180,8 @@ fn a_rule_that_looks_up_related_objects_stays_within_the_cost_limit() {
         format!("objects('PodDisruptionBudget').exists(pdb, {selects})"),
         format!("size(allObjects('PodDisruptionBudget').filter(pdb, has(pdb.spec) && {selects})) == 1"),
         format!("!objects('PodDisruptionBudget').all(pdb, !{selects})"),
-        "objects('PodDisruptionBudget').exists(pdb, selects(object.spec.selector, pdb.spec.template.metadata.labels))".into(),
+        "objects('PodDisruptionBudget').exists(pdb, selects(object.spec.selector, pdb.metadata.labels))"
+            .into(),
         "objects('PodDisruptionBudget').exists_one(pdb, pdb.metadata.name == object.metadata.name)".into(),
     ] {
         let result = run(&view, &format!("require: \"{require}\""));
