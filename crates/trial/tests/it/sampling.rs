@@ -66,9 +66,10 @@ fn findings(chapters: &[Chapter]) -> BTreeSet<String> {
     chapters.iter().flat_map(Chapter::all_findings).flat_map(describe).collect()
 }
 
-/// Asserts that both simulations have the same findings, among them the `planted` ones. Returns whether the sample was used.
+/// Asserts that both simulations have the same findings, among them the `planted` ones. Returns what the report says
+/// about the sample.
 #[track_caller]
-fn check(view: &View, planted: &[&str]) -> bool {
+fn check(view: &View, planted: &[&str]) -> String {
     let [by_default, in_full] = [false, true].map(|simulates_every_pod| {
         let plan = Plan { simulates_every_pod, ..Plan::new(view, Some("1.36"), "1.37").unwrap() };
         let mut chapters = rehearse::rehearse(view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
@@ -96,10 +97,12 @@ fn check(view: &View, planted: &[&str]) -> bool {
     let outcomes = |chapters: &[Chapter]| chapters.iter().map(|chapter| chapter.outcome).collect::<Vec<_>>();
     assert_eq!(outcomes(&by_default), outcomes(&in_full));
 
-    let is_sampled =
-        |chapters: &[Chapter]| chapters[0].prose.iter().any(|text| text.contains("--full-simulation"));
-    assert!(!is_sampled(&in_full));
-    is_sampled(&by_default)
+    assert_eq!(about_sample(&in_full), "");
+    about_sample(&by_default)
+}
+
+fn about_sample(chapters: &[Chapter]) -> String {
+    chapters[0].prose.iter().find(|text| text.contains("every pod")).cloned().unwrap_or_default()
 }
 
 #[test]
@@ -129,7 +132,8 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
             "fail UPGRADE_DRAIN_BLOCKED Deployment shop/slow-1",
             "warn UPGRADE_SERVICE_SILENT Service shop/local",
         ];
-        assert!(check(&view, &expected), "seed {seed}");
+        let note = check(&view, &expected);
+        assert!(note.contains("It left out"), "seed {seed}: {note}");
     }
 }
 
@@ -137,14 +141,17 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
 #[ignore = "slow"]
 fn every_pod_is_simulated_if_the_pods_of_a_representative_are_rejected() {
     let account = value!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "gone", "namespace": "shop"}});
-    let users = triplets("orphan", &value!({"serviceAccountName": "gone"}), |_| Vec::new());
+    let users = triplets("orphan", &value!({"serviceAccountName": "gone"}), |name| {
+        vec![service(name), budget(name, name, 1)]
+    });
 
     let objects = [generate(2, 64), users, vec![account]].concat();
     let view = running(objects, |object| (object.name() != "gone").then(|| object.clone()));
 
     let expected =
-        [0, 1, 2].map(|number| format!("fail WORKLOAD_UNAVAILABLE Deployment shop/orphan-{number}"));
-    assert!(!check(&view, &expected.each_ref().map(String::as_str)));
+        [0, 1, 2].map(|number| format!("fail UPGRADE_DRAIN_BLOCKED Deployment shop/orphan-{number}"));
+    let note = check(&view, &expected.each_ref().map(String::as_str));
+    assert!(note.contains("repeated with every pod, because Deployment shop/orphan-"), "{note}");
 }
 
 #[test]
@@ -154,7 +161,7 @@ fn every_pod_is_simulated_if_there_is_little_room() {
     let plan = Plan::new(&view, Some("1.36"), "1.37").unwrap();
 
     let chapters = rehearse::rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
-    assert!(!chapters[0].prose.iter().any(|text| text.contains("--full-simulation")));
+    assert!(about_sample(&chapters).contains("little room"), "{}", about_sample(&chapters));
 }
 
 #[test]

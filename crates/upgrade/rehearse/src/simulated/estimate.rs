@@ -5,6 +5,7 @@
 
 use super::minor_upgrade::SimulatedStep;
 use super::runner::{Runner, drain_of};
+use super::sample::Outage;
 use crate::findings::service;
 use crate::pod_times::{PodTimes, UNMEASURED_START};
 use crate::{ClusterPart, DurationRange, ServiceDowntime, StepForecast};
@@ -102,14 +103,13 @@ impl Runner<'_> {
         let Some(sample) = self.sample else { return Vec::new() };
         let backlog = self.backlog(nodes);
 
-        let downtime = |(service, pod)| {
+        let downtime = |Outage { service, pod, times }| {
             let pods = self.replaced(sample.whole, std::iter::once(pod)).into_values().next()?;
             let start = DurationRange::exactly(pods.times.start.shortest.max(Duration::from_secs(1)));
-            Some(ServiceDowntime {
-                service,
-                duration: start + pods.extra_downtime() + backlog,
-                recovers: true,
-            })
+
+            let mut duration = start + pods.extra_downtime() + backlog;
+            duration.longest *= times;
+            Some(ServiceDowntime { service, duration, recovers: true })
         };
         sample.outages(nodes).into_iter().filter_map(downtime).collect()
     }

@@ -169,11 +169,20 @@ pub fn rehearse_copy(
     };
 
     let whole = copy.view();
-    let mut sample = Sample::of(&copy, &whole, view, plan, times);
-    let mut runs = rehearse_all(sample.as_ref());
-    if sample.take_if(|sample| sample.is_refuted()).is_some() {
-        runs = rehearse_all(None);
-    }
+    let is_wanted = !plan.simulates_every_pod && Sample::suits(&whole);
+    let (runs, note) = match is_wanted.then(|| Sample::of(&copy, &whole, view, plan, times)) {
+        None => (rehearse_all(None), None),
+        Some(Err(reason)) => {
+            (rehearse_all(None), Some(format!("The simulation had every pod, because {reason}.")))
+        }
+        Some(Ok(sample)) => {
+            let runs = rehearse_all(Some(&sample));
+            match sample.refutation() {
+                None => (runs, Some(sample.describe())),
+                refutation => (rehearse_all(None), refutation),
+            }
+        }
+    };
 
     let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
     let mut chapters = merge(chapters);
@@ -181,7 +190,7 @@ pub fn rehearse_copy(
     add_forecast(&mut chapters, plan, &forecast);
 
     if let Some(first) = chapters.first_mut() {
-        first.prose.extend(sample.as_ref().map(Sample::describe));
+        first.prose.extend(note);
         simulation::describe_stand_ins(first, &copy);
         first.gaps.extend(left_out(imported));
         first.gaps.extend(unverified_surge);

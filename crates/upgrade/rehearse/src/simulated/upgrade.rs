@@ -102,9 +102,12 @@ impl<'a> Rehearsal<'a> {
             let predicted = forward.findings.len();
             let upgraded = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
             if let Some(sample) = self.runner.sample {
-                sample.check_findings(forward.findings[predicted..].iter().chain(&back.findings));
-                if upgraded.is_err() || !forward.errors.is_empty() || !back.errors.is_empty() {
-                    sample.refute();
+                match &upgraded {
+                    Ok((end, _)) if forward.errors.is_empty() && back.errors.is_empty() => {
+                        let found = forward.findings[predicted..].iter().chain(&back.findings);
+                        sample.check_result(&end.state.view(), found);
+                    }
+                    _ => sample.refute("the simulation could not be completed".to_owned()),
                 }
             }
 

@@ -1,7 +1,8 @@
 //! The Deployments that a simulation of one lost node, or of one other workload, can do without.
 
+use super::room::Room;
 use super::waves::Waves;
-use super::{OMITTED_PODS_MIN, deployments};
+use super::{Sample, deployments};
 use object::Value;
 use report::ObjectRef;
 use scenario::InitialState;
@@ -14,11 +15,12 @@ pub struct Bystanders(BTreeMap<ObjectRef, Vec<Value>>);
 impl Bystanders {
     pub fn of(copy: &InitialState) -> Self {
         let whole = &copy.view();
-        if whole.count("pods") < OMITTED_PODS_MIN {
+        if !Sample::suits(whole) {
             return Self::default();
         }
 
-        let found = deployments::unconstrained(copy, whole, &Waves::of_single_nodes(whole));
+        let room = Room::of(copy, whole, &Waves::of_single_nodes(whole));
+        let found = deployments::unconstrained(whole, &room);
         let with_objects = found
             .iter()
             .map(|it| (ObjectRef::of(it.object), it.objects(whole).into_iter().cloned().collect()));

@@ -34,7 +34,7 @@ pub(super) fn of(whole: &View, drained: &Drained<'_>) -> String {
     let init_commands =
         spec["initContainers"].items().iter().map(|init| value!([&init["command"], &init["args"]]));
     let facts = value!([
-        drained.is_evicted,
+        drained.evictions > 0,
         drained.goes_down,
         has_account,
         init_commands.collect::<Value>(),

@@ -1,7 +1,6 @@
 //! Finds the Deployments whose pods can go to many nodes, and on which nothing else in the copy depends.
 
 use super::room::{HOSTNAME, Room, hard_constraints};
-use super::waves::Waves;
 use crate::smoke_tests::choice;
 use object::{ObjectExt, Selector, Value};
 use scenario::InitialState;
@@ -24,13 +23,8 @@ pub(super) struct Deployment<'a> {
     pub(super) autoscaler: Option<&'a Value>,
 }
 
-/// Returns the Deployments whose absence from the copy changes nothing for the others, whichever wave of nodes is down.
-pub(super) fn unconstrained<'a>(
-    copy: &InitialState,
-    whole: &'a View,
-    waves: &Waves<'_>,
-) -> Vec<Deployment<'a>> {
-    let room = Room::of(copy, whole, waves);
+/// Returns the Deployments whose absence from the copy changes nothing for the others, whichever wave of `room` is down.
+pub(super) fn unconstrained<'a>(whole: &'a View, room: &Room) -> Vec<Deployment<'a>> {
     let shared = shared_owners(whole);
     let extensions = choice::api_extensions(whole);
 
@@ -56,14 +50,23 @@ pub(super) fn unconstrained<'a>(
                 .contains(&(pods.len() as i64))
         };
         if shared.contains(set.uid())
-            || !can_move(whole, set, &pods, &room)
+            || !can_move(whole, set, &pods, room)
             || !autoscaler.is_none_or(keeps_size)
         {
             return None;
         }
 
-        let services = whole.services_selecting(namespace, pods[0].labels());
-        let budgets = whole.budgets_selecting(namespace, pods[0].labels());
+        // Admission adds labels to pods, such as their zone. Only if something selects those can a replacement differ.
+        let selecting = |labels| {
+            (whole.services_selecting(namespace, labels), whole.budgets_selecting(namespace, labels))
+        };
+        let template_labels = set["spec"]["template"].labels();
+        let of_template = selecting(template_labels);
+        if pods.iter().any(|pod| pod.labels() != template_labels && selecting(pod.labels()) != of_template) {
+            return None;
+        }
+
+        let (services, budgets) = of_template;
         Some(Deployment { object, pods, services, budgets, autoscaler })
     };
     whole.list("deployments.apps").filter_map(examine).collect()
@@ -112,9 +115,7 @@ fn settled_pods<'a>(whole: &'a View, deployment: &'a Value) -> Option<(&'a Value
         template.remove(&["metadata", "labels", "pod-template-hash"]);
         template
     };
-    let is_settled = |pod: &&Value| {
-        pod.is_ready() && pod.phase() == "Running" && !pod.is_deleting() && pod.labels() == template.labels()
-    };
+    let is_settled = |pod: &&Value| pod.is_ready() && pod.phase() == "Running" && !pod.is_deleting();
 
     let pods: Vec<&Value> = pods_of(set).collect();
     let is_complete =
@@ -141,13 +142,14 @@ fn can_move(whole: &View, set: &Value, pods: &[&Value], room: &Room) -> bool {
     let needed = if avoids_nodes { 2 * pods.len() } else { 1 };
 
     // A webhook may have let the running pod go where a pod of the template cannot.
-    let has_same = |field: &str| template["spec"][field] == pods[0]["spec"][field];
+    let has_same = |path: &[&str]| template["spec"].at(path) == pods[0]["spec"].at(path);
     let tolerates_same = pods[0]["spec"]["tolerations"].items().iter().all(|toleration| {
         toleration["key"].str().starts_with("node.kubernetes.io/")
             || template["spec"]["tolerations"].items().contains(toleration)
     });
 
-    ["affinity", "nodeSelector", "topologySpreadConstraints"].into_iter().all(has_same)
+    has_same(&["nodeSelector"])
+        && has_same(&["affinity", "nodeAffinity"])
         && tolerates_same
         && pods.iter().all(is_on_ready_node)
         && room.nodes_for(pods[0]).is_some_and(|nodes| nodes >= needed)

@@ -13,14 +13,16 @@ use view::externally_managed::on_cordon;
 const OVERHEAD: Duration = Duration::from_secs(10);
 /// Without a PDB, pods in fewer waves than this can end up in one wave by chance, and then take their Service down.
 const SAFE_WAVES_MIN: usize = 4;
+/// The most evictions of one pod that a downtime allows for. Its replacement may land on a node that is drained later.
+const EVICTIONS_MAX: usize = 3;
 
 /// A Deployment that blocks no drain.
 pub(super) struct Drained<'a> {
     pub(super) deployment: Deployment<'a>,
-    /// Whether the plan evicts any of its pods.
-    pub(super) is_evicted: bool,
     /// Whether one wave evicts all pods behind its Services at once.
     pub(super) goes_down: bool,
+    /// How often a pod of it may be evicted in one upgrade.
+    pub(super) evictions: u32,
     /// How long its pods can hold up a drain while the controllers have nothing else to do.
     pub(super) time: Duration,
 }
@@ -70,7 +72,8 @@ impl<'a> Drained<'a> {
             is_exposed && counts.len() < SAFE_WAVES_MIN
         };
 
-        let is_evicted = counts.keys().any(Option::is_some);
-        (!is_uncertain).then_some(Self { deployment, is_evicted, goes_down, time })
+        let first_wave = counts.keys().find_map(|wave| *wave);
+        let evictions = first_wave.map_or(0, |wave| waves.left_from(wave).min(EVICTIONS_MAX)) as u32;
+        (!is_uncertain).then_some(Self { deployment, goes_down, evictions, time })
     }
 }

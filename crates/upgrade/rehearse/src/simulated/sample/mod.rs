@@ -22,10 +22,11 @@ use crate::smoke_tests::choice;
 use drain::Drained;
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef, Outcome, plural};
+use room::Room;
 use scenario::{InitialState, Run};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use view::View;
 use waves::{PER_POD, Waves};
@@ -46,26 +47,42 @@ pub(crate) struct Sample<'a> {
     /// The Services whose outage would also have hit what is left out.
     must_stay_up: BTreeSet<ObjectRef>,
     drain_timeout: Duration,
-    is_refuted: AtomicBool,
+    /// Why the result of the sample does not stand.
+    refutations: Mutex<BTreeSet<String>>,
+}
+
+/// A Service that loses all its pods in one wave.
+pub(super) struct Outage<'a> {
+    pub(super) service: ObjectRef,
+    /// One of those pods.
+    pub(super) pod: &'a Value,
+    /// How often that may happen, in this wave and later ones.
+    pub(super) times: u32,
 }
 
 impl<'a> Sample<'a> {
-    /// Returns `None` if the whole copy should be simulated. `whole` is the view of `copy`, and `input` the cluster as it was read.
+    /// Returns whether a copy is so large that a sample could be worthwhile.
+    pub(super) fn suits(whole: &View) -> bool {
+        whole.count("pods") >= OMITTED_PODS_MIN
+    }
+
+    /// Fails with the reason why the whole copy must be simulated. `whole` is the view of `copy`, and `input` the cluster as it was read.
     pub(super) fn of(
         copy: &InitialState,
         whole: &'a View,
         input: &View,
         plan: &Plan,
         times: &WorkloadTimes<'_>,
-    ) -> Option<Self> {
-        if whole.count("pods") < OMITTED_PODS_MIN || !preconditions::plan_allows(plan, input) {
-            return None;
+    ) -> Result<Self, &'static str> {
+        if preconditions::has_own_content(plan, input) {
+            return Err("your own rules, tests, steps or faults can be about any object");
         }
         let mut must_stay_up = preconditions::admission_services(whole)?;
-        let waves = Waves::of(plan, whole, input)?;
-        let tested = choice::deployment(input).map(ObjectRef::of);
+        let waves = Waves::of(plan, whole, input).ok_or("the plan drains a node in different waves")?;
+        let room = Room::of(copy, whole, &waves);
 
-        let unconstrained = deployments::unconstrained(copy, whole, &waves).into_iter();
+        let tested = choice::deployment(input).map(ObjectRef::of);
+        let unconstrained = deployments::unconstrained(whole, &room).into_iter();
         let untested = unconstrained.filter(|deployment| tested != Some(ObjectRef::of(deployment.object)));
 
         let mut classes: BTreeMap<String, Vec<Drained<'a>>> = BTreeMap::new();
@@ -96,10 +113,14 @@ impl<'a> Sample<'a> {
             }
         }
         if by_node.values().map(Vec::len).sum::<usize>() < OMITTED_PODS_MIN {
-            return None;
+            return Err(if room.has_shortage() {
+                "the nodes have little room during a drain"
+            } else {
+                "few Deployments are interchangeable"
+            });
         }
 
-        Some(Self {
+        Ok(Self {
             state: deployments::without(copy, omitted.iter().flat_map(|it| it.deployment.objects(whole))),
             whole,
             omitted,
@@ -107,7 +128,7 @@ impl<'a> Sample<'a> {
             representatives,
             must_stay_up,
             drain_timeout: plan.drain_timeout,
-            is_refuted: AtomicBool::new(false),
+            refutations: Mutex::default(),
         })
     }
 
@@ -116,11 +137,15 @@ impl<'a> Sample<'a> {
         self.by_node.get(node).into_iter().flatten().map(|(pod, _)| *pod)
     }
 
-    /// Returns the Services that are left out, and lose all their pods when these nodes are drained, each with one of those pods.
-    pub(super) fn outages(&self, nodes: &[String]) -> Vec<(ObjectRef, &'a Value)> {
-        let hit =
-            self.deployments_on(nodes).filter(|drained| drained.goes_down).map(|drained| &drained.deployment);
-        hit.flat_map(|hit| hit.services.iter().map(|service| (ObjectRef::of(service), hit.pods[0]))).collect()
+    /// Returns the outages that a drain of these nodes causes among the Services that are left out.
+    pub(super) fn outages(&self, nodes: &[String]) -> Vec<Outage<'a>> {
+        let mut outages = Vec::new();
+
+        for Drained { deployment, evictions, .. } in self.deployments_on(nodes).filter(|it| it.goes_down) {
+            let outage = |service| Outage { service, pod: deployment.pods[0], times: *evictions };
+            outages.extend(deployment.services.iter().copied().map(ObjectRef::of).map(outage));
+        }
+        outages
     }
 
     /// Returns how long the controllers need to replace the pods on these nodes that are left out.
@@ -144,20 +169,31 @@ impl<'a> Sample<'a> {
     /// Refutes the sample if a step took down a Service that had to stay up, or if a drain would have timed out with the backlog.
     pub(super) fn check_step(&self, run: &Run, nodes: &[String]) {
         let backlog = self.backlog(nodes);
-        let drains = nodes.iter().filter_map(|node| drain_of(run, node));
-        let mut finished = drains.filter(|drain| drain.failure.is_none()).filter_map(|drain| drain.at);
-        let mut down = run.outages.iter().map(crate::findings::service);
+        for node in nodes {
+            let finished =
+                drain_of(run, node).filter(|drain| drain.failure.is_none()).and_then(|drain| drain.at);
+            if finished.is_some_and(|at| at + backlog > self.drain_timeout) {
+                self.refute(format!("the drain of node {node} came close to its timeout"));
+            }
+        }
 
-        if finished.any(|at| at + backlog > self.drain_timeout)
-            || down.any(|service| self.must_stay_up.contains(&service))
-        {
-            self.refute();
+        let down = run.outages.iter().map(crate::findings::service);
+        for service in down.filter(|service| self.must_stay_up.contains(service)) {
+            self.refute(format!("{service} went down"));
         }
     }
 
-    /// Refutes the sample if a finding of the simulation could also hold for what is left out.
-    pub(super) fn check_findings<'f>(&self, mut findings: impl Iterator<Item = &'f Finding>) {
-        let is_expected = |finding: &Finding| {
+    /// Refutes the sample if a representative has not recovered in the `end`, or if a finding of the simulation could also hold for
+    /// what is left out.
+    pub(super) fn check_result<'f>(&self, end: &View, findings: impl Iterator<Item = &'f Finding>) {
+        for deployment in &self.representatives {
+            let found = end.get("deployments.apps", &deployment.namespace, &deployment.name);
+            if found.is_none_or(|found| found["status"]["readyReplicas"] != found["spec"]["replicas"]) {
+                self.refute(format!("{deployment} did not recover"));
+            }
+        }
+
+        let is_expected = |finding: &&Finding| {
             let is_own_blockage =
                 finding.object.kind != "Node" && !self.representatives.contains(&finding.object);
 
@@ -165,18 +201,20 @@ impl<'a> Sample<'a> {
                 || finding.code == Code::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn
                 || finding.code == Code::UPGRADE_TEST_INCONCLUSIVE
         };
-
-        if !findings.all(is_expected) {
-            self.refute();
+        for finding in findings.filter(|finding| !is_expected(finding)) {
+            self.refute(format!("{} had the finding {}", finding.object, finding.code));
         }
     }
 
-    pub(super) fn refute(&self) {
-        self.is_refuted.store(true, Ordering::Relaxed);
+    pub(super) fn refute(&self, reason: String) {
+        self.refutations.lock().unwrap_or_else(PoisonError::into_inner).insert(reason);
     }
 
-    pub(super) fn is_refuted(&self) -> bool {
-        self.is_refuted.load(Ordering::Relaxed)
+    /// Returns the paragraph that tells the user why the whole copy is simulated, if the sample is refuted.
+    pub(super) fn refutation(&self) -> Option<String> {
+        let reasons = self.refutations.lock().unwrap_or_else(PoisonError::into_inner);
+        let reason = reasons.first()?;
+        Some(format!("The upgrade was repeated with every pod, because {reason} in a smaller copy."))
     }
 
     /// Returns the paragraph that tells the user what was not simulated.

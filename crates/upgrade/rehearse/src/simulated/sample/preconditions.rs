@@ -12,8 +12,8 @@ const ADMISSION: &str = "admissionregistration.k8s.io";
 const WRITTEN: [&str; 7] =
     ["*", "deployments", "endpoints", "endpointslices", "poddisruptionbudgets", "pods", "replicasets"];
 
-/// Returns false if the user has asked for every pod, or has written rules, tests, steps or faults, which can be about any object.
-pub(super) fn plan_allows(plan: &Plan, input: &View) -> bool {
+/// Returns whether the user has written rules, tests, steps or faults, which can be about any object.
+pub(super) fn has_own_content(plan: &Plan, input: &View) -> bool {
     let generated = smoke_tests::tests(input);
     let is_harmless = |test: &SmokeTest| !matches!(test.kind, TestKind::Steps(_)) || generated.contains(test);
 
@@ -23,23 +23,22 @@ pub(super) fn plan_allows(plan: &Plan, input: &View) -> bool {
         step.faults.is_empty() && actions.all(|action| action["apply"].namespace() == "kube-system")
     };
 
-    !plan.simulates_every_pod
-        && plan.parameters.rules().is_empty()
-        && plan.tests.iter().all(is_harmless)
-        && plan.steps.iter().all(changes_only_add_ons)
+    !plan.parameters.rules().is_empty()
+        || !plan.tests.iter().all(is_harmless)
+        || !plan.steps.iter().all(changes_only_add_ons)
 }
 
 /// Returns the Services of the webhooks that must approve the replacement of a pod. While they are up, they approve every one.
 ///
-/// Returns `None` if one is already down, or if an admission policy judges the replacements.
-pub(super) fn admission_services(whole: &View) -> Option<BTreeSet<ObjectRef>> {
+/// Fails with the reason if one is already down, or if an admission policy judges the replacements.
+pub(super) fn admission_services(whole: &View) -> Result<BTreeSet<ObjectRef>, &'static str> {
     let list =
         |resource: &str| whole.list(format!("{resource}.{ADMISSION}").as_str()).collect::<Vec<&Value>>();
 
     let mut policies =
         ["validatingadmissionpolicies", "mutatingadmissionpolicies"].into_iter().flat_map(list);
     if policies.any(|policy| intercepts(&policy["spec"]["matchConstraints"]["resourceRules"])) {
-        return None;
+        return Err("an admission policy applies to pods or their owners");
     }
 
     let configurations =
@@ -52,7 +51,8 @@ pub(super) fn admission_services(whole: &View) -> Option<BTreeSet<ObjectRef>> {
         .map(|service| ObjectRef::new("v1", "Service", service["namespace"].str(), service["name"].str()))
         .collect();
 
-    services.iter().all(|service| has_ready_pod(whole, service)).then_some(services)
+    let are_up = services.iter().all(|service| has_ready_pod(whole, service));
+    are_up.then_some(services).ok_or("the input has no Ready pod of a webhook that pods need")
 }
 
 fn intercepts(rules: &Value) -> bool {

@@ -69,6 +69,10 @@ impl Room {
         self.0.get(&placement(pod)).filter(|group| group.is_ample).map(|group| group.remaining)
     }
 
+    pub(super) fn has_shortage(&self) -> bool {
+        self.0.values().any(|group| !group.is_ample)
+    }
+
     /// Marks the groups that share a node with one that has little room, because they compete for that room.
     fn spread_shortage(&mut self) {
         loop {

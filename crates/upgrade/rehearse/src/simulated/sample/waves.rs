@@ -68,6 +68,11 @@ impl<'p> Waves<'p> {
         counts
     }
 
+    /// Counts the waves from this one on.
+    pub(super) fn left_from(&self, wave: usize) -> usize {
+        self.backlogs.len() - wave
+    }
+
     pub(super) fn backlog(&self, wave: usize) -> Duration {
         self.backlogs[wave]
     }
