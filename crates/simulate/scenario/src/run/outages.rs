@@ -72,27 +72,29 @@ impl OutageTracker {
         for Event { kind, object, previous, .. } in &commit.events {
             if !self.services.is_empty() && object.kind() == "Pod" {
                 let after = (*kind != EventKind::Deleted).then_some(object);
-                self.note(previous.as_ref(), after, commit.at.elapsed());
                 self.note_stopping(previous.as_ref(), after);
+                self.note(previous.as_ref(), after, commit.at.elapsed());
             }
         }
     }
 
-    /// Records an outage once all ready pods of a Service have been told to stop. A simulated pod can start faster than the old
-    /// one's kubelet reports its end, and that race must not decide whether there is an outage.
+    /// Records an outage if a pod becomes Ready after all others of its Service were told to stop. A simulated pod can start faster
+    /// than the old one's kubelet reports its end, and that race must not decide whether there is an outage.
     fn note_stopping(&mut self, before: Option<&Value>, after: Option<&Value>) {
-        let [before, after] = [before, after].map(|pod| pod.filter(|pod| is_stopping(pod)));
-
-        for index in before.map(|pod| self.services_of(pod)).unwrap_or_default() {
+        let started = after.filter(|pod| pod.is_ready() && !before.is_some_and(ObjectExt::is_ready));
+        for index in started.map(|pod| self.services_of(pod)).unwrap_or_default() {
             let service = &mut self.services[index];
-            service.stopping = service.stopping.saturating_sub(1);
-        }
-        for index in after.map(|pod| self.services_of(pod)).unwrap_or_default() {
-            let service = &mut self.services[index];
-            service.stopping += 1;
-            if service.stopping >= service.ready {
+            if service.ready > 0 && service.stopping >= service.ready {
                 service.longest = service.longest.max(OUTAGE_MIN);
             }
+        }
+
+        let [before, after] = [before, after].map(|pod| pod.filter(|pod| is_stopping(pod)));
+        for index in before.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            self.services[index].stopping = self.services[index].stopping.saturating_sub(1);
+        }
+        for index in after.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            self.services[index].stopping += 1;
         }
     }
 
