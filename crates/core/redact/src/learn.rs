@@ -33,6 +33,37 @@ pub fn learn(object: &Value) {
     learn_tree(object, Field::default());
 }
 
+/// Like [`learn`] for each object. Most of a large cluster is pods, which share most of their fields with the one before.
+pub fn learn_all<'a>(objects: impl Iterator<Item = &'a Value>) {
+    let mut previous = &Value::Null;
+
+    for object in objects {
+        if object.kind() == "Pod" && previous.kind() == "Pod" {
+            learn_pod(object, previous);
+        } else {
+            learn(object);
+        }
+        previous = object;
+    }
+}
+
+fn learn_pod(pod: &Value, previous: &Value) {
+    for (name, part) in pod.entries().filter(|(name, _)| name.as_str() != "status") {
+        let field = Field::default().entry(pod, name.as_str());
+        if !matches!(name.as_str(), "metadata" | "spec") || part.as_map().is_none() {
+            learn_tree(part, field);
+            continue;
+        }
+
+        let known = &previous[name.as_str()];
+        for (key, child) in part.entries().map(|(key, child)| (key.as_str(), child)) {
+            if !DESCRIPTIONS.contains(&key) && !child.same(&known[key]) {
+                learn_tree(child, field.entry(part, key));
+            }
+        }
+    }
+}
+
 /// Registers the value of a variable if its name suggests a secret, and any credentials within it.
 pub fn learn_variable(name: &str, value: &str) {
     learn_text(value, Field::variable(name));
@@ -226,5 +257,19 @@ mod tests {
             "orders-login-7h2k9m5t8f has no adminPassword or ORDERS_ACCESS_KEY for /etc/certificates/tls.key";
         assert_eq!(crate::text(names), names);
         assert_eq!(crate::text("only-plain-words"), crate::MASK);
+    }
+
+    #[test]
+    fn a_secret_is_learned_from_a_pod_that_differs_from_the_one_before() {
+        let passwords = ["Zk3vQ9xLp2first", "Wm7tR4yNc8second"];
+        let pods = passwords.map(|password| {
+            let container = value!({"env": [{"name": "DB_PASSWORD", "value": password}]});
+            value!({"kind": "Pod", "spec": {"containers": [container]}})
+        });
+        learn_all(pods.iter());
+
+        for password in passwords {
+            assert!(!crate::text(&format!("cannot use {password} here")).contains(password));
+        }
     }
 }

@@ -27,7 +27,7 @@ mod value_set;
 
 pub use display::{field, value};
 pub use known::{Secret, keep_visible, register};
-pub use learn::{learn, learn_variable};
+pub use learn::{learn, learn_all, learn_variable};
 pub use names::suggests_secret;
 
 use regex::{Captures, Regex};

@@ -104,15 +104,25 @@ impl<'a> ViewIndexes<'a> {
     pub(crate) fn load(&self, node: &str) -> Load {
         let all = || {
             let mut loads: BTreeMap<&str, Load> = BTreeMap::new();
+            let mut previous = (&Value::Null, Resources::default());
+
             for pod in self.view.list("pods").filter(|pod| is_live(pod, true)) {
                 let Some(node) = pod["spec"]["nodeName"].as_str() else { continue };
                 let load = loads.entry(node).or_default();
-                let pod_requests = requests(during_resize(pod).as_ref().unwrap_or(pod));
+
+                // The pods of a workload are adjacent, and share their containers.
+                let is_shared = |field: &str| pod["spec"][field] == previous.0["spec"][field];
+                if !["containers", "initContainers", "overhead", "resources"].into_iter().all(is_shared) {
+                    previous = (pod, requests(pod));
+                }
+                let resized = during_resize(pod).map(|resized| requests(&resized));
+                let pod_requests = resized.as_ref().unwrap_or(&previous.1);
+
                 let stays = |owner: OwnerReference<'_>| matches!(owner.kind, "DaemonSet" | "Node");
                 if !pod.controller_of().is_none_or(stays) {
-                    load.movable.add(&pod_requests);
+                    load.movable.add(pod_requests);
                 }
-                load.requested.add(&pod_requests);
+                load.requested.add(pod_requests);
                 load.pods += 1;
             }
             loads

@@ -242,7 +242,7 @@ impl<'a> Collector<'a> {
         Normalization { is_raw, secrets, reduce }: Normalization,
         problems: &mut Vec<LoadProblem>,
     ) -> Self {
-        map_chunks(&mut objects, |part| part.iter().for_each(|given| ::redact::learn(&given.object)));
+        map_chunks(&mut objects, |part| ::redact::learn_all(part.iter().map(|given| &given.object)));
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
         if !is_raw {
             map_chunks(&mut objects, |part| {
