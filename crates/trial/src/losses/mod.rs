@@ -9,6 +9,7 @@ mod findings;
 mod groups;
 mod loss;
 mod roles;
+mod sample;
 mod screening;
 mod search;
 mod simulation;
@@ -35,7 +36,7 @@ use workloads::Workloads;
 struct Cluster<'a> {
     state: &'a InitialState,
     view: &'a View,
-    /// The Deployments that the simulation of a lost node needs only if they have a pod there.
+    /// The Deployments that the simulation of a loss may leave out.
     bystanders: &'a Bystanders,
     workloads: Workloads<'a>,
     control_plane: ControlPlane<'a>,

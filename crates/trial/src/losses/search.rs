@@ -3,6 +3,7 @@
 use super::effect::{Effect, Obstacle};
 use super::groups::{Examples, Screened};
 use super::loss::{Kind, Loss};
+use super::sample::Sample;
 use super::screening::Screening;
 use super::{Cluster, simulation};
 use scenario::InitialState;
@@ -223,9 +224,16 @@ impl<'a> Search<'a> {
         let runs = scenario::for_each(positions, |at| {
             let Screened { loss, prediction, .. } = &screened[*at];
             let length = simulation::length(cluster, &screened[*at]);
-            let end: InitialState = simulation::run(cluster, loss, length, *seed)?;
+            let run = |sample: &Sample| -> Result<(Vec<Effect>, InitialState), SimulationError> {
+                let end = simulation::run(cluster, loss, sample, length, *seed)?;
+                Ok((simulation::observe(cluster, loss, prediction, sample, &end), end))
+            };
 
-            let effects = simulation::observe(cluster, loss, prediction, &end);
+            let sample = Sample::of(cluster, &screened[*at]);
+            let (mut effects, mut end) = run(&sample)?;
+            if !sample.is_confirmed_by(&effects) {
+                (effects, end) = run(&Sample::default())?;
+            }
             Ok::<_, SimulationError>((effects, keeps_ends.then(|| end.view()), length))
         });
 

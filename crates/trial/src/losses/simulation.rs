@@ -4,9 +4,11 @@ use super::Cluster;
 use super::effect::{Effect, Obstacle};
 use super::groups::Screened;
 use super::loss::{Kind, Loss, NODE_DELETED, is_in_cloud};
+use super::sample::Sample;
 use super::screening::{Prediction, evicted_after};
 use super::workloads::{WorkloadId, is_serving};
 use object::{GroupVersionResource, ObjectExt, Time, Value};
+use report::ObjectRef;
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,14 +53,15 @@ pub(super) fn length(cluster: &Cluster<'_>, screened: &Screened<'_>) -> Duration
 pub(super) fn run(
     cluster: &Cluster<'_>,
     loss: &Loss<'_>,
+    sample: &Sample,
     length: Duration,
     seed: u64,
 ) -> Result<InitialState, SimulationError> {
+    let stays =
+        |name: &ObjectRef| cluster.workloads.find(name).is_none_or(|id| !sample.left_out.contains(&id));
     let state = match loss.kind {
-        Kind::Node => cluster.bystanders.leave_out(cluster.state, |deployment| {
-            cluster.workloads.find(deployment).is_none_or(|id| loss.pods.contains_key(&id))
-        }),
-        Kind::Zone => cluster.state.clone().without_zone(loss.name),
+        Kind::Node => cluster.bystanders.leave_out(cluster.state, stays),
+        Kind::Zone => cluster.bystanders.leave_out(cluster.state, stays).without_zone(loss.name),
         // Deleting the pods one by one would let the last of them approve the replacement of the first.
         Kind::Webhook => cluster.state.only(|object| {
             let is_lost =
@@ -90,6 +93,7 @@ pub(super) fn observe(
     cluster: &Cluster<'_>,
     loss: &Loss<'_>,
     prediction: &Prediction,
+    sample: &Sample,
     end: &InitialState,
 ) -> Vec<Effect> {
     let view = end.view();
@@ -110,13 +114,11 @@ pub(super) fn observe(
     let predicted: BTreeMap<WorkloadId, &Effect> =
         prediction.effects.iter().map(|it| (it.workload, it)).collect();
 
-    let is_left_out = |id: &WorkloadId| {
-        loss.kind == Kind::Node
-            && !loss.pods.contains_key(id)
-            && cluster.bystanders.contains(&cluster.workloads.all[*id].name)
-    };
+    let effects = (0..cluster.workloads.all.len()).filter_map(|id| {
+        if sample.left_out.contains(&id) {
+            return predicted.get(&id).copied().cloned();
+        }
 
-    let effects = (0..cluster.workloads.all.len()).filter(|id| !is_left_out(id)).filter_map(|id| {
         let pods = pods.get(&id).map_or(&[][..], Vec::as_slice);
         observer.effect(id, pods, predicted.get(&id).copied())
     });

@@ -1,16 +1,21 @@
-//! The Deployments that a simulation of one lost node, or of one other workload, can do without.
+//! The Deployments that a simulation of lost nodes, or of one other workload, can do without.
 
 use super::room::Room;
 use super::waves::Waves;
-use super::{Sample, deployments};
+use super::{Sample, class, deployments};
 use object::Value;
 use report::ObjectRef;
 use scenario::InitialState;
 use std::collections::BTreeMap;
 
-/// The unconstrained Deployments of a large copy, each with its objects.
+/// The unconstrained Deployments of a large copy.
 #[derive(Default)]
-pub struct Bystanders(BTreeMap<ObjectRef, Vec<Value>>);
+pub struct Bystanders(BTreeMap<ObjectRef, Bystander>);
+
+struct Bystander {
+    class: usize,
+    objects: Vec<Value>,
+}
 
 impl Bystanders {
     pub fn of(copy: &InitialState) -> Self {
@@ -20,20 +25,26 @@ impl Bystanders {
         }
 
         let room = Room::of(copy, whole, &Waves::of_single_nodes(whole));
-        let found = deployments::unconstrained(whole, &room);
-        let with_objects = found
-            .iter()
-            .map(|it| (ObjectRef::of(it.object), it.objects(whole).into_iter().cloned().collect()));
-        Self(with_objects.collect())
+        let mut classes = BTreeMap::new();
+        let mut bystanders = BTreeMap::new();
+
+        for deployment in deployments::unconstrained(whole, &room) {
+            let next = classes.len();
+            let class = *classes.entry(class::of(whole, &deployment)).or_insert(next);
+            let objects = deployment.objects(whole).into_iter().cloned().collect();
+            bystanders.insert(ObjectRef::of(deployment.object), Bystander { class, objects });
+        }
+        Self(bystanders)
     }
 
-    pub fn contains(&self, workload: &ObjectRef) -> bool {
-        self.0.contains_key(workload)
+    /// Returns a number that a bystander shares with those whose objects differ from its own only in names and numbers.
+    pub fn class_of(&self, workload: &ObjectRef) -> Option<usize> {
+        self.0.get(workload).map(|bystander| bystander.class)
     }
 
     /// Returns the copy with only those bystanders that are involved.
     pub fn leave_out(&self, copy: &InitialState, is_involved: impl Fn(&ObjectRef) -> bool) -> InitialState {
         let others = self.0.iter().filter(|(deployment, _)| !is_involved(deployment));
-        deployments::without(copy, others.flat_map(|(_, objects)| objects))
+        deployments::without(copy, others.flat_map(|(_, bystander)| &bystander.objects))
     }
 }

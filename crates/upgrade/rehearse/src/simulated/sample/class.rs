@@ -3,7 +3,6 @@
 //! A field counts with its value unless it is listed here. A field that Kubernetes adds later therefore separates Deployments.
 
 use super::deployments::Deployment;
-use super::drain::Drained;
 use super::room::placement;
 use object::{ObjectExt, Value, json, value};
 use std::collections::BTreeSet;
@@ -23,8 +22,8 @@ const FREE: &str = "args averageUtilization averageValue clusterIP clusterIPs co
 static FREE_FIELDS: LazyLock<BTreeSet<&str>> = LazyLock::new(|| FREE.split(' ').collect());
 
 /// Returns the class of a Deployment, as text.
-pub(super) fn of(whole: &View, drained: &Drained<'_>) -> String {
-    let Deployment { object, pods, services, budgets, autoscaler } = &drained.deployment;
+pub(super) fn of(whole: &View, deployment: &Deployment<'_>) -> String {
+    let Deployment { object, pods, services, budgets, autoscaler } = deployment;
     let spec = &object["spec"]["template"]["spec"];
 
     let account = spec["serviceAccountName"].as_str().unwrap_or("default");
@@ -33,17 +32,13 @@ pub(super) fn of(whole: &View, drained: &Drained<'_>) -> String {
     // The simulated kubelet reads from its command how long an init container takes, and whether it ends.
     let init_commands =
         spec["initContainers"].items().iter().map(|init| value!([&init["command"], &init["args"]]));
-    let facts = value!([
-        drained.evictions > 0,
-        drained.goes_down,
-        has_account,
-        init_commands.collect::<Value>(),
-        admission(whole, object)
-    ]);
+    let facts = value!([has_account, init_commands.collect::<Value>(), admission(whole, object)]);
 
-    let objects = [object, &pods[0]].into_iter().chain(services).chain(budgets).chain(autoscaler);
-    let outlines: String = objects.map(|object| outline(object)).collect();
-    json::to_string(&facts) + &placement(pods[0]) + &outlines
+    let mut class = json::to_string(&facts) + &placement(pods[0]);
+    for object in [object, &pods[0]].into_iter().chain(services).chain(budgets).chain(autoscaler) {
+        outline(object, &mut class);
+    }
+    class
 }
 
 /// Returns the settings of a Deployment's namespace that can reject its pods, with the values to which they apply.
@@ -65,28 +60,34 @@ fn admission(whole: &View, deployment: &Value) -> Value {
     value!([namespace.is_deleting(), labels, limits, resources])
 }
 
-/// Returns the fields of a value as text. The items of a list count once each, in any order.
-fn outline(value: &Value) -> String {
-    if value.as_list().is_some() {
-        let items: BTreeSet<String> = value.items().iter().map(outline).collect();
-        return format!("[{}]", Vec::from_iter(items).join(","));
+/// Appends the fields of a value to a text. The items of a list count once each, in any order.
+fn outline(value: &Value, text: &mut String) {
+    match value {
+        Value::Str(string) => text.push_str(string),
+        Value::List(list) => {
+            let of_item = |item| {
+                let mut own = String::new();
+                outline(item, &mut own);
+                own
+            };
+            text.extend(list.iter().map(of_item).collect::<BTreeSet<String>>());
+        }
+        Value::Map(_) => {
+            for (key, child) in value.entries().filter(|(key, _)| !RECORDS.contains(&key.as_str())) {
+                text.extend([key.as_str(), "("]);
+                match key.as_str() {
+                    "annotations" => text.push_str(&settings_among(child)),
+                    // Pod Security admission reads the names of sysctls, and a hook decides how long a pod takes to stop.
+                    "lifecycle" | "securityContext" => text.push_str(&json::to_string(child)),
+                    key if FREE_FIELDS.contains(key) => {}
+                    _ => outline(child, text),
+                }
+                text.push(')');
+            }
+        }
+        _ => text.push_str(&json::to_string(value)),
     }
-    if value.as_map().is_none() {
-        return json::to_string(value);
-    }
-
-    let fields = value.entries().filter(|(key, _)| !RECORDS.contains(&key.as_str())).map(|(key, value)| {
-        let key = key.as_str();
-        let text = match key {
-            "annotations" => settings_among(value),
-            // Pod Security admission reads the names of sysctls, and a hook decides how long a pod takes to stop.
-            "lifecycle" | "securityContext" => json::to_string(value),
-            _ if FREE_FIELDS.contains(key) => String::new(),
-            _ => outline(value),
-        };
-        format!("{key}:{text},")
-    });
-    format!("{{{}}}", fields.collect::<String>())
+    text.push(';');
 }
 
 /// Returns the annotations that Kubernetes acts on, as text.

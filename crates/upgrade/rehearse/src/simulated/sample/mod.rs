@@ -1,9 +1,9 @@
 //! Leaves out of a large copy the Deployments that an upgrade treats like another one, which is simulated in their place.
 //!
-//! A Deployment can be left out if nothing constrains its pods (`deployments`) and they have room to move (`room`),
-//! so that the effect of the drains is known (`drain`). Those that the
-//! API server and the controllers cannot tell apart form a class (`class`), of which one stays. The result stands only if the
-//! rehearsal goes as expected for what stayed. Otherwise the sample is *refuted*, and the whole copy is simulated.
+//! A Deployment can be left out if nothing constrains its pods (`deployments`) and they have room to move (`room`), so that the
+//! effect of the drains is known (`drain`). Those that the API server and the controllers cannot tell apart form a class (`class`),
+//! of which one stays. The result stands only if the rehearsal goes as expected for what stayed. Otherwise the sample is *refuted*,
+//! and the whole copy is simulated.
 
 mod bystanders;
 mod class;
@@ -85,11 +85,12 @@ impl<'a> Sample<'a> {
         let unconstrained = deployments::unconstrained(whole, &room).into_iter();
         let untested = unconstrained.filter(|deployment| tested != Some(ObjectRef::of(deployment.object)));
 
-        let mut classes: BTreeMap<String, Vec<Drained<'a>>> = BTreeMap::new();
+        let mut classes: BTreeMap<_, Vec<Drained<'a>>> = BTreeMap::new();
         for drained in
             untested.filter_map(|deployment| Drained::of(deployment, &waves, times, plan.drain_timeout))
         {
-            classes.entry(class::of(whole, &drained)).or_default().push(drained);
+            let class = (class::of(whole, &drained.deployment), drained.evictions > 0, drained.goes_down);
+            classes.entry(class).or_default().push(drained);
         }
 
         let mut omitted = Vec::new();
