@@ -28,7 +28,7 @@ pub(crate) fn scanners(bench: &mut Bench) {
         bench,
         "popeye",
         POPEYE,
-        &[&kubeconfig, "--all-namespaces", "--force-exit-zero", "--logs=none"],
+        &[&kubeconfig, "--all-namespaces", "--force-exit-zero", "--logs=popeye.log"],
         0,
     );
 }
