@@ -97,6 +97,9 @@ fn check(view: &View, planted: &[&str]) -> String {
     let outcomes = |chapters: &[Chapter]| chapters.iter().map(|chapter| chapter.outcome).collect::<Vec<_>>();
     assert_eq!(outcomes(&by_default), outcomes(&in_full));
 
+    let is_sampled = about_sample(&by_default).contains("It left out");
+    assert_eq!(by_default[0].headline.contains("with a sample of"), is_sampled, "{}", by_default[0].headline);
+
     assert_eq!(about_sample(&in_full), "");
     about_sample(&by_default)
 }

@@ -33,6 +33,9 @@ const LOSSES: [Code; 4] = [
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
 
+/// The figure that a chapter has if its copy was a sample.
+const SAMPLED_PODS: &str = "pods in the simulated sample";
+
 const BLOCKED_ROLLBACK: &str = "blocked drains also block the rollback of nodes";
 
 /// One rehearsal with one seed.
@@ -102,6 +105,9 @@ impl<'a> Rehearsal<'a> {
             let predicted = forward.findings.len();
             let upgraded = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
             if let Some(sample) = self.runner.sample {
+                let pods = sample.state.stored().count("pods");
+                forward.figures.push(Figure::new(SAMPLED_PODS, pods as f64, "pods"));
+
                 match &upgraded {
                     Ok((end, _)) if forward.errors.is_empty() && back.errors.is_empty() => {
                         let found = forward.findings[predicted..].iter().chain(&back.findings);
@@ -518,6 +524,9 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
         None => "succeeded in simulation".to_owned(),
         Some(found) => format!("found {found}"),
     };
+
+    let sample = chapter.figures.iter().find(|figure| figure.name == SAMPLED_PODS);
+    result.extend(sample.map(|pods| format!(" (with a sample of {:.0} pods)", pods.value)));
     result.extend(unknown_version::reason(chapter).map(|reason| format!("; {reason}")));
 
     let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
