@@ -30,7 +30,7 @@ const DESCRIPTIONS: [&str; 2] = ["managedFields", "openAPIV3Schema"];
 
 /// Registers the values of a Secret and of sensitive fields, at any depth and also inside JSON and configuration files.
 pub fn learn(object: &Value) {
-    learn_tree(object, Field::default());
+    learn_tree(object, Field::default(), &Value::Null);
 }
 
 /// Like [`learn`] for each object. Most of a large cluster is pods, which share most of their fields with the one before.
@@ -38,29 +38,8 @@ pub fn learn_all<'a>(objects: impl Iterator<Item = &'a Value>) {
     let mut previous = &Value::Null;
 
     for object in objects {
-        if object.kind() == "Pod" && previous.kind() == "Pod" {
-            learn_pod(object, previous);
-        } else {
-            learn(object);
-        }
+        learn_tree(object, Field::default(), previous);
         previous = object;
-    }
-}
-
-fn learn_pod(pod: &Value, previous: &Value) {
-    for (name, part) in pod.entries().filter(|(name, _)| name.as_str() != "status") {
-        let field = Field::default().entry(pod, name.as_str());
-        if !matches!(name.as_str(), "metadata" | "spec") || part.as_map().is_none() {
-            learn_tree(part, field);
-            continue;
-        }
-
-        let known = &previous[name.as_str()];
-        for (key, child) in part.entries().map(|(key, child)| (key.as_str(), child)) {
-            if !DESCRIPTIONS.contains(&key) && !child.same(&known[key]) {
-                learn_tree(child, field.entry(part, key));
-            }
-        }
     }
 }
 
@@ -69,17 +48,26 @@ pub fn learn_variable(name: &str, value: &str) {
     learn_text(value, Field::variable(name));
 }
 
-fn learn_tree(value: &Value, field: Field<'_>) {
+/// Skips what a value shares with `learned`, a value whose secrets have been registered under the same field.
+fn learn_tree(value: &Value, field: Field<'_>, learned: &Value) {
+    if value.same(learned) {
+        return;
+    }
     if let Some(text) = value.as_str() {
         return learn_text(text, field);
     }
 
+    // An equal child can be sensitive only here, because its field depends on its siblings.
     let items = value.items();
     for (at, item) in items.iter().enumerate() {
-        learn_tree(item, field.item(items, at));
+        let own = field.item(items, at);
+        let before = learned.items().get(at).filter(|_| own == field.item(learned.items(), at));
+        learn_tree(item, own, before.unwrap_or(&Value::Null));
     }
 
     let kind = value.kind();
+    let learned = if learned.kind() == kind { learned } else { &Value::Null };
+
     for (key, child) in value.entries() {
         match (kind, key.as_str()) {
             ("Secret", "data" | "stringData") if value["type"] == "helm.sh/release.v1" => {}
@@ -87,7 +75,11 @@ fn learn_tree(value: &Value, field: Field<'_>) {
             // It is half of a large cluster's bytes, and has no field for a secret.
             ("Pod", "status") => {}
             (_, key) if DESCRIPTIONS.contains(&key) => {}
-            (_, key) => learn_tree(child, field.entry(value, key)),
+            (_, key) => {
+                let own = field.entry(value, key);
+                let before = learned.get(key).filter(|_| own == field.entry(learned, key));
+                learn_tree(child, own, before.unwrap_or(&Value::Null));
+            }
         }
     }
 }
@@ -271,5 +263,18 @@ mod tests {
         for password in passwords {
             assert!(!crate::text(&format!("cannot use {password} here")).contains(password));
         }
+    }
+
+    #[test]
+    fn a_value_is_learned_although_the_pod_before_has_it_under_a_harmless_name() {
+        let secrets = ["Hq5nB8wZd3variable", "Jt2cV6xMa9argument"];
+        let pods = [("BUILD", "--build"), ("DB_PASSWORD", "--password")].map(|(variable, flag)| {
+            let container =
+                value!({"env": [{"name": variable, "value": secrets[0]}], "args": [flag, secrets[1]]});
+            value!({"kind": "Pod", "spec": {"containers": [container]}})
+        });
+        learn_all(pods.iter());
+
+        assert_eq!(secrets.map(crate::text), [crate::MASK; 2]);
     }
 }

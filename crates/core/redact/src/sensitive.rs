@@ -7,7 +7,7 @@ use object::Value;
 const VARIABLE_MAPS: [&str; 4] = ["data", "binaryData", "stringData", "env"];
 
 /// The name under which a value stands.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Field<'a> {
     pub(crate) name: &'a str,
     /// Whether it names a variable, a flag or a key of a ConfigMap, instead of a field of an API.

@@ -46,10 +46,14 @@ const DEPTH_MAX: usize = 64;
 /// Labels, annotations and data are ignored. The grace period is subtracted from `deletionTimestamp`
 /// (`metav1.ObjectMeta`).
 pub fn newest_time<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<Time> {
-    objects
-        .into_iter()
-        .filter_map(|object| deletion_requested_at(object).max(newest_within(object, DEPTH_MAX)))
-        .max()
+    let mut newest = None;
+    let mut previous = &Value::Null;
+
+    for object in objects {
+        newest = newest.max(deletion_requested_at(object)).max(newest_within(object, previous, DEPTH_MAX));
+        previous = object;
+    }
+    newest
 }
 
 /// Returns when the deletion was requested.
@@ -96,21 +100,22 @@ pub fn latest_time<'a>(objects: impl IntoIterator<Item = &'a Value>, newest: Tim
     (newest <= latest + LISTING_MAX || by_nodes.is_some()).then(|| latest.max(newest))
 }
 
-fn newest_within(value: &Value, depth: usize) -> Option<Time> {
+/// Skips what a value shares with `seen`, the same field of an object that has been searched.
+fn newest_within(value: &Value, seen: &Value, depth: usize) -> Option<Time> {
     let depth = depth.checked_sub(1)?;
-    match value {
-        Value::List(list) => list.iter().filter_map(|item| newest_within(item, depth)).max(),
-        Value::Map(map) => map.iter().filter_map(|(key, item)| newest_at(key.as_str(), item, depth)).max(),
-        _ => None,
-    }
+
+    let of_items = value.items_unlike(seen).filter_map(|(_, item, seen)| newest_within(item, seen, depth));
+    let of_entries =
+        value.entries_unlike(seen).filter_map(|(key, item, seen)| newest_at(key.as_str(), item, seen, depth));
+    of_items.chain(of_entries).max()
 }
 
-/// Returns whether a field is a timestamp. The first characters of the value rule out most fields cheaply.
+/// Returns whether a field is a timestamp.
 pub(crate) fn is_time(key: &str, text: &str) -> bool {
-    text.trim_start().starts_with(|first: char| first.is_ascii_digit()) && TIMES.binary_search(&key).is_ok()
+    TIMES.contains(&key) && text.trim_start().starts_with(|first: char| first.is_ascii_digit())
 }
 
-fn newest_at(key: &str, value: &Value, depth: usize) -> Option<Time> {
+fn newest_at(key: &str, value: &Value, seen: &Value, depth: usize) -> Option<Time> {
     match value {
         Value::Str(text) if is_time(key, text) => Time::parse(text).ok(),
         // A PodDisruptionBudget's map from pods to the times at which their evictions were granted.
@@ -120,7 +125,7 @@ fn newest_at(key: &str, value: &Value, depth: usize) -> Option<Time> {
         Value::Map(_) if matches!(key, "labels" | "annotations" | "data" | "fieldsV1" | "matchLabels") => {
             None
         }
-        Value::Map(_) | Value::List(_) => newest_within(value, depth),
+        Value::Map(_) | Value::List(_) => newest_within(value, seen, depth),
         _ => None,
     }
 }

@@ -6,23 +6,32 @@ use object::{Key, Time, Value};
 /// Values nested deeper than this are not changed.
 const DEPTH_MAX: usize = 64;
 
-/// Rewrites an object's timestamps in Kubernetes's format.
+/// Rewrites the timestamps of objects in Kubernetes's format.
 ///
 /// YAML libraries write `2026-03-10 10:00:00`, and spreadsheets drop the seconds. A time without a zone is
 /// read as UTC. Other values are not changed.
-pub fn mend_times(object: &mut Value) {
-    if needs_normalizing("", object, DEPTH_MAX) {
-        *object = normalized("", object, DEPTH_MAX);
+pub fn mend_times<'a>(objects: impl IntoIterator<Item = &'a mut Value>) {
+    let mut previous = &Value::Null;
+
+    for object in objects {
+        if needs_normalizing("", object, previous, DEPTH_MAX) {
+            *object = normalized("", object, DEPTH_MAX);
+        }
+        previous = object;
     }
 }
 
-/// The fast path: almost no object needs a change.
-fn needs_normalizing(key: &str, value: &Value, depth: usize) -> bool {
+/// The fast path: almost no object needs a change. `normal` is the same field of an object that is normalized already.
+fn needs_normalizing(key: &str, value: &Value, normal: &Value, depth: usize) -> bool {
     match value {
         Value::Str(text) => is_time(key, text) && plain(text).is_some(),
         _ if depth == 0 || is_free(key) => false,
-        Value::List(list) => list.iter().any(|item| needs_normalizing("", item, depth - 1)),
-        Value::Map(map) => map.iter().any(|(key, item)| needs_normalizing(key.as_str(), item, depth - 1)),
+        Value::List(_) => {
+            value.items_unlike(normal).any(|(_, item, normal)| needs_normalizing("", item, normal, depth - 1))
+        }
+        Value::Map(_) => value
+            .entries_unlike(normal)
+            .any(|(key, item, normal)| needs_normalizing(key.as_str(), item, normal, depth - 1)),
         _ => false,
     }
 }
@@ -73,13 +82,12 @@ mod tests {
     #[test]
     fn timestamps_in_other_formats_are_parsed() {
         let check = |text: &str, expected: &str| {
-            let mut object = value!({"status": {"conditions": [{"lastTransitionTime": text}]}});
-            mend_times(&mut object);
-            assert_eq!(
-                object["status"]["conditions"].items()[0]["lastTransitionTime"].str(),
-                expected,
-                "{text}"
-            );
+            let mut objects = vec![value!({"status": {"conditions": [{"lastTransitionTime": text}]}}); 2];
+            mend_times(&mut objects);
+
+            for object in objects {
+                assert_eq!(object["status"]["conditions"][0]["lastTransitionTime"].str(), expected, "{text}");
+            }
         };
         let at_ten = "2026-03-10T10:00:00Z";
         for text in [
@@ -104,7 +112,7 @@ mod tests {
         let object =
             value!({"data": {"time": "2026-03-10 10:00:00"}, "spec": {"note": "2026-03-10 10:00:00"}});
         let mut normalized = object.clone();
-        mend_times(&mut normalized);
+        mend_times([&mut normalized]);
         assert_eq!(normalized, object);
     }
 }

@@ -246,12 +246,10 @@ impl<'a> Collector<'a> {
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
         if !is_raw {
             map_chunks(&mut objects, |part| {
-                for given in part {
-                    if !secrets {
-                        redact_except(&mut given.object, reduce);
-                    }
-                    mend_times(&mut given.object);
+                if !secrets {
+                    part.iter_mut().for_each(|given| redact_except(&mut given.object, reduce));
                 }
+                mend_times(part.iter_mut().map(|given| &mut given.object));
             });
         }
         let kinds = Kinds::of(objects.iter().map(|given| &given.object));

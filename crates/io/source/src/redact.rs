@@ -141,20 +141,24 @@ fn drop_annotations(secret: &mut Value) {
 /// Keeps the names in these objects readable in reports, even if a Secret or a variable has one of them as its value.
 pub(crate) fn keep_names_visible<'a>(objects: impl Iterator<Item = &'a Value>) {
     const FIELDS: [&str; 6] = ["claimName", "image", "name", "namespace", "secretName", "serviceAccountName"];
-    fn names<'a>(value: &'a Value, found: &mut Vec<&'a str>) {
-        for (key, field) in value.entries() {
+    fn names<'a>(value: &'a Value, known: &'a Value, found: &mut Vec<&'a str>) {
+        for (key, field, known) in value.entries_unlike(known) {
             match field.as_str() {
                 Some(name) if FIELDS.contains(&key.as_str()) => found.push(name),
-                _ => names(field, found),
+                _ => names(field, known, found),
             }
         }
-        value.items().iter().for_each(|item| names(item, found));
+        value.items_unlike(known).for_each(|(_, item, known)| names(item, known, found));
     }
-    ::redact::keep_visible(objects.flat_map(|object| {
+
+    let mut previous = &Value::Null;
+    ::redact::keep_visible(objects.flat_map(move |object| {
         let mut found = vec![object.kind(), object.namespace(), object.name()];
+
         // Findings name what these refer to, also if it is missing.
         if matches!(object.kind(), "Pod" | "Ingress") {
-            names(&object["spec"], &mut found);
+            names(&object["spec"], previous, &mut found);
+            previous = &object["spec"];
         }
         found
     }));

@@ -4,7 +4,10 @@
 //! written back as it was read. For duplicate keys the last one wins, as in Go.
 
 mod parse;
+mod series;
 mod write;
+
+pub use series::SeriesParser;
 
 use crate::Value;
 use std::cell::Cell;

@@ -175,7 +175,7 @@ impl Key {
 
     /// Returns whether both keys are the same allocation.
     #[inline]
-    pub(crate) fn is_identical(&self, other: &Self) -> bool {
+    fn is_identical(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.text, &other.text)
     }
 

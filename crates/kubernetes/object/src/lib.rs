@@ -17,7 +17,7 @@
 //!
 //! The crate also has the [`json`] and [`yaml`] codecs, serde conversion ([`to_value`], [`from_value`]),
 //! [`Quantity`], [`Time`], [`GoDuration`], cron schedules, label and field selectors, name validation
-//! ([`names`]) and [`diff`]. A [`Pool`] deduplicates equal subtrees across objects.
+//! ([`names`]) and [`diff`]. A [`json::SeriesParser`] deduplicates equal subtrees across objects.
 //!
 //! # Invariants
 //!
@@ -68,7 +68,6 @@ pub use key::Key;
 pub use map::Map;
 pub use meta::{ObjectExt, OwnerReference};
 pub use pointer::{Pointer, PointerError};
-pub use pool::{POOL_MAX, Pool};
 pub use quantity::{Format, Quantity, QuantityError};
 pub use schedule::{Schedule, ScheduleError};
 pub use selector::{Operator, Requirement, Selector, SelectorError};

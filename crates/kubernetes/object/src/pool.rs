@@ -2,13 +2,13 @@
 //!
 //! Objects created from one template differ in a few fields. A [`Pool`] lets them share all other fields.
 
-use crate::convert::PooledSeed;
 use crate::shape::Shape;
-use crate::{Key, List, Map, Text, Value};
-use serde::de::{DeserializeSeed, Deserializer};
+use crate::tree::NULL;
+use crate::{Key, List, Map, Value};
 
-/// The default capacity of a [`Pool`].
-pub const POOL_MAX: usize = 1 << 18;
+/// How many subtrees and strings a [`Pool`] holds at most.
+const VALUES_MAX: usize = 1 << 18;
+const KEYS_MAX: usize = VALUES_MAX / 4;
 
 /// A bounded cache of subtrees, strings and keys, used to store equal ones only once.
 ///
@@ -16,14 +16,35 @@ pub const POOL_MAX: usize = 1 << 18;
 /// use it. The cache is looked up by structural hash and never iterated, so the output always equals the
 /// input, whatever the pool saw before.
 #[derive(Debug)]
-pub struct Pool {
+pub(crate) struct Pool {
     values: Cache<Value>,
     keys: Cache<Key>,
 }
 
 impl Default for Pool {
     fn default() -> Self {
-        Self::new(POOL_MAX)
+        Self { values: Cache::new(VALUES_MAX), keys: Cache::new(KEYS_MAX) }
+    }
+}
+
+/// A value or key from a [`Pool`], with its structural hash.
+#[derive(Default)]
+pub(crate) struct Pooled<T> {
+    pub item: T,
+    hash: u64,
+}
+
+impl Pooled<Value> {
+    /// Hashes null, a boolean or a number, which have no memory to share.
+    pub(crate) fn scalar(item: Value) -> Self {
+        let hash = match item {
+            Value::Bool(flag) => mix(2, u64::from(flag)),
+            Value::Int(number) => mix(3, number.cast_unsigned()),
+            Value::UInt(number) => mix(4, number),
+            Value::Float(number) => mix(5, number.to_bits()),
+            _ => mix(1, 0),
+        };
+        Self { item, hash }
     }
 }
 
@@ -39,15 +60,25 @@ impl<T: Clone> Cache<T> {
     /// The number of entries per set.
     const WAYS: usize = 4;
 
+    /// `places_max` is a power of two.
     fn new(places_max: usize) -> Self {
-        let places_max = (places_max / Self::WAYS).max(1).next_power_of_two() * Self::WAYS;
         Self { places: vec![None; places_max.min(256)], filled: 0, places_max }
     }
 
     fn set(&mut self, hash: u64) -> &mut [Option<(u64, T)>] {
         let sets = self.places.len() / Self::WAYS;
-        let at = hash as usize % sets * Self::WAYS;
+        let at = (hash as usize & (sets - 1)) * Self::WAYS;
         &mut self.places[at..at + Self::WAYS]
+    }
+
+    /// Returns the matching entry, or adds the result of `make`.
+    fn keep(&mut self, hash: u64, is_same: impl Fn(&T) -> bool, make: impl FnOnce() -> T) -> Pooled<T> {
+        let item = self.get(hash, is_same).unwrap_or_else(|| {
+            let item = make();
+            self.add(hash, item.clone());
+            item
+        });
+        Pooled { item, hash }
     }
 
     /// Returns the matching entry, and moves it one position forward in its set.
@@ -82,139 +113,40 @@ impl<T: Clone> Cache<T> {
 }
 
 impl Pool {
-    /// Creates a pool for about `entries_max` subtrees and strings (rounded up to a power of two), and a
-    /// quarter as many keys.
-    pub fn new(entries_max: usize) -> Self {
-        Self { values: Cache::new(entries_max), keys: Cache::new(entries_max / 4) }
+    pub(crate) fn key(&mut self, text: &str) -> Pooled<Key> {
+        self.keys.keep(hash_text(9, text), |cached| cached.as_str() == text, || Key::new(text))
     }
 
-    /// Returns a tree equal to `value` that reuses pooled subtrees, and adds the new subtrees to the pool.
-    #[must_use]
-    pub fn share(&mut self, value: &Value) -> Value {
-        self.node(value).0
+    pub(crate) fn text(&mut self, text: &str) -> Pooled<Value> {
+        self.values.keep(hash_text(6, text), |cached| cached.as_str() == Some(text), || Value::from(text))
     }
 
-    /// Deserializes a tree, reusing pooled subtrees without allocating them first.
-    ///
-    /// # Errors
-    /// If the input is malformed or nested deeper than [`crate::json::DEPTH_MAX`].
-    pub fn read<'de, D: Deserializer<'de>>(&mut self, deserializer: D) -> Result<Value, D::Error> {
-        let node = PooledSeed { pool: self, depth_left: crate::json::DEPTH_MAX };
-        node.deserialize(deserializer).map(|(value, _)| value)
-    }
-
-    /// Returns the number of pooled subtrees, strings and keys.
-    pub fn len(&self) -> usize {
-        self.values.filled + self.keys.filled
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    /// Deduplicates one node, and returns it with its structural hash.
-    pub(crate) fn node(&mut self, value: &Value) -> (Value, u64) {
-        match value {
-            Value::Null => (Value::Null, mix(1, 0)),
-            Value::Bool(flag) => (Value::Bool(*flag), mix(2, u64::from(*flag))),
-            Value::Int(number) => (Value::Int(*number), mix(3, number.cast_unsigned())),
-            Value::UInt(number) => (Value::UInt(*number), mix(4, *number)),
-            Value::Float(number) => (Value::Float(*number), mix(5, number.to_bits())),
-            Value::Str(text) => self.text(text, || value.clone()),
-            Value::List(list) => {
-                let items = list.iter().map(|item| self.node(item)).collect();
-                self.list(items, |items| {
-                    let unchanged = items.iter().zip(list.iter()).all(|(new, old)| is_identical(new, old));
-                    unchanged.then(|| value.clone())
-                })
-            }
-            Value::Map(map) => {
-                let of =
-                    |(key, item): (&Key, &Value)| (self.key(key.as_str(), || key.clone()), self.node(item));
-                let pairs = map.iter().map(of).collect();
-                self.map(pairs, |pairs| {
-                    let same = |((new_key, new), (old_key, old)): (&(Key, Value), (&Key, &Value))| {
-                        new_key.is_identical(old_key) && is_identical(new, old)
-                    };
-                    pairs.iter().zip(map.iter()).all(same).then(|| value.clone())
-                })
-            }
-        }
-    }
-
-    /// Returns the pooled string, calling `make` on a miss.
-    pub(crate) fn text(&mut self, text: &str, make: impl FnOnce() -> Value) -> (Value, u64) {
-        let hash = hash_text(6, text);
-        (self.keep(hash, |cached| cached.as_str() == Some(text), make), hash)
-    }
-
-    /// Returns the pooled list of the given pooled items. `old` may supply an existing list of exactly these
-    /// items.
-    pub(crate) fn list(
+    pub(crate) fn list<'a>(
         &mut self,
-        items: Vec<(Value, u64)>,
-        old: impl FnOnce(&[Value]) -> Option<Value>,
-    ) -> (Value, u64) {
-        let hash = items.iter().fold(mix(7, items.len() as u64), |hash, (_, of_item)| mix(hash, *of_item));
-        let items: Vec<Value> = items.into_iter().map(|(item, _)| item).collect();
+        items: impl Iterator<Item = &'a Pooled<Value>> + Clone,
+    ) -> Pooled<Value> {
+        let hash = items.clone().fold(mix(7, 0), |hash, item| mix(hash, item.hash));
+        let items = items.map(|pooled| &pooled.item);
+
         // The items of a pooled list are pooled too, so this compares pointers.
-        let is_same = |cached: &Value| matches!(cached, Value::List(cached) if *cached.0 == *items);
-        let make = || old(&items).unwrap_or_else(|| Value::List(List(items.as_slice().into())));
-        (self.keep(hash, is_same, make), hash)
+        let is_same = |cached: &Value| cached.as_list().is_some_and(|list| list.iter().eq(items.clone()));
+        self.values.keep(hash, is_same, || Value::List(List(items.clone().cloned().collect())))
     }
 
-    /// Like [`Pool::list`], for a map of pooled keys and values.
-    pub(crate) fn map(
-        &mut self,
-        pairs: Vec<((Key, u64), (Value, u64))>,
-        old: impl FnOnce(&[(Key, Value)]) -> Option<Value>,
-    ) -> (Value, u64) {
-        let hash = pairs.iter().fold(mix(8, pairs.len() as u64), |hash, ((_, of_key), (_, of_item))| {
-            mix(mix(hash, *of_key), *of_item)
-        });
-        let pairs: Vec<(Key, Value)> = pairs.into_iter().map(|((key, _), (item, _))| (key, item)).collect();
-        let is_same = |cached: &Value| matches!(cached, Value::Map(cached) if is_of(cached, &pairs));
-        let make = || {
-            old(&pairs).unwrap_or_else(|| {
-                let shape = Shape::of(pairs.iter().map(|(key, _)| key));
-                Value::Map(Map::of(shape, pairs.iter().map(|(_, value)| value.clone())))
-            })
+    /// Returns the map of pairs that are sorted by key.
+    pub(crate) fn map(&mut self, pairs: &[(&Pooled<Key>, &Pooled<Value>)]) -> Pooled<Value> {
+        let hash = pairs.iter().fold(mix(8, 0), |hash, (key, value)| mix(hash, mix(key.hash, value.hash)));
+        let pairs = pairs.iter().map(|(key, value)| (&key.item, &value.item));
+
+        let has_pairs = |map: &Map| {
+            map.len() == pairs.len() && map.iter().zip(pairs.clone()).all(|((a, x), (b, y))| a == b && x == y)
         };
-        (self.keep(hash, is_same, make), hash)
-    }
+        let is_same = |cached: &Value| cached.as_map().is_some_and(has_pairs);
 
-    /// Returns the pooled key, calling `make` on a miss.
-    pub(crate) fn key(&mut self, text: &str, make: impl FnOnce() -> Key) -> (Key, u64) {
-        let hash = hash_text(9, text);
-        let cached = self.keys.get(hash, |cached| cached.as_str() == text);
-        let kept = cached.unwrap_or_else(|| {
-            let key = make();
-            self.keys.add(hash, key.clone());
-            key
-        });
-        (kept, hash)
-    }
-
-    /// Returns the matching pooled subtree, or adds the result of `make`.
-    fn keep(&mut self, hash: u64, is_same: impl Fn(&Value) -> bool, make: impl FnOnce() -> Value) -> Value {
-        self.values.get(hash, is_same).unwrap_or_else(|| {
-            let kept = make();
-            self.values.add(hash, kept.clone());
-            kept
+        self.values.keep(hash, is_same, || {
+            let shape = Shape::of(pairs.clone().map(|(key, _)| key));
+            Value::Map(Map::of(shape, pairs.clone().map(|(_, value)| value.clone())))
         })
-    }
-}
-
-/// Returns whether a map consists of exactly these pairs.
-fn is_of(map: &Map, pairs: &[(Key, Value)]) -> bool {
-    map.len() == pairs.len() && map.iter().zip(pairs).all(|((a, x), (b, y))| a == b && x == y)
-}
-
-/// Returns whether both values are the same allocation, or equal inline scalars.
-fn is_identical(a: &Value, b: &Value) -> bool {
-    match (a, b) {
-        (Value::Str(a), Value::Str(b)) => Text::ptr_eq(a, b),
-        _ => a.same(b),
     }
 }
 
@@ -236,6 +168,34 @@ fn hash_text(seed: u64, text: &str) -> u64 {
 }
 
 impl Value {
+    /// Iterates over the entries that `other` does not share, each with the value that `other` has instead.
+    ///
+    /// Successive objects of a List share most subtrees, so a search through all of them can skip those.
+    #[inline]
+    pub fn entries_unlike<'a>(
+        &'a self,
+        other: &'a Self,
+    ) -> impl Iterator<Item = (&'a Key, &'a Self, &'a Self)> {
+        let mut others = other.entries().peekable();
+
+        self.entries().filter_map(move |(key, value)| {
+            while others.next_if(|(other_key, _)| *other_key != key && *other_key < key).is_some() {}
+            let instead = others.next_if(|(other_key, _)| *other_key == key).map(|(_, instead)| instead);
+
+            (!instead.is_some_and(|instead| value.same(instead)))
+                .then(|| (key, value, instead.unwrap_or(&NULL)))
+        })
+    }
+
+    /// Like [`Self::entries_unlike`], for the items of a list and their positions.
+    #[inline]
+    pub fn items_unlike<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (usize, &'a Self, &'a Self)> {
+        self.items().iter().enumerate().filter_map(|(at, item)| {
+            let instead = other.items().get(at);
+            (!instead.is_some_and(|instead| item.same(instead))).then(|| (at, item, instead.unwrap_or(&NULL)))
+        })
+    }
+
     /// Returns an equal tree that shares every subtree that `other` has at the same path.
     ///
     /// After a client sends back a whole object, this lets the new version share its unchanged parts with the

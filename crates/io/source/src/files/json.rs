@@ -26,11 +26,12 @@ pub(super) fn starts_with_document(text: &str) -> bool {
 
 /// Reads all documents of a text that starts after `lines_before` lines. The items of a List before a syntax
 /// error are kept. After an error, reading resumes at the next line that starts a document.
-pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
-    let text = text.as_bytes();
+pub(super) fn read(whole: &str, lines_before: usize, file: &mut File<'_>) {
+    let text = whole.as_bytes();
     let mut place = DocumentCursor { text, at: 0, lines_before };
     while place.skip_blank() {
-        if let Some((document, length)) = large::read(&text[place.at..], place.lines_before + 1) {
+        let large = whole.get(place.at..).and_then(|rest| large::read(rest, place.lines_before + 1));
+        if let Some((document, length)) = large {
             file.add(document);
             place.advance(length);
             continue;

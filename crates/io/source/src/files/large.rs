@@ -3,7 +3,8 @@
 use super::json::{reader, with_integers};
 use crate::gather::Document;
 use crate::parallel::map_chunks;
-use object::{Key, Map, Pool, Value};
+use object::json::SeriesParser;
+use object::{Key, Map, Value};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::ops::Range;
@@ -13,18 +14,18 @@ const LARGE: usize = 4 << 20;
 
 /// Parses the List at the start of a text and returns it with its length. Returns `None` if it is small, not
 /// a List, or malformed; the sequential parser then reports any error.
-pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
+pub(super) fn read(text: &str, line: usize) -> Option<(Document, usize)> {
     if text.len() < LARGE {
         return None;
     }
-    let mut cursor = Cursor { text, at: 0 };
+
+    let mut cursor = Cursor { text: text.as_bytes(), at: 0 };
     let (pairs, mut places) = cursor.outline()?;
-    let item_lines = lines_of(text, line, &places);
+    let item_lines = lines_of(text.as_bytes(), line, &places);
+
     let items = map_chunks(&mut places, |part| {
-        // The pods of one workload share most of their fields.
-        let mut pool = Pool::default();
-        let mut read = |place: &Range<usize>| pool.read(&mut reader(&text[place.clone()])).map(with_integers);
-        part.iter().map(|place| read(place).ok()).collect::<Option<Vec<Value>>>()
+        let mut parser = SeriesParser::new(with_integers);
+        part.iter().map(|place| parser.parse(&text[place.clone()])).collect::<Option<Vec<Value>>>()
     });
     let items: Option<Vec<Vec<Value>>> = items.into_iter().collect();
     let head = with_integers(Value::Map(Map::from_pairs(pairs)));
@@ -135,19 +136,19 @@ mod tests {
     #[test]
     fn a_large_list_is_read_as_a_small_one_is() {
         let text = list(5_000, ",\n");
-        let (document, length) = read(text.as_bytes(), 1).expect("a large List");
+        let (document, length) = read(&text, 1).expect("a large List");
         assert_eq!((length, document.head["kind"].str()), (text.trim_end().len(), "List"));
         assert_eq!((document.item_lines[0], document.item_lines[4_999]), (2, 5_001));
         let items = document.items.expect("items");
         assert_eq!((items.len(), items[4_999].name()), (5_000, "settings-4999"));
         assert_eq!(items[0]["spec"]["whole"], Value::from(1), "whole numbers are integers");
-        assert!(read(list(5, ",").as_bytes(), 1).is_none(), "it is not worth it");
+        assert!(read(&list(5, ","), 1).is_none(), "it is not worth it");
     }
 
     #[test]
     fn an_error_in_a_large_list_has_its_position_and_earlier_items_are_read() {
         let text = list(5_000, ",\n").replace("\"settings-4000\"", "\"settings-4000\" oops");
-        assert!(read(text.as_bytes(), 1).is_none());
+        assert!(read(&text, 1).is_none());
         let loaded = read_stream(text.as_bytes(), &Options::default()).expect("objects");
         assert_eq!(loaded.objects, 4_999, "all but the broken one");
         let message = loaded.problems[0].to_string();

@@ -64,7 +64,10 @@ impl DumpLogs {
 
     /// Keeps the logs in the output of `kubectl cluster-info dump`.
     pub(super) fn scan(&mut self, text: &str) {
-        for section in text.split(LOG_BEGINS).skip(1) {
+        // This search is much faster than that of `split`, and most large files have no logs.
+        let Some(first) = memchr::memmem::find(text.as_bytes(), LOG_BEGINS.as_bytes()) else { return };
+
+        for section in text[first..].split(LOG_BEGINS).skip(1) {
             let Some((header, rest)) = section.split_once('\n') else { continue };
             let [container, "of", "pod", pod, ..] = header.split(' ').collect::<Vec<_>>()[..] else {
                 continue;

@@ -2,7 +2,7 @@
 
 use super::split::begins_object;
 use host::text::{DecodedText, decode_lossy};
-use memchr::memchr;
+use memchr::{memchr, memchr_iter};
 
 const NO_BREAK_SPACE: &str = "\u{a0}";
 
@@ -41,7 +41,11 @@ fn without_colours(text: String) -> String {
 /// Strips what copying from messages and web pages adds: quote markers (`> apiVersion: v1`), and no-break
 /// spaces where YAML needs spaces.
 fn without_marks(text: String) -> String {
-    let is_quoted = text.lines().any(|line| line.strip_prefix('>').is_some_and(begins_object));
+    let starts_line = |at: &usize| *at == 0 || text.as_bytes()[at - 1] == b'\n';
+    let is_quoted = memchr_iter(b'>', text.as_bytes())
+        .filter(starts_line)
+        .any(|at| text[at + 1..].lines().next().is_some_and(begins_object));
+
     let has_spaces = memchr::memmem::find(text.as_bytes(), NO_BREAK_SPACE.as_bytes()).is_some();
     if !is_quoted && !has_spaces {
         return text;

@@ -13,24 +13,36 @@ pub(super) fn restore(objects: &mut [ParsedObject]) -> Vec<String> {
     let schema = Schema::for_version(newest);
     let custom_types = custom_types(objects, schema);
 
-    let restored = |object: &Value| {
+    // The type of each exported object, and whether that is built in.
+    let type_of = |object: &Value| {
         if !is_stored(object) && object["status"].is_empty() {
             return None;
         }
 
         let (group, version) = schema::split_api_version(object.api_version());
         match schema.type_for_kind(group, version, object.kind()) {
-            Some(built_in) => unquoted(object, built_in, true),
-            None => unquoted(object, custom_types.get(object.api_version())?.get(object.kind())?.ty(), false),
+            Some(built_in) => Some((built_in, true)),
+            None => Some((custom_types.get(object.api_version())?.get(object.kind())?.ty(), false)),
         }
     };
 
     let names = map_chunks(objects, |part| {
-        let changed = part.iter_mut().filter_map(|given| {
-            given.object = restored(&given.object)?;
-            Some(named(&given.object))
-        });
-        changed.collect::<Vec<_>>()
+        let mut names = Vec::new();
+        let mut previous = &Value::Null;
+
+        for ParsedObject { object, .. } in part {
+            let Some((ty, is_built_in)) = type_of(object) else { continue };
+            if (object.api_version(), object.kind()) != (previous.api_version(), previous.kind()) {
+                previous = &Value::Null;
+            }
+
+            if let Some(restored) = unquoted(object, previous, ty, is_built_in) {
+                *object = restored;
+                names.push(named(object));
+            }
+            previous = object;
+        }
+        names
     });
     names.concat()
 }
@@ -58,23 +70,26 @@ fn custom_types(objects: &[ParsedObject], schema: &Schema) -> BTreeMap<String, B
     types
 }
 
-/// Returns the corrected value, or `None` if nothing in it is wrongly quoted. The parsers limit the depth.
-fn unquoted(value: &Value, ty: TypeRef<'_>, is_built_in: bool) -> Option<Value> {
+/// Returns the corrected value, or `None` if nothing in it is wrongly quoted. `correct` is a value of the same type that needs no
+/// change. The parsers limit the depth.
+fn unquoted(value: &Value, correct: &Value, ty: TypeRef<'_>, is_built_in: bool) -> Option<Value> {
     let mut corrected = None;
 
     match ty.form() {
         Form::Scalar(scalar) => return parse(value.as_str()?, scalar, is_built_in),
         Form::List(item_type) => {
-            for (index, item) in value.items().iter().enumerate() {
-                if let Some(item) = unquoted(item, item_type, is_built_in) {
+            for (index, item, correct) in value.items_unlike(correct) {
+                if let Some(item) = unquoted(item, correct, item_type, is_built_in) {
                     corrected.get_or_insert_with(|| value.clone()).items_mut()?[index] = item;
                 }
             }
         }
         Form::Object | Form::Map(_) => {
-            for (key, item) in value.entries().filter(|(_, item)| may_be_quoted(item)) {
+            for (key, item, correct) in
+                value.entries_unlike(correct).filter(|(_, item, _)| may_be_quoted(item))
+            {
                 let item_type = ty.field(key.as_str()).map(schema::Field::ty).or_else(|| ty.values());
-                if let Some(item) = item_type.and_then(|item_type| unquoted(item, item_type, is_built_in)) {
+                if let Some(item) = item_type.and_then(|ty| unquoted(item, correct, ty, is_built_in)) {
                     corrected.get_or_insert_with(|| value.clone()).set(&[key.as_str()], item);
                 }
             }

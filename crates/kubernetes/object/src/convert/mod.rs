@@ -2,14 +2,12 @@
 
 mod de;
 mod ser;
-mod shared;
 mod visit;
 
 use crate::Value;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-pub(crate) use shared::PooledSeed;
 pub(crate) use visit::ValueSeed;
 
 /// A mismatch between a tree and a type, with the path at which it occurred.

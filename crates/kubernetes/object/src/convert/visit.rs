@@ -14,13 +14,9 @@ pub(crate) struct ValueSeed<'a> {
 
 impl ValueSeed<'_> {
     fn inner<E: Error>(self) -> Result<Self, E> {
-        Ok(Self { depth_left: nested(self.depth_left)?, ..self })
+        let depth_left = self.depth_left.checked_sub(1).ok_or_else(|| E::custom("nested too deeply"))?;
+        Ok(Self { depth_left, ..self })
     }
-}
-
-/// Returns the remaining depth for the children of a list or map.
-pub(super) fn nested<E: Error>(depth_left: usize) -> Result<usize, E> {
-    depth_left.checked_sub(1).ok_or_else(|| E::custom("nested too deeply"))
 }
 
 /// Reads a tree from any format, nested at most [`crate::json::DEPTH_MAX`] deep.

@@ -1,5 +1,5 @@
 use crate::{apply, outcome};
-use object::{Pointer, Pool, Value, diff, json, value};
+use object::{Pointer, Value, diff, json, value};
 
 #[test]
 fn patches_and_lines() {
@@ -100,35 +100,6 @@ fn pointers() {
             && !Pointer::parse("/a/b/c").unwrap().is_prefix_of(&pointer)
     );
     assert_eq!(pointer.split_last().unwrap(), (Pointer::parse("/a").unwrap(), "b"));
-}
-
-#[test]
-fn pools_share_equal_values() {
-    let pod = |name: &str| {
-        json::parse(
-            format!(r#"{{"metadata":{{"name":"{name}"}},"spec":{{"x":["long enough"],"y":1}}}}"#).as_bytes(),
-        )
-        .unwrap()
-    };
-    let mut pool = Pool::default();
-    let a = pool.share(&pod("a"));
-    let b = pool.share(&pod("b"));
-    assert_eq!((&a, &b), (&pod("a"), &pod("b")), "sharing changes nothing");
-    assert!(a["spec"].same(&b["spec"]) && !a["metadata"].same(&b["metadata"]));
-    assert!(pool.share(&pod("a")).same(&a), "a whole equal tree is shared as well");
-    let text = br#"{"spec": {"y": 2, "x": ["long enough"], "y": 1}, "metadata": {"name": "a"}}"#;
-    let read = pool.read(&mut serde_json::Deserializer::from_slice(text)).unwrap();
-    assert!(read.same(&a), "and so is what is read; of equal keys the last one stays");
-
-    let mut small = Pool::new(64);
-    let first = small.share(&pod("x"));
-    for n in 0..100 {
-        assert!(
-            small.share(&pod(&format!("n{n}")))["spec"].same(&first["spec"]),
-            "what is met often is remembered"
-        );
-        assert!(small.len() <= 64 + 16, "{}", small.len());
-    }
 }
 
 #[test]

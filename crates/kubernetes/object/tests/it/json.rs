@@ -1,6 +1,6 @@
 use crate::outcome;
 use object::json::{self, Limits};
-use object::value;
+use object::{Value, value};
 
 #[test]
 fn numbers_stay_exact() {
@@ -82,4 +82,29 @@ fn pretty() {
 fn fields_are_written_in_the_order_of_their_names() {
     let object = json::parse(br#"{"kind":"Pod","apiVersion":"v1"}"#).expect("an object");
     assert_eq!(json::to_string(&object), r#"{"apiVersion":"v1","kind":"Pod"}"#);
+}
+
+#[test]
+fn documents_of_a_series_share_equal_values() {
+    let mut parser = json::SeriesParser::new(|number| number);
+    let mut parse = |text| parser.parse(text).unwrap();
+
+    let first = parse(r#"{"metadata":{"name":"a"},"spec":{"x":["long enough"],"y":1}}"#);
+    let second = parse(r#"{"metadata":{"name":"b"},"spec":{"x":["long enough"],"y":1}}"#);
+    assert!(first["spec"].same(&second["spec"]) && !first["metadata"].same(&second["metadata"]));
+
+    let longer_number = parse(r#"{"metadata":{"name":"b"},"spec":{"x":["long enough"],"y":12}}"#);
+    assert_eq!(longer_number["spec"]["y"], Value::from(12));
+
+    let reordered = parse(r#"{"spec": {"y": 2, "x": ["long enough"], "y": 1}, "metadata": {"name": "a"}}"#);
+    assert!(reordered.same(&first), "of equal keys the last one stays");
+}
+
+#[test]
+fn a_series_has_the_depth_limit_of_single_documents() {
+    let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
+    let texts = [nested(json::DEPTH_MAX), nested(json::DEPTH_MAX + 1)];
+
+    let mut parser = json::SeriesParser::new(|number| number);
+    assert_eq!(texts.each_ref().map(|text| parser.parse(text).is_some()), [true, false]);
 }

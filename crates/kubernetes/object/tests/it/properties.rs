@@ -2,7 +2,7 @@
 
 use crate::apply;
 use object::{
-    FieldSelector, Format, GoDuration, Operator, Pool, Quantity, Requirement, Selector, Time, Value, diff,
+    FieldSelector, Format, GoDuration, Operator, Quantity, Requirement, Selector, Time, Value, diff,
     from_value, json, to_value, yaml,
 };
 use proptest::prelude::*;
@@ -126,13 +126,34 @@ proptest! {
     }
 
     #[test]
-    fn sharing_changes_nothing((old, new) in two_trees()) {
-        let mut pool = Pool::new(50);
-        prop_assert_eq!(&pool.share(&old), &old);
-        prop_assert_eq!(&pool.share(&new), &new);
+    fn a_series_is_parsed_like_single_documents(
+        (old, new) in two_trees(),
+        at: prop::sample::Index,
+        damage in "[{}\\[\\],:\"1e \u{c}é]?",
+    ) {
         let text = json::to_string(&new);
-        let read = pool.read(&mut serde_json::Deserializer::from_str(&text)).map_err(|error| error.to_string());
-        prop_assert_eq!(read, json::parse(text.as_bytes()).map_err(|error| error.to_string()));
+        let mut characters: Vec<String> = text.chars().map(String::from).collect();
+        *at.get_mut(&mut characters) = damage;
+
+        let pretty = json::to_string_pretty;
+        let texts = [json::to_string(&old), text.clone(), characters.concat(), text, pretty(&old), pretty(&new)];
+        let mut parser = json::SeriesParser::new(|number| number);
+        for text in &texts {
+            prop_assert_eq!(parser.parse(text), json::parse(text.as_bytes()).ok(), "{}", text);
+        }
+    }
+
+    #[test]
+    fn only_shared_entries_and_items_are_skipped((old, new) in two_trees()) {
+        let entries = new.entries().filter(|(key, value)| !old.get(key.as_str()).is_some_and(|it| it.same(value)));
+        prop_assert!(new.entries_unlike(&old).eq(entries.map(|(key, value)| (key, value, &old[key.as_str()]))));
+
+        let items = (0..new.items().len()).filter(|at| *at >= old.items().len() || !old[*at].same(&new[*at]));
+        prop_assert!(new.items_unlike(&old).eq(items.map(|at| (at, &new[at], &old[at]))));
+    }
+
+    #[test]
+    fn sharing_changes_nothing((old, new) in two_trees()) {
         let shared = new.clone().shared_with(&old);
         prop_assert_eq!(&shared, &new);
         prop_assert_eq!(diff::changes(&old, &shared).len(), diff::changes(&old, &new).len());
