@@ -169,6 +169,16 @@ fn every_pod_is_simulated_if_there_is_little_room() {
 
 #[test]
 #[ignore = "slow"]
+fn the_headline_of_several_seeds_mentions_the_sample() {
+    let view = running(generate(3, 64), |object| Some(object.clone()));
+    let plan = Plan::new(&view, Some("1.36"), "1.37").unwrap();
+
+    let chapters = rehearse::rehearse(&view, &plan, 1..3, &|_| None, &|_| {}).unwrap().chapters;
+    assert!(chapters[0].headline.contains("in 2 rehearsals (with a sample of"), "{}", chapters[0].headline);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_outage_of_a_single_replica_is_found_with_every_seed() {
     let objects = vec![node("a1", 8), node("a2", 8), deployment("shop", 1, Value::map()), service("shop")];
     let view = running(objects, |object| Some(object.clone()));

@@ -315,6 +315,7 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
             ),
             Some(found) => format!("found {found} in {count} rehearsals"),
         };
+        chapter.headline.extend(upgrade::sample_clause(chapter));
     }
 
     merged

@@ -516,6 +516,12 @@ fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -
     })
 }
 
+/// Returns what a headline must add if the chapter's copy was a sample.
+pub(super) fn sample_clause(chapter: &Chapter) -> Option<String> {
+    let pods = chapter.figures.iter().find(|figure| figure.name == SAMPLED_PODS)?;
+    Some(format!(" (with a sample of {:.0} pods)", pods.value))
+}
+
 /// Summarizes the findings of an upgrade chapter, and says if no node was upgraded.
 pub fn upgrade_headline(chapter: &Chapter) -> String {
     let mut result = match format::findings(chapter) {
@@ -525,8 +531,7 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
         Some(found) => format!("found {found}"),
     };
 
-    let sample = chapter.figures.iter().find(|figure| figure.name == SAMPLED_PODS);
-    result.extend(sample.map(|pods| format!(" (with a sample of {:.0} pods)", pods.value)));
+    result.extend(sample_clause(chapter));
     result.extend(unknown_version::reason(chapter).map(|reason| format!("; {reason}")));
 
     let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
