@@ -1,6 +1,6 @@
 //! Indexes that match labels and selectors without a scan, in both directions.
 
-use crate::hashed::Map;
+use crate::hashed::{Map, Set};
 use object::{ObjectExt, Operator, Requirement, Selector, Text, Value};
 use rustc_hash::FxBuildHasher;
 use std::hash::{BuildHasher, Hash, Hasher};
@@ -61,8 +61,8 @@ impl LabelSet {
 #[derive(Default)]
 pub(crate) struct ByLabels<T> {
     groups: Map<Rc<LabelSet>, T>,
-    /// The sets that have a label, or are in a namespace.
-    buckets: Map<Bucket, Vec<Rc<LabelSet>>>,
+    /// The sets that have a label, or are in a namespace. One bucket can have them all, so removal must not search it.
+    buckets: Map<Bucket, Set<Rc<LabelSet>>>,
 }
 
 impl<T: Default> ByLabels<T> {
@@ -71,7 +71,7 @@ impl<T: Default> ByLabels<T> {
         let at = self.groups.get_index_of(set).unwrap_or_else(|| {
             let set = Rc::new(set.clone());
             for bucket in set.buckets() {
-                self.buckets.entry(bucket).or_default().push(set.clone());
+                self.buckets.entry(bucket).or_default().insert(set.clone());
             }
             self.groups.insert_full(set, T::default()).0
         });
@@ -80,7 +80,11 @@ impl<T: Default> ByLabels<T> {
         }
         let (set, _) = self.groups.swap_remove_index(at).expect("the group exists");
         for bucket in set.buckets() {
-            remove_from(&mut self.buckets, bucket, |other| Rc::ptr_eq(other, &set));
+            let Some(filed) = self.buckets.get_mut(&bucket) else { continue };
+            filed.swap_remove(&set);
+            if filed.is_empty() {
+                self.buckets.swap_remove(&bucket);
+            }
         }
     }
 
@@ -94,14 +98,15 @@ impl<T: Default> ByLabels<T> {
         if selector.is_nothing() || self.groups.is_empty() {
             return;
         }
-        let filed = |bucket: Bucket| self.buckets.get(&bucket).map_or(&[][..], Vec::as_slice);
+        let filed = |bucket: Bucket| self.buckets.get(&bucket);
         let by_label = selector.requirements().iter().filter_map(|requirement| {
-            Some(demanded(requirement)?.map(|value| filed(bucket("", requirement.key(), value))).collect())
+            let buckets = demanded(requirement)?.map(|value| bucket("", requirement.key(), value));
+            Some(buckets.filter_map(filed).collect())
         });
-        let by_namespace = namespace.map(|namespace| vec![filed(bucket(namespace, "", ""))]);
+        let by_namespace = namespace.map(|namespace| Vec::from_iter(filed(bucket(namespace, "", ""))));
         let fewest = by_label
             .chain(by_namespace)
-            .min_by_key(|lists: &Vec<&[Rc<LabelSet>]>| lists.iter().map(|list| list.len()).sum::<usize>());
+            .min_by_key(|lists: &Vec<&Set<Rc<LabelSet>>>| lists.iter().map(|list| list.len()).sum::<usize>());
         let verify = |set: &Rc<LabelSet>| {
             if namespace.is_none_or(|namespace| namespace == set.namespace()) && selector.matches(&set.labels)
             {
