@@ -5,6 +5,7 @@ use crate::sensitive::Field;
 use crate::{patterns, register};
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value, json};
+use std::collections::BTreeMap;
 
 /// A shorter value occurs in other text by chance.
 const LEARNED_BYTES_MIN: usize = 6;
@@ -35,11 +36,11 @@ pub fn learn(object: &Value) {
 
 /// Like [`learn`] for each object. Most of a large cluster is pods, which share most of their fields with the one before.
 pub fn learn_all<'a>(objects: impl Iterator<Item = &'a Value>) {
-    let mut previous = &Value::Null;
+    let mut last_of_kind = BTreeMap::new();
 
     for object in objects {
+        let previous = last_of_kind.insert(object.kind(), object).unwrap_or(&Value::Null);
         learn_tree(object, Field::default(), previous);
-        previous = object;
     }
 }
 

@@ -1,6 +1,7 @@
 //! Estimates when a dump was taken from the timestamps in its objects.
 
 use object::{ObjectExt, Time, Value};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Fields that record a past event, in built-in types and in custom resources that follow their conventions.
@@ -47,11 +48,11 @@ const DEPTH_MAX: usize = 64;
 /// (`metav1.ObjectMeta`).
 pub fn newest_time<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<Time> {
     let mut newest = None;
-    let mut previous = &Value::Null;
+    let mut last_of_kind = BTreeMap::new();
 
     for object in objects {
+        let previous = last_of_kind.insert(object.kind(), object).unwrap_or(&Value::Null);
         newest = newest.max(deletion_requested_at(object)).max(newest_within(object, previous, DEPTH_MAX));
-        previous = object;
     }
     newest
 }

@@ -1,7 +1,8 @@
 //! Normalizes timestamps that another tool has reformatted.
 
 use crate::dump_time::is_time;
-use object::{Key, Time, Value};
+use object::{Key, ObjectExt, Time, Value};
+use std::collections::BTreeMap;
 
 /// Values nested deeper than this are not changed.
 const DEPTH_MAX: usize = 64;
@@ -11,13 +12,16 @@ const DEPTH_MAX: usize = 64;
 /// YAML libraries write `2026-03-10 10:00:00`, and spreadsheets drop the seconds. A time without a zone is
 /// read as UTC. Other values are not changed.
 pub fn mend_times<'a>(objects: impl IntoIterator<Item = &'a mut Value>) {
-    let mut previous = &Value::Null;
+    let mut last_of_kind = BTreeMap::new();
 
     for object in objects {
+        let previous = last_of_kind.get(object.kind()).copied().unwrap_or(&Value::Null);
         if needs_normalizing("", object, previous, DEPTH_MAX) {
             *object = normalized("", object, DEPTH_MAX);
         }
-        previous = object;
+
+        let object = &*object;
+        last_of_kind.insert(object.kind(), object);
     }
 }
 

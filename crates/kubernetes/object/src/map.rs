@@ -110,12 +110,6 @@ impl Map {
         self.0.get(at + 1).map(Slot::value)
     }
 
-    /// Returns a map with the same keys and new values.
-    pub(crate) fn with_values(&self, new: impl Fn(&Key, &Value) -> Value) -> Self {
-        let values = self.iter().map(|(key, value)| new(key, value));
-        self.shape().map_or_else(Self::new, |shape| Self::of(shape.clone(), values))
-    }
-
     /// Returns the index of `key`, or the index at which it would be inserted.
     fn position(&self, key: &str) -> Result<usize, usize> {
         let shape = self.shape().ok_or(0_usize)?;

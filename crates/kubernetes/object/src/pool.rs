@@ -4,7 +4,7 @@
 
 use crate::shape::Shape;
 use crate::tree::NULL;
-use crate::{Key, List, Map, Value};
+use crate::{Key, List, Map, Text, Value};
 
 /// How many subtrees and strings a [`Pool`] holds at most.
 const VALUES_MAX: usize = 1 << 18;
@@ -202,15 +202,31 @@ impl Value {
     /// old one.
     #[must_use]
     pub fn shared_with(self, other: &Self) -> Self {
-        match (&self, other) {
-            _ if self == *other => other.clone(),
-            (Self::List(mine), Self::List(_)) => {
-                mine.iter().enumerate().map(|(at, item)| item.clone().shared_with(&other[at])).collect()
-            }
-            (Self::Map(mine), Self::Map(_)) => {
-                Self::Map(mine.with_values(|key, item| item.clone().shared_with(&other[key.as_str()])))
-            }
-            _ => self,
+        self.with_subtrees_of(other).unwrap_or(self)
+    }
+
+    /// Returns `None` if there is nothing more to share, so that the tree keeps what it shares with third ones.
+    fn with_subtrees_of(&self, other: &Self) -> Option<Self> {
+        match (self, other) {
+            (Self::Str(mine), Self::Str(theirs)) if Text::ptr_eq(mine, theirs) => return None,
+            (Self::Str(_), _) => return (self == other).then(|| other.clone()),
+            _ if self.same(other) => return None,
+            _ if self == other => return Some(other.clone()),
+            _ => {}
         }
+
+        let mut changed = None;
+        for (at, (item, theirs)) in self.items().iter().zip(other.items()).enumerate() {
+            if let Some(shared) = item.with_subtrees_of(theirs) {
+                changed.get_or_insert_with(|| self.clone()).items_mut()?[at] = shared;
+            }
+        }
+
+        for (key, item) in self.entries() {
+            if let Some(shared) = other.get(key.as_str()).and_then(|theirs| item.with_subtrees_of(theirs)) {
+                *changed.get_or_insert_with(|| self.clone()).slot(&[key.as_str()]) = shared;
+            }
+        }
+        changed
     }
 }

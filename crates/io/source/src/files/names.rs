@@ -2,6 +2,7 @@
 
 use super::unrendered::KUSTOMIZATIONS;
 use super::{STDIN, STREAM, split, text};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// Splits a comma-separated list of paths, as kubectl's `--filename` does. A comma may also be part of a file
@@ -31,12 +32,18 @@ pub(super) struct InputName {
     file: String,
     /// Whether it was found in a directory or archive, where not every file is a manifest.
     pub is_discovered: bool,
+    /// Its size in bytes, or 0 if that is unknown.
+    pub size: u64,
 }
 
 impl InputName {
     pub(super) fn new(name: String, is_discovered: bool) -> Self {
         let file = name.rsplit(['/', '\\']).next().unwrap_or_default().to_owned();
-        Self { name, file, is_discovered }
+        Self { name, file, is_discovered, size: 0 }
+    }
+
+    pub(super) fn with_size_of(self, file: &File) -> Self {
+        Self { size: file.metadata().map_or(0, |metadata| metadata.len()), ..self }
     }
 
     /// Returns the name of an entry of this archive.
@@ -52,7 +59,7 @@ impl InputName {
     pub(super) fn unpacked(&self) -> Self {
         let stem = [".gz", ".xz"].iter().find_map(|suffix| self.file.strip_suffix(suffix));
         let file = stem.unwrap_or(&self.file).to_owned();
-        Self { name: self.name.clone(), file, is_discovered: self.is_discovered }
+        Self { name: self.name.clone(), file, is_discovered: self.is_discovered, size: 0 }
     }
 
     /// Returns the file stem, and the extension in lower case.

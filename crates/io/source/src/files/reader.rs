@@ -71,7 +71,7 @@ impl FileReader<'_> {
             return self.directory(path);
         }
         let mut file = std::fs::File::open(path).map_err(unreadable)?;
-        self.top(&InputName::new(path.display().to_string(), false), &mut file);
+        self.top(&InputName::new(path.display().to_string(), false).with_size_of(&file), &mut file);
         Ok(())
     }
 
@@ -96,7 +96,7 @@ impl FileReader<'_> {
                 report(&Progress { done, total, objects, last });
             }
             match std::fs::File::open(file) {
-                Ok(mut opened) => self.top(&named, &mut opened),
+                Ok(mut opened) => self.top(&named.with_size_of(&opened), &mut opened),
                 Err(error) if named.is_manifest(&[]) => {
                     self.add_problem(&named, format!("could not be read: {error}"))
                 }
@@ -149,7 +149,7 @@ impl FileReader<'_> {
         }
 
         if named.is_discovered && named.is_timestamp_file() && ExportPeriod::parse(&head).is_some() {
-            let (bytes, error) = self.bytes(&mut whole);
+            let (bytes, error) = self.bytes(named, &mut whole);
             self.batch.export_periods.extend(ExportPeriod::parse(&bytes));
             return error.map_or(Ok(()), |error| self.failed(named, error));
         }
@@ -163,7 +163,7 @@ impl FileReader<'_> {
                 return logs.read(name, &mut whole).or_else(|error| self.failed(named, error));
             }
             if head.starts_with(split::LOG_BEGINS.as_bytes()) {
-                let (bytes, error) = self.bytes(&mut whole);
+                let (bytes, error) = self.bytes(named, &mut whole);
                 self.batch.logs.iter_mut().for_each(|logs| logs.scan(&String::from_utf8_lossy(&bytes)));
                 return error.map_or(Ok(()), |error| self.failed(named, error));
             }
@@ -184,7 +184,7 @@ impl FileReader<'_> {
             self.add_problem(named, message);
             return Ok(());
         }
-        let (bytes, error) = self.bytes(&mut whole);
+        let (bytes, error) = self.bytes(named, &mut whole);
         if let Some(error) = error {
             self.failed(named, error)?;
         }
@@ -216,7 +216,8 @@ impl FileReader<'_> {
         }
 
         // The central directory is at the end of a zip, so the whole file is needed.
-        let (bytes, error) = if form == FileFormat::Zip { self.bytes(packed) } else { (Vec::new(), None) };
+        let (bytes, error) =
+            if form == FileFormat::Zip { self.bytes(named, packed) } else { (Vec::new(), None) };
         if let Some(error) = error {
             return Err(error);
         }
@@ -252,8 +253,9 @@ impl FileReader<'_> {
     }
 
     /// Returns the bytes of a file up to any read error, and that error.
-    fn bytes(&mut self, file: &mut dyn Read) -> (Vec<u8>, Option<io::Error>) {
-        let mut bytes = Vec::new();
+    fn bytes(&mut self, named: &InputName, file: &mut dyn Read) -> (Vec<u8>, Option<io::Error>) {
+        // A buffer that grows is copied, and needs twice the memory meanwhile.
+        let mut bytes = Vec::with_capacity(named.size.min(FILE_BYTES_MAX) as usize);
         let read = file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes);
         self.bytes += bytes.len() as u64;
         if bytes.len() as u64 > FILE_BYTES_MAX || self.bytes > TOTAL_BYTES_MAX {

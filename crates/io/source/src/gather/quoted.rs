@@ -28,19 +28,19 @@ pub(super) fn restore(objects: &mut [ParsedObject]) -> Vec<String> {
 
     let names = map_chunks(objects, |part| {
         let mut names = Vec::new();
-        let mut previous = &Value::Null;
+        let mut last_of_type = BTreeMap::new();
 
         for ParsedObject { object, .. } in part {
             let Some((ty, is_built_in)) = type_of(object) else { continue };
-            if (object.api_version(), object.kind()) != (previous.api_version(), previous.kind()) {
-                previous = &Value::Null;
-            }
+            let previous = last_of_type.get(&(object.kind(), object.api_version())).copied();
 
-            if let Some(restored) = unquoted(object, previous, ty, is_built_in) {
+            if let Some(restored) = unquoted(object, previous.unwrap_or(&Value::Null), ty, is_built_in) {
                 *object = restored;
                 names.push(named(object));
             }
-            previous = object;
+
+            let object = &*object;
+            last_of_type.insert((object.kind(), object.api_version()), object);
         }
         names
     });

@@ -123,8 +123,10 @@ impl<'a> Reader<'a> {
             count += 1;
         }
 
-        fields.truncate(count);
-        let pairs = fields.iter().map(|field| (&field.key, &field.parsed.value)).collect();
+        // The others stay for the next document that has them, because kinds can alternate.
+        fields.truncate(count + SEARCHED_FIELDS_MAX);
+
+        let pairs = fields[..count].iter().map(|field| (&field.key, &field.parsed.value)).collect();
         Some(self.pool.map(&ascending(pairs, |(key, _)| &key.item)))
     }
 
