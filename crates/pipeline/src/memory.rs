@@ -14,6 +14,9 @@ const BYTES_PER_POD_OR_NODE: u64 = 24_000;
 const BYTES_PER_OTHER_OBJECT: u64 = 2_000;
 const BYTES_PER_VALUE: u64 = 20;
 
+/// The estimate for a larger cluster is based on a sample.
+const MEASURED_OBJECTS_MAX: usize = 5_000;
+
 const SYSCTL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The files of cgroup v2 and of cgroup v1.
@@ -53,7 +56,11 @@ pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, frontend: &dyn Fr
 /// Describes the shortage, if there is one and the available memory is known.
 fn shortage(root: &Path, objects: &Snapshot, parallel: u64) -> Option<String> {
     let (available, place) = available(root)?;
-    let one = BYTES_FIXED + objects.iter().map(|(_, object)| bytes(object)).sum::<u64>();
+
+    let stride = objects.len().div_ceil(MEASURED_OBJECTS_MAX).max(1);
+    let measured: u64 = objects.iter().step_by(stride).map(|(_, object)| bytes(object)).sum();
+    let one = BYTES_FIXED + measured * stride as u64;
+
     let needed = one.saturating_mul(parallel);
     (needed > available).then(|| {
         format!(

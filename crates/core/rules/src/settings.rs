@@ -334,6 +334,12 @@ fn labels(context: &mut CheckContext<'_>) {
         if matches!(&*resource.resource, "nodes" | "events" | "secrets") || object.controller_of().is_some() {
             continue;
         }
+
+        // One search rules out most objects, instead of one for each label.
+        if !mentions_any(&object["spec"], &gone) {
+            continue;
+        }
+
         for (label, today) in &gone {
             let Some(path) = selects(&object["spec"], label) else { continue };
             // An object that names both labels works with either.
@@ -351,6 +357,16 @@ fn labels(context: &mut CheckContext<'_>) {
             context.report(finding);
         }
     }
+}
+
+/// Returns whether a key or a string in a tree contains one of the removed labels.
+fn mentions_any(value: &Value, gone: &[(&str, &str)]) -> bool {
+    let has_label =
+        |text: &str| gone.iter().any(|(label, _)| text.len() >= label.len() && text.contains(label));
+
+    has_label(value.str())
+        || value.items().iter().any(|item| mentions_any(item, gone))
+        || value.entries().any(|(key, field)| has_label(key.as_str()) || mentions_any(field, gone))
 }
 
 /// Returns whether a text contains exactly this label, not a longer one.

@@ -147,6 +147,11 @@ fn is_host(text: &str) -> bool {
 
 /// Returns the addresses in a word. A name without a port counts only if `expects_host`, or if it is that of a Service.
 pub(super) fn in_word(word: &str, expects_host: bool) -> Vec<Address> {
+    // Most words are plain, and only their key could make them an address.
+    if !expects_host && !word.bytes().any(|byte| matches!(byte, b'.' | b':' | b'@')) {
+        return Vec::new();
+    }
+
     // The DSN of Go's MySQL driver: `user:password@tcp(host:port)/database`.
     if let Some((_, rest)) = word.rsplit_once("@tcp(") {
         let inside = rest.split(')').next().unwrap_or_default();

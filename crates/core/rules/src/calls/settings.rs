@@ -64,6 +64,9 @@ const NOT_CALLED: [&str; 30] = [
     "xmlns",
 ];
 
+/// The characters other than whitespace that end a word.
+const SEPARATORS: [char; 11] = ['"', '\'', '`', ';', '{', '}', '[', ']', '<', '>', '\\'];
+
 /// In a file or a command line, the port of a host is at most this many settings away from it.
 const NEARBY: usize = 4;
 
@@ -88,16 +91,21 @@ struct Setting<'t> {
 pub fn in_variables(variables: &BTreeMap<String, String>) -> Vec<Found> {
     let ports: BTreeMap<String, (&String, u16)> = variables
         .iter()
-        .filter_map(|(name, value)| Some((letters(name), (name, parse_port(value.trim())?))))
+        .filter_map(|(name, value)| parse_port(value.trim()).map(|port| (letters(name), (name, port))))
         .collect();
 
     let mut found = Vec::new();
-    for (name, value) in variables.iter().filter(|(name, _)| !is_never_called(name)) {
+    for (name, value) in variables {
         // `GATEWAY` beside `GATEWAY_PORT` is a host.
-        let has_port = ports.contains_key(&format!("{}port", letters(name)));
+        let has_port = !ports.is_empty() && ports.contains_key(&format!("{}port", letters(name)));
         let key = if has_port { "host" } else { name };
 
-        for Found { mut address, key: inner_key, .. } in in_text(key, value) {
+        let in_value = in_text(key, value);
+        if in_value.is_empty() || is_never_called(name) {
+            continue;
+        }
+
+        for Found { mut address, key: inner_key, .. } in in_value {
             if inner_key == "host"
                 && address.scheme.is_none()
                 && address.port.is_none()
@@ -173,8 +181,14 @@ pub fn addresses_only(key: &str, value: &str) -> Option<String> {
 
 /// Returns whether a variable, a flag or a key probably holds an address.
 pub(super) fn holds_host(key: &str) -> bool {
-    let letters = letters(key);
-    key == "-h" || HOST_ENDINGS.iter().any(|ending| letters.ends_with(ending))
+    // This runs for every word of every file, so it does not build the normalized key.
+    let backwards = key.bytes().rev().filter(u8::is_ascii_alphanumeric).map(|byte| byte.to_ascii_lowercase());
+    let last = backwards.clone().next();
+    let ends_with = |ending: &&str| {
+        ending.bytes().next_back() == last && backwards.clone().take(ending.len()).eq(ending.bytes().rev())
+    };
+
+    key == "-h" || HOST_ENDINGS.iter().any(ends_with)
 }
 
 fn is_never_called(key: &str) -> bool {
@@ -228,8 +242,8 @@ fn split<'t>(mut key: &'t str, text: &'t str) -> Vec<Setting<'t>> {
         .map(str::trim)
         .filter(|line| !["#", "//", ";", "-- "].iter().any(|mark| line.starts_with(mark)))
     {
-        let line = line.split(" #").next().unwrap_or_default();
-        let words = line.split(|letter: char| letter.is_whitespace() || "\"'`;{}[]<>\\".contains(letter));
+        let line = if line.contains('#') { line.split(" #").next().unwrap_or_default() } else { line };
+        let words = line.split(|letter: char| letter.is_whitespace() || SEPARATORS.contains(&letter));
         let words: Vec<&str> = words.filter(|word| !["", ","].contains(word)).collect();
 
         if let Some(at) = words.iter().position(|word| ["nc", "ncat", "netcat"].contains(word)) {

@@ -19,7 +19,8 @@ const FREE: &str = "args averageUtilization averageValue clusterIP clusterIPs co
     minAvailable minReplicas mountPath name namespace nodeName nodePort path periodSeconds port prefix \
     replicas secretName selector serviceAccount serviceAccountName subPath targetPort timeoutSeconds value";
 
-static FREE_FIELDS: LazyLock<BTreeSet<&str>> = LazyLock::new(|| FREE.split(' ').collect());
+/// A linear search is fastest, because most names differ in length.
+static FREE_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(|| FREE.split(' ').collect());
 
 /// Returns the class of a Deployment, as text.
 pub(super) fn of(whole: &View, deployment: &Deployment<'_>) -> String {
@@ -79,7 +80,7 @@ fn outline(value: &Value, text: &mut String) {
                     "annotations" => text.push_str(&settings_among(child)),
                     // Pod Security admission reads the names of sysctls, and a hook decides how long a pod takes to stop.
                     "lifecycle" | "securityContext" => text.push_str(&json::to_string(child)),
-                    key if FREE_FIELDS.contains(key) => {}
+                    key if FREE_FIELDS.contains(&key) => {}
                     _ => outline(child, text),
                 }
                 text.push(')');
