@@ -246,8 +246,8 @@ impl<'a> Collector<'a> {
         crate::redact::keep_names_visible(objects.iter().map(|given| &given.object));
         if !is_raw {
             map_chunks(&mut objects, |part| {
-                if !secrets {
-                    part.iter_mut().for_each(|given| redact_except(&mut given.object, reduce));
+                for given in part.iter_mut().filter(|_| !secrets) {
+                    redact_except(&mut given.object, reduce);
                 }
                 mend_times(part.iter_mut().map(|given| &mut given.object));
             });
