@@ -88,6 +88,22 @@ mod tests {
     }
 
     #[test]
+    fn a_password_after_the_short_flag_of_a_client_is_masked() {
+        for (command, expected) in [
+            (
+                "timeout 5 /bin/redis-cli -p 6379 -a abc ping",
+                "timeout 5 /bin/redis-cli -p 6379 -a ***** ping",
+            ),
+            ("mysqladmin -uroot -pabc ping", "mysqladmin -uroot ***** ping"),
+            ("redis-cli -a $(PASSWORD)", "redis-cli -a $(PASSWORD)"),
+            ("ls -a data -pq", "ls -a data -pq"),
+        ] {
+            let list = |line: &str| line.split(' ').map(Value::from).collect::<Value>();
+            assert_eq!(value(&list(command)), list(expected));
+        }
+    }
+
+    #[test]
     fn a_field_of_a_list_item_is_masked_by_its_name() {
         let shown = ["password", "login"].map(|name| {
             let path = [Step::Field("users"), Step::Item { at: 0, known_by: None }, Step::Field(name)];

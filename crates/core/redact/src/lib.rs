@@ -17,6 +17,7 @@
 //! - The known secrets are process-wide state. They change only displayed text, never a run, a run key or a
 //!   copy.
 
+mod clients;
 mod display;
 mod known;
 mod learn;

@@ -1,5 +1,6 @@
 //! Which names of variables, flags and keys suggest a secret.
 
+use crate::clients::{CLIENTS, Client};
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -64,7 +65,8 @@ const NAME_HASH_LENGTH: usize = 10;
 pub(crate) fn mentions_secret(text: &str) -> bool {
     static MENTION: LazyLock<Regex> = LazyLock::new(|| {
         let words = [PARTS.join("|"), WORDS.join("|")].join("|");
-        crate::regex(&format!(r"(?i-u:{words}|sig=|bearer|hooks\.slack)|://\S+@|@(?:tcp|unix)\("))
+        let commands = CLIENTS.each_ref().map(Client::command_pattern).join("|");
+        crate::regex(&format!(r"(?i-u:{words}|sig=|bearer|hooks\.slack)|://\S+@|@(?:tcp|unix)\(|{commands}"))
     });
     MENTION.is_match(text)
 }

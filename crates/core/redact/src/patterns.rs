@@ -1,5 +1,6 @@
 //! What looks like a credential in free text.
 
+use crate::clients::CLIENTS;
 use crate::names::{is_reference, is_secret_field, suggests_secret};
 use crate::regex;
 use regex::{Captures, Regex};
@@ -65,7 +66,15 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
             is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_resource
         }),
     ];
-    patterns.into_iter().map(|(pattern, confirm)| (regex(&pattern), confirm)).collect()
+
+    // A shell expands `$PASSWORD`, `$(cat FILE)` and the second half of `user:$PASSWORD`.
+    let is_literal: Confirm =
+        |found| !found["value"].split(':').any(|part| part.trim_start_matches(['"', '\\']).starts_with('$'));
+    let commands = CLIENTS.iter().map(|client| {
+        (format!(r#"{}(?<value>{QUOTED}|[^\s"';|&\\-][^\s"';|&]*)"#, client.command_pattern()), is_literal)
+    });
+
+    patterns.into_iter().chain(commands).map(|(pattern, confirm)| (regex(&pattern), confirm)).collect()
 });
 
 /// Returns where credentials are in a text.
@@ -118,6 +127,9 @@ mod tests {
             ),
             ("<user>app</user><password>abc</password>", "<user>app</user><password>*****</password>"),
             ("port 1\nrequirepass abc", "port 1\nrequirepass *****"),
+            ("/bin/redis-cli -h cache -a k3y ping", "/bin/redis-cli -h cache -a ***** ping"),
+            ("mysqladmin -uroot -p'a b' ping; ls -pq", "mysqladmin -uroot -p***** ping; ls -pq"),
+            ("mongosh -u app -p k3y && curl -u app:k3y db", "mongosh -u app -p ***** && curl -u ***** db"),
             ("Authorization: Basic YXBwOmh1bnRlcjI=", "Authorization: Basic *****"),
             (r#"[{"name":"API_KEY","value":"abc"}]"#, r#"[{"name":"API_KEY","value":*****}]"#),
             (r#"{\"value\":\"abc\",\"name\":\"PW\"}"#, r#"{\"value\":*****,\"name\":\"PW\"}"#),
@@ -139,6 +151,8 @@ mod tests {
             "secret \"db\" not found; taint key=value:NoSchedule",
             "use --password env:DB_PASSWORD, or --token and --admin-token",
             "--password=$(DB_PASSWORD) secretName=db",
+            "redis-cli -p 6379 ping; ls -a data; mysql -p shop",
+            r#"redis-cli -a "$PASSWORD" ping; mysql -p$(cat file); curl -u "app:$TOKEN" db"#,
             r#"[{"name":"MODE","value":"fast"},{"name":"TOKEN","valueFrom":{}}]"#,
         ] {
             assert_eq!(mask(text), text);

@@ -1,5 +1,6 @@
 //! Which fields of an object are sensitive. Masking a tree and learning its secrets both use this definition.
 
+use crate::clients::CLIENTS;
 use crate::names::{is_secret_field, suggests_secret};
 use object::Value;
 
@@ -47,6 +48,8 @@ impl<'a> Field<'a> {
 
         if follows_flag && suggests_secret(flag) {
             Self::variable(flag)
+        } else if CLIENTS.iter().any(|client| client.has_password(items, at)) {
+            Self::SECRET
         } else if VARIABLE_MAPS.contains(&self.name) {
             // The keys of these items belong to an API, like `secretKey` in the `data` of an ExternalSecret.
             Self::default()
