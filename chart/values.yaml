@@ -1,3 +1,5 @@
+# These are all values of the chart, and Helm rejects any others. docs/guides/in-cluster.md shows how to install it.
+
 # cronjob: a CronJob runs `seaworthy check`. serve: a Deployment runs `seaworthy serve`, which adds triggers, notifications
 # and a web UI.
 mode: cronjob
@@ -5,7 +7,8 @@ mode: cronjob
 # The cluster's name in the web UI, in notifications and in the `cluster` label of metrics.
 clusterName: ""
 
-# Replaces "seaworthy" in the names of objects and in the label app.kubernetes.io/name. Set it only at installation.
+# Replaces "seaworthy" in the names of objects and in the label app.kubernetes.io/name. Set it only at installation,
+# because a new name replaces the PVC.
 nameOverride: ""
 # Replaces the whole name of the objects. Set it only at installation.
 fullnameOverride: ""
@@ -13,7 +16,7 @@ fullnameOverride: ""
 commonLabels: {}
 
 global:
-  # Takes precedence over image.registry.
+  # Takes precedence over image.registry, and also applies to the default image of workflow steps.
   imageRegistry: ""
 image:
   registry: ""
@@ -22,12 +25,13 @@ image:
   tag: ""
   digest: ""
   pullPolicy: IfNotPresent
+# Workflows and probes use these Secrets too, so they must also exist in the namespaces of their pods.
 imagePullSecrets: []
 
 check:
   # Additional flags for `seaworthy check`, such as [--advice] or [--waivers=waivers.yaml].
   args: []
-  # Grants permission to list all Secrets, so that TLS certificates and references to Secrets can be checked.
+  # Grants permission to list all Secrets, so that TLS certificates, Helm releases and references can be checked.
   readSecrets: false
   # Probes every call between workloads and every route: true, or `external` to include addresses outside the cluster.
   # Grants permission to create pods in all namespaces, and such a pod can use every Secret of its namespace.
@@ -70,7 +74,7 @@ serve:
   url: ""
   # The path of the web UI, such as /seaworthy.
   pathPrefix: ""
-  # Sign-in through a reverse proxy such as oauth2-proxy.
+  # Sign-in through a reverse proxy such as oauth2-proxy. Also set networkPolicy.
   proxy:
     # The header with the user's name, such as X-Forwarded-User.
     userHeader: ""
@@ -82,9 +86,11 @@ serve:
   ipv6: false
   # The number of concurrent runs.
   parallel: 2
-  # The number of runs that are kept per task. 0 means 20, or 10,000 with keepDays.
+  # The number of runs that are kept per task. 0 means 20, or 10,000 with keepDays. As many runs that changed a finding
+  # or followed an upgrade are kept too.
   keep: 0
-  # Deletes runs after this many days. 0 means no age limit.
+  # Deletes runs and resolved findings after this many days. 0 means no age limit. Each task's last result, all open
+  # findings and 366 days of trends always stay.
   keepDays: 0
   # The disk limit for the reports, output and artifacts of runs.
   filesMiB: 1024
@@ -95,7 +101,8 @@ serve:
   # Namespaces in which tasks may run workflows, whose Jobs can use every Secret there. List a separate one. A task
   # without --namespace uses `default` if it is listed, else the first, else the release's namespace.
   workflowNamespaces: []
-  # Like workflowNamespaces, and the server also runs the TestTriggers and scheduled TestWorkflows in them.
+  # Like workflowNamespaces, and the server also runs the TestTriggers and scheduled TestWorkflows in them. It may
+  # create Jobs and read Secrets there.
   testkubeNamespaces: []
   persistence:
     # Stores the history in a PVC. Without it, a new pod loses the history.
@@ -114,32 +121,37 @@ service:
   loadBalancerSourceRanges: []
   labels: {}
   annotations: {}
+# Exposes the web UI, and also /metrics, which needs no token.
 ingress:
   enabled: false
   className: ""
   # Such as [{host: seaworthy.example.com}]. `paths` defaults to [{path: serve.pathPrefix or /, pathType: Prefix}].
+  # Without hosts, the Ingress matches any.
   hosts: []
   tls: []
   labels: {}
   annotations: {}
+# Selects the chart's pods, but not those of workflows.
 networkPolicy:
   enabled: false
   # The peers that may connect to the server, such as the ingress controller and Prometheus. Defaults to the pods of
   # the release's namespace.
   from: []
-  # Egress rules. If there are any, they must allow DNS and the API server.
+  # Egress rules. If there are any, they must allow DNS, the API server, receivers and the targets of probes.
   egress: []
 
 rbac:
   create: true
   # Grants permission to list all resources in the API groups of the operators that Seaworthy has rules for.
   operators: true
-  # Further API groups in which all custom resources may be listed, such as [example.com].
+  # Further API groups in which all custom resources may be listed, such as [example.com]. Wildcards and the core
+  # group, which contains Secrets, are rejected.
   apiGroups: []
   # RBAC rules that your tasks need in addition to those of `check`. A trigger on another kind needs list and watch.
   extraRules: []
 serviceAccount:
   create: true
+  # Required if `create` is false.
   name: ""
   annotations: {}
 

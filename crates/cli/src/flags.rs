@@ -163,7 +163,8 @@ impl ConfigArgs {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Publishing", group(ArgGroup::new("places").multiple(true)))]
 struct PublishArgs {
-    /// Store the findings in the cluster as OpenReports objects with this name, one per namespace
+    /// Store the findings in the cluster as OpenReports objects with this name, one per namespace. Commands with the
+    /// same name overwrite each other
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
@@ -268,7 +269,7 @@ pub(crate) struct UpgradeArgs {
 /// Which controllers run in a rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ControllerKind {
-    /// The real Kubernetes controllers. Each version is compiled on first use, which requires Go and takes about 10
+    /// The real Kubernetes controllers. Each version is compiled on first use, which requires Go and takes several
     /// minutes
     Real,
     /// Simulated controllers, which need no build

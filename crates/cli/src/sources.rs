@@ -16,7 +16,7 @@ pub(crate) struct SourceArgs {
     #[arg(long, value_name = "NAME", action = ArgAction::Set, conflicts_with = "manifests")]
     context: Vec<String>,
 
-    /// The kubeconfig file to use [default: $KUBECONFIG, or ~/.kube/config]
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE", conflicts_with = "manifests")]
     kubeconfig: Option<PathBuf>,
 

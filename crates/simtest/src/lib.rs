@@ -33,7 +33,8 @@
 //! ```
 //!
 //! The simulation follows tokio's paused clock, so an hour of virtual time costs only as much as the events
-//! in it.
+//! in it. The clock waits for `spawn_blocking` tasks, but not for other threads. It counts milliseconds, so
+//! responses that are due in the same one arrive together.
 //!
 //! # Invariants
 //!

@@ -215,7 +215,7 @@ fn stall_watch(
         ),
         None => format!(
             "Simulated controllers were used. To use the real ones, build them once with `seaworthy guest build \
-             kubernetes@{version}.PATCH` (requires Go; about 10 minutes)."
+             kubernetes@{version}.PATCH` (requires Go and several minutes)."
         ),
     });
 

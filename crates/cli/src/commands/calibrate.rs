@@ -27,7 +27,8 @@ Examples:
 ///
 /// This command starts etcd and kube-apiserver on this machine, measures the CPU time of requests, and writes a cost
 /// profile for `topology.costs.profile` in a scenario file. It then overloads that server and a simulated one with the
-/// same requests, and reports the difference. It takes about five minutes, and the machine should be idle.
+/// same requests, and reports the difference, which does not affect the exit code. Memory is not measured. It takes
+/// about five minutes, and the machine should be idle.
 ///
 /// The command never connects to an existing cluster.
 #[derive(Args, Debug)]

@@ -182,10 +182,12 @@ Examples:
   seaworthy copy load prod.tar.gz --context staging
 
   # Also copy the files of all PVCs, and deny connections out of the cluster
-  seaworthy copy load prod.tar.gz --context staging --data-from prod --block-egress
+  seaworthy copy load prod.tar.gz --context staging --data-from prod \\
+    --block-egress
 
-  # Copy only the PVCs that data.yaml lists, and mask them before any workload starts
-  seaworthy copy load prod.tar.gz --context staging --data-from prod --data data.yaml")]
+  # Copy only the PVCs that data.yaml lists, and mask them
+  seaworthy copy load prod.tar.gz --context staging --data-from prod \\
+    --data data.yaml")]
 struct LoadArgs {
     /// The archive with the objects to create in the cluster. To make an archive, run `seaworthy copy take`
     #[arg(value_name = "FILE")]
@@ -195,7 +197,7 @@ struct LoadArgs {
     #[arg(long, value_name = "NAME")]
     context: String,
 
-    /// Path of the kubeconfig file [default: $KUBECONFIG or ~/.kube/config]
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
@@ -227,7 +229,7 @@ struct LoadArgs {
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
 
-    /// Timeout of each request to the API server
+    /// The timeout of each request to the API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
 }
@@ -255,11 +257,11 @@ struct DiffArgs {
     #[arg(value_name = "OTHER")]
     other: String,
 
-    /// Path of the kubeconfig file [default: $KUBECONFIG or ~/.kube/config]
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Timeout of each request to an API server
+    /// The timeout of each request to the API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
 }

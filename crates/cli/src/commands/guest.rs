@@ -28,7 +28,7 @@ Examples:
   seaworthy guest build ./cmd -o operator.wasm
   # Only check that it compiles, and list the stubs that it gets
   seaworthy guest build ./cmd --check
-  # Compile kube-controller-manager and kube-scheduler (about 10 minutes)
+  # Compile kube-controller-manager and kube-scheduler (several minutes)
   seaworthy guest build kubernetes@1.36.3
   # Compile kube-controller-manager from your checkout, with your changes
   seaworthy guest build ~/src/kubernetes --only controller-manager";
@@ -64,7 +64,7 @@ enum GuestSubcommand {
 /// Compile a Go operator or Kubernetes for the simulation
 ///
 /// This command requires Go, and does not change your source files. Code that compiles only for Linux is replaced with
-/// stubs. Building Kubernetes takes about 10 minutes, and is needed only once for each version. After a change to a
+/// stubs. Building Kubernetes takes several minutes, and is needed only once for each version. After a change to a
 /// checkout, only the affected packages are compiled again, and the build gets a new name.
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]

@@ -41,7 +41,8 @@ Examples:
   seaworthy probe redis://cache.shop --query 'EXISTS cart:7' --expect 1
 
   # Send a token, and check a field of the JSON response
-  seaworthy probe https://shop.example/health --header 'X-Api-Key: env:KEY' --query '{.db.state}' --expect up
+  seaworthy probe https://shop.example/health --header 'X-Api-Key: env:KEY' \\
+    --query '{.db.state}' --expect up
 
   # Check several targets at once
   seaworthy probe env:DATABASE_URL kafka://bus.shop 'dns:db.shop?type=AAAA'

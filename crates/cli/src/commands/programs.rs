@@ -147,7 +147,7 @@ pub(crate) fn manager(
     if guest::kubernetes::can_build() {
         bar.suspend(|| {
         crate::console::print_stderr(&format!(
-            "note: building the controllers of Kubernetes {version} with Go; this takes about 10 minutes per version, once\n\
+            "note: building the controllers of Kubernetes {version} with Go; this takes several minutes per version, once\n\
              help: to skip the build, press Ctrl-C and add --controllers model"
         ));
     });
@@ -242,7 +242,7 @@ impl Programs {
                 guest::LibraryError::Release(_) => failure
                     .hint("for a checkout, run `seaworthy guest build DIRECTORY`, and use the name that it prints"),
                 guest::LibraryError::NotBuilt { .. } => failure
-                    .hint(format!("run `seaworthy guest build {what}` once; the command requires Go and takes about 10 minutes")),
+                    .hint(format!("run `seaworthy guest build {what}` once; the command requires Go and takes several minutes")),
                 _ => failure,
             }
         });

@@ -50,7 +50,7 @@ const WITH_DETAILS: &str = "The add-on is upgraded and rolled back. With --to, K
 /// add-ons, a canary node, then the other nodes. The rollback is simulated too. The report shows removed APIs,
 /// blocked drains, restarted pods and Services that lose their endpoints.
 ///
-/// If Go is installed, Seaworthy first builds the real Kubernetes controllers. The build takes about 10 minutes, and is
+/// If Go is installed, Seaworthy first builds the real Kubernetes controllers. The build takes several minutes, and is
 /// needed only once for each version. Use --controllers model to skip the build.
 ///
 /// With --live, the plan runs on the real cluster, which should be a staging cluster. Seaworthy drains and

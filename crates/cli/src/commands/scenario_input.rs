@@ -35,7 +35,7 @@ impl ScenarioRules {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Scenario overrides")]
 pub(crate) struct Changes {
-    /// Set a Kubernetes feature gate; can be repeated
+    /// Set a Kubernetes feature gate in each component that has it; can be repeated
     #[arg(long, value_name = "NAME=BOOL")]
     gate: Vec<String>,
 

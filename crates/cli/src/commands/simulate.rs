@@ -54,8 +54,8 @@ pub(crate) struct SimulateArgs {
     #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// How many times to run the simulation, each time with a different random seed [default: 20, or 2 with
-    /// --find-limit or an observed load]
+    /// How many times to run the simulation, each time with a different random seed. 5..8 means the seeds 5 to 7
+    /// [default: 20, or 2 with --find-limit or an observed load]
     #[arg(long, value_name = "N|A..B", value_parser = seeds)]
     seeds: Option<Range<u64>>,
 
@@ -81,8 +81,8 @@ pub(crate) struct SimulateArgs {
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Send this many pod updates per second to the simulated API servers. To compare several rates in a plot, separate
-    /// the rates with commas, as in `--load 10,100`
+    /// Send this many pod updates per second in the 30 seconds before `faultsStop`, which is raised to at least one
+    /// minute. To plot several rates, separate them with commas
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over", "binaries"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 

@@ -47,7 +47,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// A CSV file with the bearer tokens that the simulated API server accepts [default: a generated admin token]
+    /// A CSV file with the bearer tokens that the simulated API server accepts, besides client certificates from its CA
+    /// [default: a generated admin token]
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
@@ -64,7 +65,8 @@ pub(crate) struct UpArgs {
     #[arg(long, help_heading = "Cluster")]
     allow_privileged: bool,
 
-    /// Create the objects from this file or directory in the simulated cluster. Can be repeated
+    /// Create the objects from this file or directory in the simulated cluster. Those with a UID keep their status,
+    /// and CronJobs do not catch up on missed runs. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
     manifests: Vec<PathBuf>,
 

@@ -74,54 +74,99 @@ fn option_name(entry: &str) -> Option<&str> {
     line.split_whitespace().find(|word| word.starts_with("--"))
 }
 
-/// Returns the options that several pages describe in the same words, by name.
-fn shared_options(pages: &[Page]) -> BTreeMap<String, String> {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for entry in pages.iter().flat_map(|page| entries(&page.text)) {
-        *counts.entry(entry.trim_end().to_owned()).or_default() += 1;
-    }
-
-    // If an option has several descriptions, the most common one is inserted last, and stays.
-    let mut repeated: Vec<(String, usize)> = counts.into_iter().filter(|(_, count)| *count > 1).collect();
-    repeated.sort_by_key(|(_, count)| *count);
-    repeated.into_iter().filter_map(|(entry, _)| Some((option_name(&entry)?.to_owned(), entry))).collect()
+/// Returns a text without its layout, which clap chooses for each page.
+fn words(text: &str) -> Vec<&str> {
+    text.split_whitespace().collect()
 }
 
-fn section(page: &Page, shared: &BTreeMap<String, String>) -> String {
-    let details = page.text.split_once('\n').unwrap_or_default().1;
-    let is_shared = |entry: &String| {
-        option_name(entry).and_then(|name| shared.get(name)).is_some_and(|text| text == entry.trim_end())
-    };
+/// What the overview shows once instead of on each page.
+struct Shared {
+    /// The entries of the top-level page, which has the global options and the usual exit codes.
+    global: Vec<String>,
+    /// The options that several pages describe in the same words, by name.
+    options: BTreeMap<String, String>,
+}
 
-    let mut own = Vec::new();
+impl Shared {
+    fn new(pages: &[Page]) -> Self {
+        let all: Vec<String> = pages.iter().flat_map(|page| entries(&page.text)).collect();
+        let mut groups: BTreeMap<Vec<&str>, Vec<&String>> = BTreeMap::new();
+        for entry in &all {
+            groups.entry(words(entry)).or_default().push(entry);
+        }
+
+        // If an option has several descriptions, the most common one is inserted last, and stays.
+        let mut repeated: Vec<Vec<&String>> = groups.into_values().filter(|group| group.len() > 1).collect();
+        repeated.sort_by_key(Vec::len);
+
+        let mut shared = Self { global: entries(&pages[0].text), options: BTreeMap::new() };
+        for entry in repeated.iter().map(|group| group[0]) {
+            if let Some(name) = option_name(entry).filter(|_| !shared.is_global(entry)) {
+                shared.options.insert(name.to_owned(), entry.trim_end().to_owned());
+            }
+        }
+        shared
+    }
+
+    fn is_global(&self, option: &str) -> bool {
+        self.global.iter().any(|global| option_name(global) == option_name(option))
+    }
+
+    fn has(&self, option: &str) -> bool {
+        let text = option_name(option).and_then(|name| self.options.get(name));
+        text.is_some_and(|text| words(text) == words(option))
+    }
+
+    /// Removes the usual exit codes and the descriptions of the report formats from a page.
+    fn remove_lists(&self, help: &str) -> String {
+        let exit_codes: String =
+            self.global.iter().skip_while(|entry| !entry.starts_with("Exit codes:")).cloned().collect();
+        let (_, formats) = self.options["--format"].split_once("Possible values:").expect("it lists them");
+        let formats = formats.split("\n\n").next().unwrap_or(formats);
+
+        let help = help.replace(exit_codes.trim_end(), "");
+        help.replace(&format!("Possible values:{formats}"), "Possible values: as for the shared option")
+    }
+}
+
+fn section(page: &Page, shared: &Shared) -> String {
+    let details = page.text.split_once('\n').unwrap_or_default().1;
+
+    let mut own = String::new();
     let mut names = Vec::new();
     let mut entries = entries(details).into_iter().peekable();
     while let Some(entry) = entries.next() {
         let options: Vec<String> =
             std::iter::from_fn(|| entries.next_if(|next| option_name(next).is_some())).collect();
-        names.extend(
-            options
-                .iter()
-                .filter(|option| is_shared(option))
-                .filter_map(|option| Some(format!("`{}`", option_name(option)?))),
-        );
+        let (listed, kept): (Vec<&str>, Vec<&str>) = options
+            .iter()
+            .map(String::as_str)
+            .filter(|it| !shared.is_global(it))
+            .partition(|it| shared.has(it));
+        names.extend(listed.into_iter().filter_map(option_name).map(|name| format!("`{name}`")));
 
         // A heading goes with its last option.
-        if options.is_empty() || !options.iter().all(is_shared) {
-            own.push(entry);
-            own.extend(options.into_iter().filter(|option| !is_shared(option)));
+        if options.is_empty() || !kept.is_empty() {
+            own += &format!("{entry}{}", kept.concat());
+        }
+        if !kept.is_empty() && !own.ends_with("\n\n") {
+            own.push('\n');
         }
     }
 
     let heading = format!("{} {}", "#".repeat(page.path.len().min(2)), page.command_line());
-    let link = format!("[Shared options](README.md#shared-options): {}.", names.join(", "));
-    format!("{heading}\n\n{}.\n\n{}\n{link}\n", page.summary(), block(&own.concat()))
+    let text = format!("{heading}\n\n{}.\n\n{}", page.summary(), block(&shared.remove_lists(&own)));
+    if names.is_empty() {
+        return text;
+    }
+    format!("{text}\n[Shared options](README.md#shared-options): {}.\n", names.join(", "))
 }
 
-fn overview(pages: &[Page], shared: &BTreeMap<String, String>) -> String {
+fn overview(pages: &[Page], shared: &Shared) -> String {
     let mut text = vec![
         "# Commands\n".to_owned(),
-        "Each page shows what `seaworthy help COMMAND` prints, apart from the [shared options](#shared-options).\n\
+        "Each page shows what `seaworthy help COMMAND` prints, apart from the\n\
+         [global options, the usual exit codes](#global-options-and-exit-codes) and the [shared options](#shared-options).\n\
          [Configuration](../configuration.md) describes the configuration file and the environment variables.\n"
             .to_owned(),
     ];
@@ -138,7 +183,7 @@ fn overview(pages: &[Page], shared: &BTreeMap<String, String>) -> String {
     let (_, options) = pages[0].text.split_once("\nOptions:").expect("the top level has options");
     text.push(format!("## Global options and exit codes\n\n{}", block(&format!("Options:{options}"))));
 
-    let shared: Vec<&str> = shared.values().map(String::as_str).collect();
+    let shared: Vec<&str> = shared.options.values().map(String::as_str).collect();
     text.push(format!("## Shared options\n\n{}", block(&format!("Options:\n{}", shared.join("\n\n")))));
     text.join("\n")
 }
@@ -146,7 +191,7 @@ fn overview(pages: &[Page], shared: &BTreeMap<String, String>) -> String {
 #[test]
 fn the_command_reference_is_current() {
     let pages = pages(&cli(), &[]);
-    let shared = shared_options(&pages);
+    let shared = Shared::new(&pages);
     let of_command = |pages: &[Page]| {
         let sections: Vec<String> = pages.iter().map(|page| section(page, &shared)).collect();
         (format!("{}.md", pages[0].path[0]), sections.join("\n"))
@@ -165,6 +210,23 @@ fn the_command_reference_is_current() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         assert!(names.contains(&name), "{name} describes no command; delete it");
     }
+}
+
+/// Returns the lines under "Examples" that are neither a comment, a command, nor continued with a backslash.
+fn wrapped_examples(help: &str) -> Vec<String> {
+    let (_, examples) = help.split_once("\nExamples:\n").unwrap_or_default();
+    let examples = examples.replace("\\\n", "");
+
+    let indented = examples.lines().take_while(|line| !line.starts_with(char::is_alphabetic));
+    let lines = indented.map(str::trim).filter(|line| !line.is_empty());
+    lines.filter(|line| !line.starts_with('#') && !line.contains("seaworthy ")).map(str::to_owned).collect()
+}
+
+#[test]
+fn a_wrapped_example_is_recognized() {
+    let help =
+        "\nExamples:\n  # A\n  seaworthy a \\\n    --continued\n  --wrapped\n\nExit codes:\n  0  Passed\n";
+    assert_eq!(wrapped_examples(help), ["--wrapped"]);
 }
 
 #[test]
@@ -186,6 +248,9 @@ fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
         for help in [&page.text, &short] {
             if !help.contains("\nExamples:\n  # ") {
                 fault("no examples".to_owned());
+            }
+            for line in wrapped_examples(help) {
+                fault(format!("an example cannot be pasted, because it was wrapped before: {line}"));
             }
             help.lines()
                 .filter(|line| line.chars().count() > 80)

@@ -170,7 +170,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "delete",
         " {kind, namespace, name, propagation, gracePeriodSeconds}",
-        "deletes an object",
+        "deletes an object, if it exists",
         |node, context| {
             let mut fields = node.fields()?;
             let words = [("Orphan", "Orphan"), ("Background", "Background"), ("Foreground", "Foreground")];
@@ -183,7 +183,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     ),
     (
         "deleteAll",
-        " {kind, namespace, selector}",
+        " {kind, namespace, selector, gracePeriodSeconds}",
         "deletes all objects that match a label selector",
         |node, context| {
             let mut fields = node.fields()?;
@@ -202,7 +202,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "evict",
         " {namespace, name}",
-        "evicts a pod, and retries while a PDB denies the eviction",
+        "evicts a pod, if it exists, and retries while a PDB denies the eviction",
         |node, _| {
             let mut fields = node.fields()?;
             let namespace =

@@ -29,6 +29,7 @@ const FLOW_CONTROL: &str = "flowcontrol.apiserver.k8s.io";
 
 /// Returns [`initial_objects`] for a version of Kubernetes: without the kinds that it does not serve and the roles of
 /// controllers that it does not run, and with the APIService of `flowcontrol.apiserver.k8s.io/v1beta3` where that is served.
+/// The FlowSchemas `endpoint-controller` and `workload-leader-election` of 1.29 to 1.32 are missing.
 pub fn initial_objects_of(version: KubernetesVersion, now: Time) -> Vec<Value> {
     let schema = Schema::for_version(version);
     let mut objects = initial_objects(now);

@@ -29,6 +29,7 @@ pub struct Costs {
     pub conversion: Duration,
 }
 
+/// Estimated from a 1.36.3 API server on a two-core VM: 1.5 ms per get, 4.5 ms per patch and 80 µs per listed pod.
 impl Default for Costs {
     fn default() -> Self {
         let [request, object, commit, cache_event, client_event, conversion] =

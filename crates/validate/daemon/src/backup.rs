@@ -95,7 +95,7 @@ fn snapshot(state: &Path, copy: &Path) -> Result<Contents, BackupError> {
     Ok(contents)
 }
 
-/// Writes a backup to a stream.
+/// Writes a backup to a stream, which needs temporary space for a copy of the database.
 pub fn write(state: &Path, output: &mut dyn Write) -> Result<Contents, BackupError> {
     let directory = temporary_directory("backup").or_else(|_| temporary_directory_in(state, "backup"))?;
     let copy = directory.path().join(DATABASE);

@@ -15,11 +15,17 @@ use tokio::time::{Instant, sleep};
 /// The reason why a scheduled time or an event got no run of its own. The lowercase name is a metric label.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SkipReason {
+    /// The server was down.
     Missed,
+    /// A run was already queued, or a newer event for the object came.
     Merged,
+    /// A task with `concurrency: forbid` was running. An upgrade event waits instead.
     Busy,
+    /// The trigger's conditions or probes did not pass in time.
     Timeout,
+    /// The trigger had too many pending events.
     Overflow,
+    /// The task or trigger was removed.
     Removed,
 }
 

@@ -99,7 +99,7 @@ pub(super) fn list(library: &Library) -> String {
 
     if built.is_empty() {
         let hint = "seaworthy guest build kubernetes@1.36.3";
-        return format!("No Kubernetes version is built. To build one (about 10 minutes), run:\n  {hint}\n");
+        return format!("No Kubernetes version is built. To build one (several minutes), run:\n  {hint}\n");
     }
 
     let line = |(release, components): (String, Vec<Component>)| match components[..] {

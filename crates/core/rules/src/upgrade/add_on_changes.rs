@@ -1,4 +1,6 @@
 //! The objects that the breaking changes of an add-on's new version affect.
+//!
+//! A change also applies when new settings within its range of versions affect more objects.
 
 use object::ObjectExt;
 use report::{Code, Finding, ObjectRef, Outcome};

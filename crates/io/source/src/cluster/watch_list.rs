@@ -1,5 +1,5 @@
 //! Streaming lists (KEP-3157). They return objects as they are stored, whereas the API server fills in some fields of a
-//! plain list.
+//! plain list. A copy needs the stored form, because a missing field can crash a controller (kubernetes#138735).
 
 use kubeclient::{Client, RESPONSE_BYTES_MAX};
 use object::{ObjectExt, Value, json};

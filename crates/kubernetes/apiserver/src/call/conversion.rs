@@ -1,4 +1,7 @@
 //! Converts the objects of a request between the requested version and the storage version of a CRD.
+//!
+//! One watch cache serves all versions, so the webhook is called for each read and watcher. Managed fields are matched by
+//! name, and objects that are loaded before the cluster starts keep their version.
 
 use crate::call::Call;
 use crate::custom::Converter;

@@ -1,5 +1,7 @@
 //! The size of etcd's database: it grows with every write, compaction frees pages, and only defragmentation returns them
 //! (<https://etcd.io/docs/v3.6/op-guide/maintenance/>).
+//!
+//! There is one member, which stores objects at their JSON size. A real cluster that defragments one member at a time stalls less.
 
 use super::{EtcdCapacity, times};
 use crate::costs::Backlog;

@@ -1,6 +1,7 @@
 //! The capacity of a control plane: CPU time by object size, memory, concurrency and etcd's database size.
 //!
 //! [`Capacity`] refines [`Costs`]. It is off unless [`Cluster::limit_capacity`] is called, so other runs keep their traces.
+//! The load balancer does not check an API server's readiness.
 
 mod database;
 mod log;

@@ -1,5 +1,7 @@
 //! Keeps the IP addresses of a copy's pods distinct.
 //!
+//! A `hostNetwork` pod gets its own too, because the simulated network allows one pod per address.
+//!
 //! A kubelet derives addresses from its node's index and a counter. In a copy, a pod of the input or of an earlier run may
 //! already have such an address.
 

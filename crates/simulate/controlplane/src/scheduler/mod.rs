@@ -87,6 +87,7 @@ struct Scheduler {
     /// The index at which the next search for nodes starts.
     next_start: Cell<usize>,
     /// Whether ties between the best nodes are broken randomly, as before 1.35.
+    /// Otherwise the first always wins, where real threads let it win four times out of five.
     draws: bool,
     /// With fast paths, the cache takes the bound pods from the informer when the first pod is scheduled.
     ignores_bound_pods: Cell<bool>,

@@ -148,6 +148,7 @@ impl<'a> Labels<'a> {
 
     /// Returns whether the labels can avoid the PDBs that count the replicas of each pod's controller. Such a PDB allows no
     /// eviction while it selects a pod whose controller has no replicas (pkg/controller/disruption, `getExpectedScale`).
+    /// A PDB that still selects the pod gets an `UnmanagedPods` event.
     fn avoid_budgets(&mut self, namespace: &str) -> bool {
         let view = self.view;
         let budgets = view.list_in("poddisruptionbudgets.policy", namespace).map(|budget| &budget["spec"]);

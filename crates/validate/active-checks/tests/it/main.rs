@@ -7,26 +7,21 @@ const HEAD: &str = "\
 
 # Active checks
 
-`seaworthy check --active` tests a cluster by creating temporary objects, which Seaworthy deletes afterwards.
-This page lists what each active check tests and creates.
-For instructions, see the [guide to active checks](../guides/active-checks.md).
+[`seaworthy check --active`](../guides/active-checks.md) runs these checks.
+
+| Check | Passes if | Creates | Codes |
+|---|---|---|---|
 ";
 
 #[test]
 fn the_list_of_active_checks_is_up_to_date() {
     let mut page = HEAD.to_owned();
-    page.extend(CHECKS.iter().map(|check| {
-        let rows = check.rules.iter().map(|rule| {
-            let code = rule.code;
-            format!("| [`{code}`](codes/{code}.md) | {} | {} |\n", code.outcome(), code.meaning())
-        });
-        format!(
-            "\n## {0}\n\nThe `{0}` check verifies that {1}.\n\nThe `{0}` check creates {2}.\n\n| Code | Severity | Meaning |\n|---|---|---|\n{3}",
-            check.name,
-            check.proves,
-            check.makes,
-            rows.collect::<String>()
-        )
-    }));
+    for check in CHECKS {
+        let codes: Vec<String> =
+            check.rules.iter().map(|rule| format!("[`{0}`](codes/{0}.md)", rule.code)).collect();
+        page +=
+            &format!("| `{}` | {} | {} | {} |\n", check.name, check.proves, check.makes, codes.join(", "));
+    }
+
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/active-checks.md", &page);
 }

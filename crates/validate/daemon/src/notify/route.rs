@@ -24,6 +24,7 @@ pub(super) struct Alert {
     /// The same from the first notification to the resolution, as is `identity`.
     pub id: String,
     pub identity: String,
+    /// For a receiver that does not take `warn`, a failure that becomes a warning is resolved.
     pub is_firing: bool,
     pub incident: i64,
     /// The id of the finding that describes the incident now.

@@ -107,6 +107,7 @@ pub struct ProxySignIn {
 
 impl ProxySignIn {
     /// Returns the user, if the connection comes from a trusted proxy. With two headers, one may be the client's.
+    /// `X-Forwarded-For` is ignored.
     pub(super) fn user<'a>(&self, headers: &'a HeaderMap, peer: IpAddr) -> Option<&'a str> {
         let is_trusted = self.trusted.iter().any(|proxy| proxy.0.contains(&peer.to_canonical()));
         let mut values = headers.get_all(&self.header.0).iter();

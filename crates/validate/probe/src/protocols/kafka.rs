@@ -35,7 +35,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         .or(&["sasl.mechanism", "sasl.mechanisms", "sasl_mechanism"]),
         option("brokers", OptionValue::Number, "the minimum number of brokers"),
         option("write", OptionValue::Flag, "true to produce and fetch a record on each broker that leads a partition of `topic`"),
-        option("topic", OptionValue::Text, "the topic for write=true; the test records stay in it"),
+        option("topic", OptionValue::Text, "the topic for write=true, which keeps the test records, so no application should read it"),
     ],
     variables: &[],
     needs_host: true,

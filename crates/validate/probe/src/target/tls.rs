@@ -85,6 +85,7 @@ impl Target {
     }
 
     /// Returns the mode that MySQL's clients use without `ssl-mode`: by the older options of JDBC, or because of `ssl-ca`.
+    /// MySQL's generated certificates name no host, so `ssl-ca` verifies only the CA.
     fn implied_mysql_tls_mode(&self) -> Option<TlsMode> {
         self.protocol.find_option("useSSL")?;
         let has_authority_file = self.tls.authorities.is_none() && self.file("sslrootcert").is_some();

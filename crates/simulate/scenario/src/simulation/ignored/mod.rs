@@ -60,6 +60,7 @@ enum Unless {
 }
 
 /// Returns what a scenario contains but its runs ignore. Such input does not change the exit code.
+/// Objects that an operator creates during a run are not examined.
 pub fn ignored_input(scenario: &Scenario, settings: &Settings) -> Vec<Gap> {
     // The objects of an observed load are only targets for its requests, and are not the user's input.
     let mut objects = InputObject::all_of(scenario);

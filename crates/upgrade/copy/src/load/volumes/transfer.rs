@@ -15,6 +15,7 @@ use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, spawn_blocking};
 
 // These scripts need only BusyBox. The volume is at `specs::MOUNT_PATH`.
+// They keep links, modes and owners with IDs below 16,777,216, but not extended attributes.
 /// The end of a command's output can be lost if it exits before a slow client has read it, so this waits for [`ACKNOWLEDGE`].
 const PACK: &str =
     "cd /volume; rm -f /dev/shm/received; tar cf - .; until [ -e /dev/shm/received ]; do sleep 1; done";

@@ -103,6 +103,8 @@ async fn attempt(
 ) -> Result<Postgres, ProbeError> {
     let target = context.target.clone();
     let mut connection = context.connect_to_host(host).await?;
+
+    // Unlike libpq, this ignores `sslnegotiation=direct` below `sslmode=require`.
     *uses_tls = mode > Preferred && target.option("sslnegotiation") == Some("direct")
         || mode >= Preferred && context.phase(Phase::Tls, request_tls(&mut connection, mode)).await?;
     if *uses_tls {

@@ -12,7 +12,7 @@ use report::duration::largest_unit;
 use report::{Code, Outcome, count_of};
 use std::time::Duration;
 
-/// Replication lag above this causes a warning (`docs/reference/probe-clients.md` lists all limits).
+/// Replication lag above this causes a warning.
 const LAG_MAX: Duration = Duration::from_secs(30);
 /// An inactive replication slot that retains more WAL than this causes a warning.
 const RETAINED_BYTES_MAX: u64 = 1 << 30;
