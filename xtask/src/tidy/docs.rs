@@ -15,36 +15,48 @@ pub(super) fn architecture(repo: &Repo) -> Vec<Finding> {
         .collect()
 }
 
-/// Checks that relative links in Markdown files resolve.
+/// Checks that relative links in Markdown files lead to an existing file and heading.
 pub(super) fn links(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, file) in repo.under("", ".md") {
         for (number, line) in file.text.lines().enumerate() {
-            for target in link_targets(line) {
-                let resolved = resolve(path, target);
-                let directory = format!("{resolved}/");
-                let exists = repo.files().contains_key(&resolved)
-                    || resolved.is_empty()
-                    || repo.files().keys().any(|known| known.starts_with(&directory));
-                if !exists {
-                    findings.push(Finding::error(
-                        format!("{path}:{}", number + 1),
-                        format!("links to {target}, which does not exist"),
-                    ));
-                }
+            for target in link_targets(line).filter(|target| !exists(repo, path, target)) {
+                findings.push(Finding::error(
+                    format!("{path}:{}", number + 1),
+                    format!("links to {target}, which does not exist"),
+                ));
             }
         }
     }
     findings
 }
 
-/// Returns the targets of inline links that point into the repository, without their anchors.
-fn link_targets(line: &str) -> Vec<&str> {
+/// Returns the targets of inline links that point into the repository.
+fn link_targets(line: &str) -> impl Iterator<Item = &str> {
     let targets = line.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
-    targets
-        .map(|(target, _)| target.split('#').next().unwrap_or(target))
-        .filter(|target| !target.is_empty() && !target.contains(':') && !target.contains(' '))
-        .collect()
+    targets.map(|(target, _)| target).filter(|target| !target.is_empty() && !target.contains([':', ' ']))
+}
+
+fn exists(repo: &Repo, from: &str, target: &str) -> bool {
+    let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
+    let resolved = if path.is_empty() { from.to_owned() } else { resolve(from, path) };
+
+    if !anchor.is_empty() {
+        return anchors(repo.text(&resolved).unwrap_or_default()).any(|known| known == anchor);
+    }
+
+    let directory = format!("{resolved}/");
+    resolved.is_empty()
+        || repo.files().keys().any(|known| *known == resolved || known.starts_with(&directory))
+}
+
+/// Returns the anchors that GitHub and mdBook give the headings of a page.
+fn anchors(page: &str) -> impl Iterator<Item = String> {
+    let outside_code = page.split("```").step_by(2).flat_map(str::lines);
+    outside_code.filter(|line| line.starts_with('#')).map(|heading| {
+        let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        title.chars().filter(|&c| c.is_alphanumeric() || c == '-' || c == '_').collect()
+    })
 }
 
 /// Resolves the link `target` in the file `from` to a path relative to the root.
@@ -153,8 +165,17 @@ mod tests {
     #[test]
     fn relative_links_must_resolve() {
         let link = |text: &str| links(&Repo::of(&[MANIFEST, ("README.md", "x"), ("docs/a.md", text)])).len();
-        assert_eq!(link("[x](../README.md#top) [y](../crates/store) [z](https://example.com) [s](#here)"), 0);
+        assert_eq!(link("[x](../README.md) [y](../crates/store) [z](https://example.com)"), 0);
         assert_eq!(link("[x](README.md)"), 1);
+    }
+
+    #[test]
+    fn anchors_must_name_a_heading() {
+        let page = ("b.md", "## What `check` can't see\n```sh\n# A comment\n```\n");
+        let link = |text: &str| links(&Repo::of(&[page, ("a.md", text)])).len();
+
+        assert_eq!(link("# Go or no-go\n[x](b.md#what-check-cant-see) [y](#go-or-no-go)"), 0);
+        assert_eq!(link("[x](b.md#go-or-no-go) [y](#what-check-cant-see) [z](b.md#a-comment)"), 3);
     }
 
     #[test]
