@@ -177,3 +177,30 @@ fn properties_and_check_steps_name_the_codes_of_rules() {
     );
     assert!(simulate("properties: [{rule: ONE_ZONES}]", 2).contains("did you mean \"ONE_ZONE\""));
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_problem_within_its_grace_period_leaves_a_property_undecided() {
+    let simulate = |cpus: u32, created: &str, length: &str, kind: &str, code: i32| {
+        let cli = cli();
+        cli.write(
+            "pod.yaml",
+            format!(
+                "{{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {{name: pod}}, topology: {{nodes: 1, nodesRest: true}},
+                  steps: [{{at: {created}, create: {{apiVersion: v1, kind: Pod, metadata: {{name: web}},
+                    spec: {{containers: [{{name: web, image: web, resources: {{requests: {{cpu: {cpus}}}}}}}]}}}}}}],
+                  deadlines: {{runLength: {length}, liveness: {length}}}, properties: [{{rule: POD_UNSCHEDULABLE, kind: {kind}}}]}}"
+            ),
+        );
+        cli.run(words("simulate pod.yaml --seeds 1")).exits(code).to_owned()
+    };
+
+    for kind in ["always", "never", "eventually"] {
+        assert!(simulate(100, "10s", "2m", kind, 1).contains("undecided"), "{kind}");
+        assert!(simulate(100, "10s", "7m", kind, 1).contains("violated"), "{kind}");
+        simulate(1, "10s", "2m", kind, 0);
+    }
+
+    // A problem that has only just begun may be part of an ordinary start.
+    simulate(100, "110s", "2m", "always", 0);
+}

@@ -28,8 +28,10 @@ PROPERTY_UNDECIDED:
   causes:
     - The run was aborted before the deadline of an `eventually` property.
     - The run ended before the `within` time of the property had passed.
+    - The property names a finding code, and such a problem exists but is still within its grace period.
   fix:
     - If the report also has `RUN_BROKEN_OFF`, fix that finding first.
+    - To outlast a grace period, increase `deadlines.liveness`, or shorten the period in the property's `parameters`.
     - Increase `deadlines.runLength` in the scenario, or remove it so that Seaworthy computes the length.
 
 FAULT_NEVER_FIRED:

@@ -49,6 +49,8 @@ struct Tracked {
     progress: Progress,
     recovered_after: Option<Duration>,
     happened: bool,
+    /// Whether a problem was still within its grace period when the result was due.
+    is_within_grace: bool,
     /// The first violation of each object, in time order.
     violations: Vec<Violation>,
 }
@@ -174,7 +176,7 @@ impl Monitor {
     /// Ends the run and returns the verdicts, in the order of the properties.
     pub fn finish(mut self, at: Duration, view: &View) -> Vec<Verdict> {
         self.pass_time(at, view);
-        self.tracked.into_iter().map(|tracked| tracked.conclude(at)).collect()
+        self.tracked.into_iter().map(|tracked| tracked.conclude(&EvaluationPoint { at, view })).collect()
     }
 }
 
@@ -204,6 +206,7 @@ impl Tracked {
             progress: Progress::Waiting,
             recovered_after: None,
             happened: false,
+            is_within_grace: false,
             violations: Vec::new(),
         }
     }
@@ -305,13 +308,18 @@ impl Tracked {
         self.judge_by_time(moment);
         let Progress::Recovering(since) = self.progress else { return };
         self.progress = Progress::Decided;
+        self.is_within_grace = self.property.rule().is_within_grace(moment);
         match self.broken.first().cloned() {
             Some(subject) => self.violate(&subject, moment),
             None => self.recovered_after = Some(self.whole_since.saturating_sub(since)),
         }
     }
 
-    fn conclude(self, at: Duration) -> Verdict {
+    fn conclude(mut self, end: &EvaluationPoint<'_>) -> Verdict {
+        if matches!(self.property.kind(), Kind::Always | Kind::Never) {
+            self.is_within_grace = self.property.rule().is_within_grace(end);
+        }
+
         let is_open =
             matches!(self.property.kind(), Kind::Eventually { .. }) && self.progress != Progress::Decided;
         let outcome = match self.property.kind() {
@@ -319,10 +327,10 @@ impl Tracked {
             _ if self.property.rule().error().is_some() => Outcome::Undecided,
             _ if self.reached == 0 => Outcome::NeverReached,
             Kind::Sometimes if !self.happened => Outcome::DidNotHappen,
-            _ if is_open => Outcome::Undecided,
+            _ if is_open || self.is_within_grace => Outcome::Undecided,
             _ => Outcome::Held,
         };
-        assert!(self.violations.iter().all(|violation| violation.at <= at), "from the future");
+        assert!(self.violations.iter().all(|violation| violation.at <= end.at), "from the future");
         let mut violations = self.violations.into_iter();
         Verdict {
             property: self.property.name().to_owned(),

@@ -178,6 +178,11 @@ pub trait Judge {
         None
     }
 
+    /// Returns whether there is a lasting problem that the rule does not count yet. Such a rule has not been shown to hold.
+    fn is_within_grace(&self, _moment: &EvaluationPoint<'_>) -> bool {
+        false
+    }
+
     fn judge(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement;
 
     /// Returns since when the rule has held for a subject, if the rule knows that more exactly than the
