@@ -45,6 +45,13 @@ impl Job for Trial {
         let parameters = &cluster.pipeline.config.parameters;
         let plan = upgrade.is_chosen().then(|| upgrade.plan(view, &cluster.pipeline.config)).transpose()?;
 
+        let rendered = change.as_ref().map(|it| it.render(view, &cluster.target_input(), cluster.frontend));
+        let change = rendered.transpose()?.map(crate::change::masked);
+
+        // The upgrade is simulated without the change, but one that was asked for must still serve its API versions.
+        let manifests = change.iter().filter(|_| plan.is_some()).flat_map(|change| &change.manifests);
+        let to_upgrade = trial::with_api_versions(view.clone(), manifests);
+
         sim::quiet_panics();
         memory::warn_if_short(view.snapshot(), 1, cluster.frontend);
         let bar = cluster.frontend.progress("trial");
@@ -67,7 +74,7 @@ impl Job for Trial {
 
         let context = cluster.input.contexts().first().copied();
         let progress = &|stage: &Stage<'_>| show_stage(&bar, stage);
-        let test = UpgradeTest { view, copy: &copy, seed: *seed, context, managers, progress };
+        let test = UpgradeTest { view: &to_upgrade, copy: &copy, seed: *seed, context, managers, progress };
 
         let is_full = upgrade.options.full_simulation;
 
@@ -90,9 +97,9 @@ impl Job for Trial {
         notes.sort();
         draft.notes.extend(plan.iter().flat_map(|plan| upgrade.notes(view, plan)).chain(notes));
 
-        if let Some(change) = change {
+        if let Some(change) = &change {
             begin(3, "applying the new manifests");
-            change.test(cluster, draft, *seed)?;
+            crate::change::test(change, cluster, draft, *seed);
         }
         bar.finish_and_clear();
 

@@ -45,7 +45,7 @@ pub use losses::{LossSelection, test_losses};
 pub use manifests::validate_manifests;
 pub use new_manifests::{
     AddOnRehearsal, Change, HelmRelease, InstalledRelease, KINDS_WITH_DATA, describe_passed_change,
-    installed_releases, is_installed, rehearse_add_on, try_change, try_manifests,
+    installed_releases, is_installed, rehearse_add_on, try_change, try_manifests, with_api_versions,
 };
 pub use resilience::{ClusterOrigin, test_resilience};
 pub use upgrade::{UpgradeTest, expect_demo_upgrade, merge_repeats};

@@ -67,6 +67,29 @@ fn a_custom_resource_that_fails_the_new_schema_blocks_the_upgrade() {
 
 #[test]
 #[ignore = "slow"]
+fn a_new_manifest_with_an_api_that_the_upgrade_removes_blocks_it() {
+    let cli = cluster_with("");
+    cli.write("cluster.yaml", cli.read("cluster.yaml").replace("v1.33.4", "v1.31.4"));
+
+    for (version, code) in [("v1beta3", 1), ("v1", 0)] {
+        cli.write(
+            "new.yaml",
+            format!(
+                "{{apiVersion: flowcontrol.apiserver.k8s.io/{version}, kind: FlowSchema, metadata: {{name: gate}},
+                  spec: {{priorityLevelConfiguration: {{name: workload-low}}}}}}"
+            ),
+        );
+
+        for command in ["rehearse", "trial"] {
+            let line = format!("{command} --controllers model -f cluster.yaml --with new.yaml --to 1.32");
+            let text = cli.run(line.split(' ')).exits(code).to_owned();
+            assert_eq!(text.contains("UPGRADE_API_REMOVED"), code == 1, "{text}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_new_storage_version_prevents_the_rollback_of_a_crd() {
     let cli = cluster_with("");
     let v2 = "  versions:\n  - {name: v2, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}\n";

@@ -83,7 +83,7 @@ mod words;
 mod workload;
 mod workloads;
 
-pub use call_health::CALL_READS;
+pub use call_health::{CALL_READS, callers_without_dns};
 pub use check::{Check, Layer, Stage};
 pub use diagnosis::{DIAGNOSIS_READS, mismatched_label, suggest_logs};
 pub use logs::{logs_max, logs_to_read};

@@ -113,24 +113,6 @@ impl Change {
         Ok(trial::Change { manifests, namespace, release, today: host::clock::now() })
     }
 
-    /// Applies the change to a copy of the cluster, and adds its chapter to the draft.
-    pub(crate) fn test(&self, cluster: &Cluster<'_>, draft: &mut Draft, seed: u64) -> Result<(), Failure> {
-        let view = &cluster.loaded.view;
-        let change = masked(self.render(view, &cluster.target_input(), cluster.frontend)?);
-        let chapter = trial::try_change(view, &change, &cluster.pipeline.config.parameters, seed);
-
-        let mut gap = Gap::new(
-            GapKind::NotSimulated,
-            "the upgrade with the new manifests",
-            "it was tested without them",
-        );
-        gap.prevents_go =
-            chapter.unranked_findings().any(|finding| finding.code == Code::BUDGET_BLOCKS_DRAIN);
-        draft.gaps.push(gap);
-        draft.chapters.push(chapter);
-        Ok(())
-    }
-
     /// Returns the target namespace and the name of the release. What the command line omits is taken from the one installed
     /// release that fits.
     pub(crate) fn target(
@@ -178,6 +160,17 @@ impl Cluster<'_> {
     pub(crate) fn target_input(&self) -> Input {
         Input { namespace: self.pipeline.options.input.namespace.clone(), ..self.input.clone() }
     }
+}
+
+/// Applies a change to a copy of the cluster, and adds its chapter to the draft.
+pub(crate) fn test(change: &trial::Change, cluster: &Cluster<'_>, draft: &mut Draft, seed: u64) {
+    let chapter = trial::try_change(&cluster.loaded.view, change, &cluster.pipeline.config.parameters, seed);
+
+    let mut gap =
+        Gap::new(GapKind::NotSimulated, "the upgrade with the new manifests", "it was tested without them");
+    gap.prevents_go = chapter.unranked_findings().any(|finding| finding.code == Code::BUDGET_BLOCKS_DRAIN);
+    draft.gaps.push(gap);
+    draft.chapters.push(chapter);
 }
 
 /// Hides the values of Secrets, which a simulation must not get.

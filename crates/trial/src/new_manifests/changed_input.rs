@@ -57,7 +57,16 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     }
 
     update_release(&mut snapshot, plan, &indexes);
-    like(input, snapshot)
+    with_api_versions(like(input, snapshot), plan.sent().map(|item| &item.object))
+}
+
+/// Records in a view which API versions some manifests use, so that an upgrade that removes one reports them. The stored
+/// objects do not show this.
+pub fn with_api_versions<'a>(view: View, manifests: impl IntoIterator<Item = &'a Value>) -> View {
+    let mut recorded = view.converted_manifests().to_vec();
+    recorded.extend(manifests.into_iter().map(|manifest| (manifest.api_version().into(), manifest.clone())));
+
+    view.with_converted_manifests(recorded)
 }
 
 fn key(object: &Value) -> Key<'_> {

@@ -138,6 +138,9 @@ fn breaks_call(finding: &Finding, comparison: &Comparison) -> bool {
         before.list_in("pods", &caller.namespace).any(|pod| rules::workload_of(before, pod) == *caller)
     };
 
+    if finding.code == Code::POLICY_BLOCKS_NAMES {
+        return rules::callers_without_dns(&comparison.after, &finding.object).iter().any(has_pods);
+    }
     finding.code.starts_with("CALL_") && affected_objects(&comparison.after, finding).iter().any(has_pods)
 }
 

@@ -3,6 +3,7 @@
 
 mod add_on;
 mod apply;
+mod calls;
 mod changed_input;
 mod crds;
 mod downtime;
@@ -23,6 +24,7 @@ mod rollback;
 mod rollouts;
 
 pub use add_on::{AddOnRehearsal, rehearse_add_on};
+pub use changed_input::with_api_versions;
 pub use effects::describe_passed_change;
 pub use helm::{HelmRelease, InstalledRelease, installed_releases, is_installed};
 pub use rollback::KINDS_WITH_DATA;
@@ -134,6 +136,7 @@ fn evaluate(
 
     let comparison = simulation.compare()?;
     findings::judge(plan, &comparison, today, parameters, results, chapter);
+    calls::check(&comparison, results);
     crds::check(plan, &comparison, results);
     removals::check(plan, &comparison, results);
     new_pods::check_kubelets(plan, &comparison, results);

@@ -21,6 +21,7 @@ use crate::parameters::Parameter;
 use crate::policies::{self, Policies};
 use crate::workload::{self, WITH_TEMPLATES, is_live, with_templates};
 use missing::Typos;
+pub use network::callers_without_dns;
 
 /// The resources without which the check verifies less, and names fewer routes.
 pub const CALL_READS: [&[&str]; 2] =

@@ -5,9 +5,10 @@ use std::net::IpAddr;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, MissingRule, ObjectRef, Outcome};
+use view::View;
 
 use super::{Edge, Judgement};
-use crate::calls::Call;
+use crate::calls::{Call, CallGraph};
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::policies::{Block, Direction, Peer, Policies, Verdict};
@@ -62,14 +63,8 @@ pub(super) fn judge_lookup<'a>(
     policies: &Policies<'a>,
     edge: Edge<'a, '_>,
 ) -> Judgement {
-    let Call { caller, address, .. } = edge.call;
-    let from = Peer { namespace: caller.namespace(), labels: caller.labels(), spec: caller.spec, ip: None };
-
-    let Some(policy) = policies.blocking_dns(&from).filter(|_| address.host.parse::<IpAddr>().is_err())
-    else {
-        return Judgement::Possible;
-    };
-    let policy = ObjectRef::of(policy);
+    let caller = &edge.call.caller;
+    let Some(policy) = policy_that_blocks_lookup(policies, edge.call) else { return Judgement::Possible };
     if !edge.pods.is_empty() {
         return Judgement::NotVerified(format!("{policy} blocks the caller's DNS lookups"));
     }
@@ -84,6 +79,25 @@ pub(super) fn judge_lookup<'a>(
         }
         other => other,
     }
+}
+
+fn policy_that_blocks_lookup<'a>(policies: &Policies<'a>, call: &Call<'a>) -> Option<ObjectRef> {
+    let Call { caller, address, .. } = call;
+    let from = Peer { namespace: caller.namespace(), labels: caller.labels(), spec: caller.spec, ip: None };
+
+    policies.blocking_dns(&from).filter(|_| address.host.parse::<IpAddr>().is_err()).map(ObjectRef::of)
+}
+
+/// Returns the workloads that call a server by a name which a NetworkPolicy does not let them look up.
+pub fn callers_without_dns(view: &View, policy: &ObjectRef) -> BTreeSet<ObjectRef> {
+    let policies = Policies::of(view);
+    let graph = CallGraph::of(view);
+
+    let blocked = graph
+        .calls()
+        .iter()
+        .filter(|call| policy_that_blocks_lookup(&policies, call).as_ref() == Some(policy));
+    blocked.map(|call| call.caller.workload.clone()).collect()
 }
 
 fn of_pod(pod: &Value) -> Option<Peer<'_>> {

@@ -371,6 +371,48 @@ fn a_policy_that_blocks_a_call_that_worked_fails() {
 
 #[test]
 #[ignore = "slow"]
+fn a_policy_that_blocks_the_dns_lookups_of_a_caller_fails() {
+    let policy = parse(
+        "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: guard, namespace: shop},
+          spec: {podSelector: {}, policyTypes: [Egress], egress: [{to: [{podSelector: {}}]}]}}",
+    );
+    let existing = [web(""), service("web"), client()].map(|object| by_kubectl(&object));
+
+    assert_fails(&check(&existing, std::slice::from_ref(&policy), None), "POLICY_BLOCKS_NAMES", "");
+
+    let without_caller = check(&existing[..2], &[policy], None);
+    assert_codes(&without_caller, &["POLICY_BLOCKS_NAMES"]);
+    assert_eq!(without_caller.outcome, Outcome::Warn);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_address_that_no_longer_leads_to_a_service_fails() {
+    let caller = |variables: &str| {
+        let container = parse(&format!("{{name: client, image: 'client:1', env: [{variables}]}}"));
+        client().with(&["spec", "template", "spec", "containers"], vec![container])
+    };
+    let working = "{name: WEB_URL, value: 'http://web'}";
+    let existing = [web(""), service("web"), caller(working)].map(|object| by_kubectl(&object));
+
+    let renamed = check(&existing, &[caller("{name: WEB_URL, value: 'http://frontend'}")], None);
+    assert_fails(
+        &renamed,
+        "CALL_SERVICE_MISSING",
+        "shop/frontend, which does not exist, instead of shop/web",
+    );
+
+    let added =
+        check(&existing, &[caller(&format!("{working}, {{name: ADS_URL, value: 'http://ads'}}"))], None);
+    assert_codes(&added, &[]);
+    assert!(trial::describe_passed_change(&added).contains("not verified for 1 object"), "{:?}", added.gaps);
+
+    let external = check(&existing, &[caller("{name: WEB_URL, value: 'https://web.example.com'}")], None);
+    assert!(trial::describe_passed_change(&external).contains("is safe"), "{:?}", external.findings);
+}
+
+#[test]
+#[ignore = "slow"]
 fn data_in_a_pruned_claim_or_a_restarted_empty_dir_is_lost() {
     let spec = "{volumeName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}";
     let claim = core("PersistentVolumeClaim", "db").with(&["spec"], parse(spec));
