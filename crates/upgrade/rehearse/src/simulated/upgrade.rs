@@ -380,7 +380,7 @@ impl<'a> Rehearsal<'a> {
         if real.len() < releases.len() {
             notes.push(
                 "Simulated controllers were used, so bugs specific to one Kubernetes version cannot be detected. To use the \
-                 real ones (1.33 and later), run seaworthy rehearse --controllers real; it requires Go and takes about 10 \
+                 real ones (1.33 and later), run seaworthy rehearse --controllers real; it requires Go and takes several \
                  minutes per version, once."
                     .to_owned(),
             );
