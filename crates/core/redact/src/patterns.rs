@@ -67,9 +67,11 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
         }),
     ];
 
-    // A shell expands `$PASSWORD`, `$(cat FILE)` and the second half of `user:$PASSWORD`.
-    let is_literal: Confirm =
-        |found| !found["value"].split(':').any(|part| part.trim_start_matches(['"', '\\']).starts_with('$'));
+    // A shell expands `$PASSWORD` and the second half of `user:$PASSWORD`. `kubectl patch` of an object named `mongo` has JSON.
+    let is_literal: Confirm = |found| {
+        let value = found["value"].trim_start_matches(['"', '\'', '\\']);
+        !value.starts_with(['{', '[']) && !value.split(':').any(|part| part.starts_with('$'))
+    };
     let commands = CLIENTS.iter().map(|client| {
         (format!(r#"{}(?<value>{QUOTED}|[^\s"';|&\\-][^\s"';|&]*)"#, client.command_pattern()), is_literal)
     });
@@ -152,6 +154,7 @@ mod tests {
             "use --password env:DB_PASSWORD, or --token and --admin-token",
             "--password=$(DB_PASSWORD) secretName=db",
             "redis-cli -p 6379 ping; ls -a data; mysql -p shop",
+            r#"kubectl patch pdb mongo -p '{"spec": {"maxUnavailable": 1}}'"#,
             r#"redis-cli -a "$PASSWORD" ping; mysql -p$(cat file); curl -u "app:$TOKEN" db"#,
             r#"[{"name":"MODE","value":"fast"},{"name":"TOKEN","valueFrom":{}}]"#,
         ] {
