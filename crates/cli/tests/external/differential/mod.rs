@@ -74,7 +74,7 @@ impl Comparison {
             include_str!("../../../../../docs/guides/probes.md"),
             include_str!("../../../../../docs/reference/probe-clients.md"),
         ];
-        if !manual.iter().any(|page| page.contains(reason)) {
+        if !manual.iter().any(|page| page.replace('\n', " ").contains(reason)) {
             self.problems.push(format!("{}: the manual does not have the exception {reason:?}", case.name));
         }
         if (client.status.success(), has_connected(&probe)) != expected {
