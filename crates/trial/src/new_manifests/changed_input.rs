@@ -63,8 +63,12 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
 /// Records in a view which API versions some manifests use, so that an upgrade that removes one reports them. The stored
 /// objects do not show this.
 pub fn with_api_versions<'a>(view: View, manifests: impl IntoIterator<Item = &'a Value>) -> View {
+    let manifests: Vec<&Value> = manifests.into_iter().collect();
+    let replaced: BTreeSet<Key<'_>> = manifests.iter().copied().map(key).collect();
+
     let mut recorded = view.converted_manifests().to_vec();
-    recorded.extend(manifests.into_iter().map(|manifest| (manifest.api_version().into(), manifest.clone())));
+    recorded.retain(|(_, earlier)| !replaced.contains(&key(earlier)));
+    recorded.extend(manifests.iter().map(|&manifest| (manifest.api_version().into(), manifest.clone())));
 
     view.with_converted_manifests(recorded)
 }

@@ -42,7 +42,7 @@ pub(super) fn judge(
         let mut evidence = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
         let is_about_change =
             !objects.is_disjoint(reached) || evidence.any(|object| reached.contains(object));
-        if breaks_call(&finding, comparison) && !known.contains_key(&finding.identity) {
+        if !known.contains_key(&finding.identity) && breaks_call(&finding, comparison) {
             finding.outcome = Outcome::Fail;
         }
         for object in objects.intersection(reached).filter(|_| !is_symptom(&finding)) {
