@@ -3,12 +3,15 @@
 //! The checks leave most of these open, because an address may be unused. Here, the state before the change tells more.
 
 use super::apply::Comparison;
+use super::limitations::is_custom_version;
+use super::plan::Plan;
 use super::results::Results;
+use object::ObjectExt;
 use report::{Code, Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::calls::{Call, CallGraph, IGNORE_CALLS, Origin, Server};
 use std::collections::BTreeMap;
 
-pub(super) fn check(comparison: &Comparison, results: &mut Results) {
+pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Results) {
     let graphs = [&comparison.before, &comparison.after].map(CallGraph::of);
     let [before, after] = graphs.each_ref().map(by_caller);
 
@@ -26,7 +29,7 @@ pub(super) fn check(comparison: &Comparison, results: &mut Results) {
                     && matches!(old.server, Server::Service(_))
                     && !has_call_to(calls, old)
             });
-            match replaced.filter(|_| is_conclusive(call, comparison)) {
+            match replaced.filter(|_| is_conclusive(call, plan, comparison)) {
                 Some(old) => results.findings.push(redirected(old, call)),
                 None => results.gaps.push(not_verified(call)),
             }
@@ -52,12 +55,16 @@ fn is_reported(call: &Call<'_>, results: &Results) -> bool {
     })
 }
 
-/// A partial input may lack the Services of the server's namespace, and two addresses in one file need not be related.
-fn is_conclusive(call: &Call<'_>, comparison: &Comparison) -> bool {
+/// A partial input may lack the Services of the server's namespace, an operator may create one for a custom resource of the
+/// change, and two addresses in one file need not be related.
+fn is_conclusive(call: &Call<'_>, plan: &Plan<'_>, comparison: &Comparison) -> bool {
     let namespace = call.service().unwrap_or_default().namespace;
     let has_services = comparison.after.list_in("services", &namespace).next().is_some();
+    let has_operator = plan
+        .sent()
+        .any(|item| is_custom_version(item.object.api_version()) && item.object.namespace() == namespace);
 
-    has_services && !matches!(call.origin, Origin::File { .. })
+    has_services && !has_operator && !matches!(call.origin, Origin::File { .. })
 }
 
 fn redirected(old: &Call<'_>, new: &Call<'_>) -> Finding {

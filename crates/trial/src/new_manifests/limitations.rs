@@ -39,7 +39,7 @@ pub(super) fn needs_operator(finding: &Finding) -> bool {
         && finding.evidence.iter().any(|evidence| evidence.path.starts_with("/status"))
 }
 
-fn is_custom_version(api_version: &str) -> bool {
+pub(super) fn is_custom_version(api_version: &str) -> bool {
     let group = schema::split_api_version(api_version).0;
     group.contains('.') && !group.ends_with(".k8s.io")
 }

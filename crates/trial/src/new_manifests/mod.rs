@@ -136,7 +136,7 @@ fn evaluate(
 
     let comparison = simulation.compare()?;
     findings::judge(plan, &comparison, today, parameters, results, chapter);
-    calls::check(&comparison, results);
+    calls::check(plan, &comparison, results);
     crds::check(plan, &comparison, results);
     removals::check(plan, &comparison, results);
     new_pods::check_kubelets(plan, &comparison, results);

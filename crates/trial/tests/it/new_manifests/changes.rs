@@ -407,6 +407,17 @@ fn an_address_that_no_longer_leads_to_a_service_fails() {
     assert_codes(&added, &[]);
     assert!(trial::describe_passed_change(&added).contains("not verified for 1 object"), "{:?}", added.gaps);
 
+    let cache =
+        parse("{apiVersion: example.com/v1, kind: Cache, metadata: {name: frontend, namespace: shop}}");
+    let by_operator =
+        check(&existing, &[parse(CRD), cache, caller("{name: WEB_URL, value: 'http://frontend'}")], None);
+    assert_codes(&by_operator, &[]);
+    assert!(
+        by_operator.gaps.iter().any(|gap| gap.subject.ends_with("to frontend")),
+        "{:?}",
+        by_operator.gaps
+    );
+
     let external = check(&existing, &[caller("{name: WEB_URL, value: 'https://web.example.com'}")], None);
     assert!(trial::describe_passed_change(&external).contains("is safe"), "{:?}", external.findings);
 }
