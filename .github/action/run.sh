@@ -36,7 +36,11 @@ for extension in html json junit.xml md sarif; do
 done
 
 status=0
-seaworthy "${args[@]}" || status=$?
+# The action may run an older binary, and a credential plugin prints too. Both streams share one pipe to keep their order.
+token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+echo "::stop-commands::$token"
+seaworthy "${args[@]}" 2>&1 || status=$?
+printf '\n::%s::\n' "$token"
 
 if [[ -f $INPUT_REPORT_DIRECTORY/report.md ]]; then
   cat -- "$INPUT_REPORT_DIRECTORY/report.md" >>"$GITHUB_STEP_SUMMARY"

@@ -88,7 +88,21 @@ pub(crate) enum Command {
 /// Returns the definition of the command line.
 pub(crate) fn command() -> clap::Command {
     let command = crate::impersonation::add_options(crate::waivers::add_options(Cli::command()));
-    crate::help::with_grouped_commands(command)
+    crate::help::with_grouped_commands(crate::show_values::add_option(command))
+}
+
+/// Adds options to the subcommand at a path.
+pub(crate) fn with_options(
+    mut command: clap::Command,
+    path: &[&str],
+    options: Vec<clap::Arg>,
+) -> clap::Command {
+    let Some((name, rest)) = path.split_first() else { return command.args(options) };
+
+    // `mut_subcommand` would move the command to the end of the help text.
+    let inner = command.find_subcommand_mut(name).expect("the path names existing commands");
+    *inner = with_options(std::mem::take(inner), rest, options);
+    command
 }
 
 /// Parses the command line. For help, the version and usage errors it prints the text and returns the exit

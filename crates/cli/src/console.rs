@@ -48,7 +48,10 @@ impl ColorChoice {
 
     /// Prints the message and the hints of a failure on stderr.
     pub(crate) fn print_failure(self, failure: &Failure) {
-        print_stderr_with_label(&label("1;31", "error:", self.colours_errors()), &failure.message);
+        print_stderr_with_label(
+            &label("1;31", "error:", self.colours_errors()),
+            &redact::free_text(&failure.message),
+        );
         for hint in &failure.hints {
             print_stderr_with_label(&label("1;36", "help:", self.colours_errors()), hint);
         }
@@ -193,8 +196,10 @@ pub(crate) fn print_stderr(text: &str) {
 
 /// Like the function above, with a prefix that is not redacted and may be coloured.
 pub(crate) fn print_stderr_with_label(label: &str, text: &str) {
+    let line = format!("{label}{}", redact::Audience::Local.resolve(&redact::text(text)));
+
     // If this fails, there is nowhere left to report it.
-    drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));
+    drop(writeln!(std::io::stderr().lock(), "{}", redact::without_runner_commands(&line)));
 }
 
 fn is_dumb() -> bool {

@@ -98,6 +98,8 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let command = &cli.command;
     let name = matches.subcommand_name().unwrap_or_default();
     crate::impersonation::select(matches);
+    crate::show_values::select(matches);
+    crate::inputs::keep_paths_readable(matches);
 
     let mut output = command.output();
     let may_write =

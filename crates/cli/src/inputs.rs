@@ -69,3 +69,18 @@ fn is_gzip(path: &Path) -> bool {
     std::fs::File::open(path).and_then(|mut file| file.read_exact(&mut magic)).is_ok()
         && magic == [0x1f, 0x8b]
 }
+
+/// Keeps the paths on the command line readable in messages. CI systems name their directories with UUIDs.
+pub(crate) fn keep_paths_readable(matches: &ArgMatches) {
+    let matches = crate::matches::leaf(matches);
+    let mut paths = vec![std::env::temp_dir(), std::env::current_dir().unwrap_or_default()];
+
+    for id in matches.ids() {
+        if let Ok(Some(given)) = matches.try_get_many::<PathBuf>(id.as_str()) {
+            paths.extend(given.cloned());
+        }
+    }
+    for path in paths {
+        redact::add_name(&path.to_string_lossy());
+    }
+}

@@ -101,7 +101,7 @@ impl Write for Sink {
         let sink: &mut dyn Write =
             if self.is_server { &mut std::io::stdout() } else { &mut std::io::stderr() };
         // A closed log must not stop the command.
-        drop(sink.write_all(redacted.as_bytes()));
+        drop(sink.write_all(redact::without_runner_commands(&redacted).as_bytes()));
         Ok(event.len())
     }
 

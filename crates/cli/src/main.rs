@@ -22,6 +22,7 @@ mod outcome;
 mod output;
 mod runtime;
 mod short_help;
+mod show_values;
 mod sources;
 mod waivers;
 

@@ -192,7 +192,7 @@ impl Output {
             _ => Ok(redact::text(text)),
         };
         for (path, format) in &self.files {
-            files::write(path, &converted(*format)?)?;
+            files::write(path, &redact::without_runner_commands(&converted(*format)?))?;
         }
         let wrote = wrote(self.files.iter().map(|(path, _)| path), console);
         let Some(format) = self.stdout else { return print(&wrote) };
@@ -202,7 +202,7 @@ impl Output {
 
     /// Writes the report to every destination. A file that cannot be written does not stop the others.
     pub(crate) fn write(&self, report: &Report, console: &Console) -> Result<(), Failure> {
-        self.write_all(Content::of(report), console)
+        self.write_all(Content::of(&report.for_local_output()), console)
     }
 
     /// Writes the demo: for people as a user would get it, and for programs as a self-test.
@@ -234,7 +234,7 @@ impl Output {
                 Format::Html => runbook_html(report).map_err(|error| Failure::internal(error.to_string()))?,
                 _ => runbook_markdown(report),
             };
-            files::write(path, &text).map(|()| path.clone())
+            files::write(path, &redact::without_runner_commands(&text)).map(|()| path.clone())
         })
     }
 
@@ -337,7 +337,7 @@ fn render(report: &Report, format: Format, console: &Console, colour: bool) -> R
     if !written.ends_with('\n') {
         written.push('\n');
     }
-    Ok(written)
+    Ok(redact::without_runner_commands(&written).into_owned())
 }
 
 /// Converts JSON to YAML.
@@ -349,6 +349,8 @@ fn yaml(json: &str) -> Result<String, Failure> {
 
 /// Writes to stdout. A closed pipe, as with `head`, is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    let text = redact::without_runner_commands(text);
+
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {

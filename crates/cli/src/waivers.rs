@@ -33,18 +33,11 @@ pub(crate) struct WaiverArgs {
 
 /// Adds the options to [`COMMANDS`].
 pub(crate) fn add_options(root: clap::Command) -> clap::Command {
-    fn add(mut command: clap::Command, path: &[&str]) -> clap::Command {
-        let Some((name, rest)) = path.split_first() else {
-            let options = WaiverArgs::augment_args(clap::Command::new(""));
-            return command
-                .args(options.get_arguments().map(|option| option.clone().help_heading("Waivers")));
-        };
-        // `mut_subcommand` would move the command to the end of the help text.
-        let inner = command.find_subcommand_mut(name).expect("the table names existing commands");
-        *inner = add(std::mem::take(inner), rest);
-        command
-    }
-    COMMANDS.into_iter().fold(root, add)
+    let declared = WaiverArgs::augment_args(clap::Command::new(""));
+    let options: Vec<_> =
+        declared.get_arguments().map(|option| option.clone().help_heading("Waivers")).collect();
+
+    COMMANDS.into_iter().fold(root, |root, path| crate::args::with_options(root, path, options.clone()))
 }
 
 /// Reads the waivers of one of [`COMMANDS`], if any were given.

@@ -208,7 +208,7 @@ impl Native {
         let panic =
             lines.iter().position(|line| line.starts_with("panic: ") || line.starts_with("fatal error: "));
         let quoted = lines[panic.unwrap_or(lines.len().saturating_sub(LOG_LINES))..].iter().take(LOG_LINES);
-        let quoted: Vec<String> = quoted.map(|line| redact::text(line)).collect();
+        let quoted: Vec<String> = quoted.map(|line| redact::free_text(line)).collect();
 
         // A component that has lost its Lease exits by design.
         let has_lost_lease =

@@ -242,7 +242,7 @@ impl<'a> Validator<'a> {
         let message = response.value()["message"].str();
         let message = match message.split_once(REDACTED) {
             Some((before, _)) => format!("{before}{REDACTED}: not valid JSON"),
-            None => redact::text(message),
+            None => redact::free_text(message),
         };
         let message = match message.char_indices().nth(MESSAGE_CHARS_MAX) {
             Some((end, _)) => format!("{}…", &message[..end]),

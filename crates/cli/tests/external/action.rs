@@ -58,7 +58,11 @@ fn the_action_runs_a_trial_but_never_the_demo() {
 
     let without_cluster = action("trial", "").run([&script]);
     without_cluster.exits(2);
-    assert!(without_cluster.stderr.contains("KUBECONFIG"), "{}", without_cluster.stderr);
+    assert!(without_cluster.stdout.contains("KUBECONFIG"), "{}", without_cluster.stdout);
+
+    let first = without_cluster.stdout.lines().next().unwrap();
+    let token = first.strip_prefix("::stop-commands::").expect("the runner ignores commands in the output");
+    assert!(token.len() == 32 && without_cluster.stdout.ends_with(&format!("\n::{token}::\n")));
 }
 
 /// Returns the environment of the install script on a platform, given as `uname -sm` prints it. The release `v1.2.3` is

@@ -1,8 +1,11 @@
-//! Registers the secrets in Kubernetes objects, so that they are masked if a message repeats them.
+//! Registers the secrets, hidden values and names in Kubernetes objects, so that they are recognized if a message repeats them.
 
-use crate::names::{is_reference, looks_like_name, mentions_secret, names_credential};
-use crate::sensitive::Field;
-use crate::{patterns, register};
+use crate::field::Field;
+use crate::names::{
+    is_reference, is_secret_field, is_switch, looks_like_name, mentions_secret, names_credential,
+    suggests_secret,
+};
+use crate::{hidden, patterns, public, register};
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value, json};
 use std::collections::BTreeMap;
@@ -29,7 +32,7 @@ const PUBLIC_KEYS: [&str; 12] = [
 /// These fields are large, and describe other fields.
 const DESCRIPTIONS: [&str; 2] = ["managedFields", "openAPIV3Schema"];
 
-/// Registers the values of a Secret and of sensitive fields, at any depth and also inside JSON and configuration files.
+/// Registers an object's names and hidden values, and its secrets, which may also be inside JSON and configuration files.
 pub fn learn(object: &Value) {
     learn_tree(object, Field::default(), &Value::Null);
 }
@@ -44,6 +47,21 @@ pub fn learn_all<'a>(objects: impl Iterator<Item = &'a Value>) {
     }
 }
 
+/// Like [`learn`] for Helm values, in which every field is free-form.
+pub fn learn_values(values: &Value) {
+    learn_tree(values, Field::VALUES, &Value::Null);
+}
+
+/// Registers the value of a parameter if its name suggests a secret. Unlike a value from a cluster, it may be a plain word.
+pub fn learn_parameter(name: &str, value: &str) {
+    // Parameters such as `key` and `secret` usually say where the credential is.
+    let may_be_name = !is_secret_field(name) && looks_like_name(value);
+
+    if suggests_secret(name) && !may_be_name && !is_switch(value) {
+        register(value);
+    }
+}
+
 /// Registers the value of a variable if its name suggests a secret, and any credentials within it.
 pub fn learn_variable(name: &str, value: &str) {
     learn_text(value, Field::variable(name));
@@ -55,6 +73,11 @@ fn learn_tree(value: &Value, field: Field<'_>, learned: &Value) {
         return;
     }
     if let Some(text) = value.as_str() {
+        if field.holds_name() {
+            public::add_name(text);
+        } else if field.is_free_form() {
+            hidden::learn(text, field);
+        }
         return learn_text(text, field);
     }
 
@@ -113,7 +136,9 @@ fn learn_text(text: &str, field: Field<'_>) {
     if text.starts_with(['{', '['])
         && let Ok(embedded) = json::parse(text.as_bytes())
     {
-        return learn(&embedded);
+        // The names in a configuration file are not those of objects.
+        let root = if embedded.kind().is_empty() { Field::VALUES } else { Field::default() };
+        return learn_tree(&embedded, root, &Value::Null);
     }
 
     // In a command line or a connection string, every name is that of a variable.
@@ -126,8 +151,8 @@ fn learn_text(text: &str, field: Field<'_>) {
         // In YAML, the value of a variable follows on the next line.
         if mentions_secret(&rest[..line]) {
             let both = &rest[..line + lines.next().unwrap_or(0)];
-            for found in patterns::find(both) {
-                let field = found.name.map_or(Field::SECRET, |name| Field { name, is_variable });
+            for found in patterns::find(both).into_iter().filter(|found| found.is_certain) {
+                let field = found.name.map_or(Field::SECRET, |name| Field { name, is_variable, ..field });
                 learn_value(both[found.range].trim_matches(['"', '\'', '\\']), field);
             }
         }

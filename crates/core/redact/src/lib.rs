@@ -1,8 +1,11 @@
 //! Makes text safe to display.
 //!
-//! [`text`] masks the secrets that this process knows and anything that looks like a credential, and replaces
-//! control characters. [`Secret`] holds a value that cannot be displayed or serialized. Sources register the
-//! secrets in the objects that they read.
+//! The value of a free-form field, such as a variable, is hidden unless its form shows that it is harmless. [`field()`] and
+//! [`ShownChange`] apply that rule. Sources [`learn()`] the objects that they read, so that [`free_text`] also masks those values
+//! in messages, along with random words and whatever follows a sensitive name.
+//!
+//! [`text`] masks only what certainly is a secret, for Seaworthy's own identifiers, commands and files. [`Secret`] holds a
+//! value that cannot be displayed or serialized.
 //!
 //! ```
 //! let token = redact::Secret::new("s3cr3t-t0ken");
@@ -14,25 +17,36 @@
 //!
 //! - Every report is redacted in `Draft::conclude`, and every line on stderr by `cli`. Code that truncates a
 //!   text redacts it first, because half a secret is not recognized.
-//! - The known secrets are process-wide state. They change only displayed text, never a run, a run key or a
-//!   copy.
+//! - The known secrets, values and names are process-wide state. They change only displayed text, never a run, a run
+//!   key or a copy.
 
 mod clients;
 mod display;
+mod field;
+mod harmless;
+mod hidden;
 mod known;
 mod learn;
+mod local;
+mod named;
 mod names;
 mod patterns;
-mod sensitive;
+mod public;
+mod random;
+mod runner;
 mod value_set;
 
-pub use display::{field, value};
+pub use display::{ShownChange, field, format_field, is_hidden, string_of, without_secrets};
 pub use known::{Secret, keep_visible, register};
-pub use learn::{learn, learn_all, learn_variable};
+pub use learn::{learn, learn_all, learn_parameter, learn_values, learn_variable};
+pub use local::{Audience, for_each_audience, show_values_locally, shows_values_locally};
 pub use names::suggests_secret;
+pub use public::add_name;
+pub use runner::without_runner_commands;
 
 use regex::{Captures, Regex};
 use std::borrow::Cow;
+use std::ops::Range;
 use std::sync::LazyLock;
 
 /// What is displayed instead of a secret.
@@ -56,20 +70,53 @@ pub fn text(text: &str) -> String {
     // Colour codes go first: they may stand inside a secret.
     let text = printable(text);
 
-    let mut ranges = known::find(&text);
-    ranges.extend(patterns::find(&text).into_iter().map(|found| found.range));
-    ranges.sort_by_key(|range| range.start);
+    let certain = patterns::find(&text).into_iter().filter(|found| found.is_certain);
+    let secrets = known::find(&text).into_iter().chain(certain.map(|found| found.range));
+    replace(&text, secrets.collect(), |_| MASK.to_owned())
+}
 
-    // Secrets that overlap become one mask.
-    let mut masked = String::new();
+/// Like [`text`], for a text that another program wrote, or that may quote one. It also masks whatever could be a secret.
+pub fn free_text(text: &str) -> String {
+    let text = printable(text);
+
+    let mut secrets = known::find(&text);
+    secrets.extend(patterns::find(&text).into_iter().map(|found| found.range));
+    let values = hidden::find(&text);
+    let all = [&secrets[..], &values, &random::find(&text)].concat();
+
+    replace(&text, all, |range| {
+        for_each_audience(|audience| {
+            let may_be_shown = audience == Audience::Local
+                && values.contains(&range)
+                && !secrets.iter().any(|secret| range.contains(&secret.start));
+            if may_be_shown { &text[range.clone()] } else { MASK }.to_owned()
+        })
+    })
+}
+
+/// Replaces parts of a text. Parts that overlap count as one.
+fn replace(
+    text: &str,
+    mut ranges: Vec<Range<usize>>,
+    replacement: impl Fn(Range<usize>) -> String,
+) -> String {
+    ranges.sort_by_key(|range| range.start);
+    ranges.dedup_by(|next, kept| {
+        let overlaps = next.start < kept.end;
+        if overlaps {
+            kept.end = kept.end.max(next.end);
+        }
+        overlaps
+    });
+
+    let mut replaced = String::new();
     let mut done = 0;
     for range in ranges {
-        if range.start >= done {
-            masked.extend([&text[done..range.start], MASK]);
-        }
-        done = done.max(range.end);
+        replaced += &text[done..range.start];
+        done = range.end;
+        replaced += &replacement(range);
     }
-    masked + &text[done..]
+    replaced + &text[done..]
 }
 
 /// Returns a text without control characters other than line feeds and tabs.

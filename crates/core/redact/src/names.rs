@@ -5,7 +5,7 @@ use regex::Regex;
 use std::sync::LazyLock;
 
 /// These suggest a secret anywhere in a name: `PGPASSWORD`.
-const PARTS: [&str; 10] = [
+const PARTS: [&str; 9] = [
     "password",
     "passwd",
     "passphrase",
@@ -15,12 +15,17 @@ const PARTS: [&str; 10] = [
     "apikey",
     "accesskey",
     "privatekey",
-    "requirepass",
 ];
-/// These do so as a whole word: `DB_PASS`, but not `bypass`.
-const WORDS: [&str; 9] = ["pass", "pwd", "pw", "key", "keys", "auth", "authorization", "salt", "signature"];
-/// A name that ends with one of these describes a secret or says where it is: `secretName`, `TOKEN_TTL`.
-const DESCRIBING: [&str; 22] = [
+/// These do so as a whole word: `API_KEY`, but not `KEYCLOAK`.
+const WORDS: [&str; 7] = ["pw", "key", "keys", "auth", "authorization", "salt", "signature"];
+/// These do so as the last word: `GITHUB_PAT`, but not `COOKIE_DOMAIN`.
+const LAST_WORDS: [&str; 3] = ["cookie", "pat", "pin"];
+/// These do so at the end of a word: `DBPASS`. People choose such a secret, so it may be a plain word.
+const PASSWORD_ENDINGS: [&str; 5] = ["password", "passwd", "passphrase", "pass", "pwd"];
+/// A name that ends with one of these describes a secret or says where it is: `secretName`, `TOKEN_TTL`, `KeyError`.
+const DESCRIBING: [&str; 24] = [
+    "error",
+    "exception",
     "name",
     "names",
     "namespace",
@@ -46,25 +51,15 @@ const DESCRIBING: [&str; 22] = [
 ];
 
 /// A name with one of these endings holds a credential itself, never the name of an object or of a key.
-const CREDENTIAL_ENDINGS: [&str; 10] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "pass",
-    "pwd",
-    "token",
-    "clientsecret",
-    "apikey",
-    "accesskey",
-    "privatekey",
-];
+const CREDENTIAL_ENDINGS: [&str; 6] =
+    ["token", "clientsecret", "apikey", "accesskey", "privatekey", "cookie"];
 /// The length of the hash that Kubernetes and Kustomize append to a name.
 const NAME_HASH_LENGTH: usize = 10;
 
 /// Quickly rules out most texts: it returns true at least for the names of secrets, and for texts with a credential.
 pub(crate) fn mentions_secret(text: &str) -> bool {
     static MENTION: LazyLock<Regex> = LazyLock::new(|| {
-        let words = [PARTS.join("|"), WORDS.join("|")].join("|");
+        let words = [&PARTS[..], &WORDS, &LAST_WORDS, &PASSWORD_ENDINGS].concat().join("|");
         let commands = CLIENTS.each_ref().map(Client::command_pattern).join("|");
         crate::regex(&format!(r"(?i-u:{words}|sig=|bearer|hooks\.slack)|://\S+@|@(?:tcp|unix)\(|{commands}"))
     });
@@ -77,8 +72,20 @@ pub fn suggests_secret(name: &str) -> bool {
         return false;
     }
 
+    let spaced = spaced(name);
+    let mut words = spaced.split_whitespace();
+    let has_word = words.clone().any(|word| WORDS.contains(&word) || names_password(word));
+    let has_part = PARTS.iter().any(|part| spaced.contains(part));
+    let last = words.next_back().unwrap_or_default();
+
+    LAST_WORDS.contains(&last) || (has_word || has_part) && !DESCRIBING.contains(&last)
+}
+
+/// Returns the words of a name in lowercase, with spaces between them.
+fn spaced(name: &str) -> String {
     let mut spaced = String::with_capacity(name.len() + 4);
     let mut follows_lowercase = false;
+
     for letter in name.chars() {
         if follows_lowercase && letter.is_ascii_uppercase() {
             spaced.push(' ');
@@ -86,9 +93,20 @@ pub fn suggests_secret(name: &str) -> bool {
         follows_lowercase = letter.is_ascii_lowercase();
         spaced.push(if letter.is_ascii_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
     }
-    let mut words = spaced.split_whitespace();
-    (PARTS.iter().any(|part| spaced.contains(part)) || words.clone().any(|word| WORDS.contains(&word)))
-        && words.next_back().is_some_and(|last| !DESCRIBING.contains(&last))
+    spaced
+}
+
+/// Returns the last word of a name, in lowercase and without digits.
+pub(crate) fn last_word(name: &str) -> String {
+    spaced(name).split_whitespace().next_back().unwrap_or_default().to_owned()
+}
+
+/// Returns whether a name ends like `dbPassword`. On its own, `PASS` is the result of a test.
+pub(crate) fn names_password(name: &str) -> bool {
+    let last = last_word(name);
+    let is_other_word = name == "PASS" || matches!(&*last, "bypass" | "compass");
+
+    !is_other_word && PASSWORD_ENDINGS.iter().any(|ending| last.ends_with(ending))
 }
 
 /// Returns whether a field of an object, or a name in free text, suggests a secret. Kubernetes's own `key` fields do not.
@@ -101,7 +119,7 @@ pub(crate) fn is_secret_field(name: &str) -> bool {
 /// Returns whether a sensitive field certainly holds a credential, as `clientSecret` does and `existingSecret` does not.
 pub(crate) fn names_credential(name: &str) -> bool {
     let letters = name.replace(|letter: char| !letter.is_ascii_alphabetic(), "").to_ascii_lowercase();
-    CREDENTIAL_ENDINGS.iter().any(|ending| letters.ends_with(ending))
+    names_password(name) || CREDENTIAL_ENDINGS.iter().any(|ending| letters.ends_with(ending))
 }
 
 /// Returns whether a value consists of words, like the name of an object, a key or a file. A generated secret does not.
@@ -121,14 +139,22 @@ pub(crate) fn looks_like_name(value: &str) -> bool {
 /// Returns whether a value is a switch or a reference to a secret, and not a secret itself.
 pub(crate) fn is_reference(value: &str) -> bool {
     let value = value.trim_matches(['"', '\'']);
-    let is_variable = |name: &str| {
-        let name = name.trim_matches(['(', ')', '{', '}']);
-        name.starts_with(|first: char| first.is_ascii_uppercase())
-            && name.chars().all(|letter| matches!(letter, 'A'..='Z' | '0'..='9' | '_'))
-    };
+
     matches!(value, "" | "true" | "false")
         || ["env:", "file:", "secret:", "{{"].iter().any(|prefix| value.starts_with(prefix))
-        || value.strip_prefix('$').is_some_and(is_variable)
+        || is_variable_reference(value)
+}
+
+/// Returns whether a value is `$(NAME)`, `${NAME}` or `$NAME`.
+pub(crate) fn is_variable_reference(value: &str) -> bool {
+    let name = value.strip_prefix('$').unwrap_or_default().trim_matches(['(', ')', '{', '}']);
+
+    name.starts_with(|first: char| first.is_ascii_uppercase())
+        && name.chars().all(|letter| matches!(letter, 'A'..='Z' | '0'..='9' | '_'))
+}
+
+pub(crate) fn is_switch(value: &str) -> bool {
+    ["true", "false", "yes", "no", "on", "off"].iter().any(|switch| value.eq_ignore_ascii_case(switch))
 }
 
 #[cfg(test)]

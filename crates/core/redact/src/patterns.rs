@@ -1,8 +1,8 @@
-//! What looks like a credential in free text.
+//! The credentials in a text: those that follow their name, and those that only their position gives away.
 
 use crate::clients::CLIENTS;
-use crate::names::{is_reference, is_secret_field, suggests_secret};
-use crate::regex;
+use crate::names::{is_reference, mentions_secret, suggests_secret};
+use crate::{named, regex};
 use regex::{Captures, Regex};
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -15,6 +15,8 @@ pub(crate) struct Found<'a> {
     pub(crate) range: Range<usize>,
     /// The name by which it was recognized, if any.
     pub(crate) name: Option<&'a str>,
+    /// Whether the syntax leaves no doubt. Otherwise it may be the next word of a sentence.
+    pub(crate) is_certain: bool,
 }
 
 /// Each pattern has the group `value`, which is masked. [`crate::names::mentions_secret`] must match wherever one does.
@@ -22,9 +24,8 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
     const NAME: &str = r"(?<name>[A-Za-z][A-Za-z0-9_.-]*)";
     const QUOTED: &str = r#"\\"[^"\n]*\\"|"[^"\n]*"|'[^'\n]*'"#;
     let always: Confirm = |_| true;
-    let by_name: Confirm = |found| is_secret_field(&found["name"]) && !is_reference(&found["value"]);
     let by_variable: Confirm = |found| suggests_secret(&found["name"]) && !is_reference(&found["value"]);
-    let patterns: [(String, Confirm); 15] = [
+    let patterns: [(String, Confirm); 9] = [
         // People paste passwords with `/`, `#` and `@` into URLs. A port that is followed by a path is no password.
         (r#"://[^\s:/"]*:(?<value>[^\s"]+)@[A-Za-z0-9\[/]"#.into(), |found| {
             let is_port = |(port, _): (&str, &str)| port.parse::<u16>().is_ok();
@@ -40,31 +41,9 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
         (r"(?:Bearer|[Aa]uthorization: *[A-Za-z]+) (?<value>[A-Za-z0-9._~+/=-]{10,})".into(), always),
         (r"PRIVATE KEY-----(?<value>[A-Za-z0-9+/=\s\\]{16,})".into(), always),
         (r#"[?&](?:key|sig)=(?<value>[^\s"&]+)"#.into(), always),
-        (format!(r#"{NAME}=(?<value>{QUOTED}|[^\s"'&;]+)"#), by_name),
-        (format!(r#"--{NAME} (?<value>{QUOTED}|[^\s"'-][^\s"']*)"#), |found| {
-            // Sentences name flags, too: "--token and --admin-token".
-            let is_word = found["value"]
-                .trim_end_matches([',', '.'])
-                .chars()
-                .all(|letter| letter.is_ascii_alphabetic());
-            is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_word
-        }),
-        (format!(r#""{NAME}\\?": ?(?<value>{QUOTED})"#), by_name),
-        // A variable or a header, as JSON, YAML or a Go struct. The API server's errors quote objects in these forms.
-        (
-            format!(
-                r#"[Nn]ame\\?"?: ?\\?"?{NAME}\\?"?,?\s*\\?"?[Vv]alue\\?"?: ?(?<value>{QUOTED}|[^\s"',}}]+)"#
-            ),
-            by_variable,
-        ),
+        // A variable whose value comes before its name.
         (format!(r#""value\\?": ?(?<value>{QUOTED}),\s*\\?"name\\?": ?\\?"{NAME}"#), by_variable),
-        (format!(r"<{NAME}>(?<value>[^<\s]+)</"), by_name),
         (r"(?m)^[ \t]*(?:requirepass|masterauth) +(?<value>\S+)".into(), always),
-        // A whole line of a configuration file. In a sentence, "token: expired" is no secret, and neither is "secrets: forbidden".
-        (format!(r"(?m)^[ \t-]*{NAME}(?:: +| += *)(?<value>{QUOTED}|\S+)(?:[ \t]+#.*|[ \t\r]*)$"), |found| {
-            let is_resource = found["name"].split('.').next().is_some_and(|first| first.ends_with("secrets"));
-            is_secret_field(&found["name"]) && !is_reference(&found["value"]) && !is_resource
-        }),
     ];
 
     // A shell expands `$PASSWORD` and the second half of `user:$PASSWORD`. `kubectl patch` of an object named `mongo` has JSON.
@@ -81,17 +60,21 @@ static PATTERNS: LazyLock<Vec<(Regex, Confirm)>> = LazyLock::new(|| {
 
 /// Returns where credentials are in a text.
 pub(crate) fn find(text: &str) -> Vec<Found<'_>> {
-    let mut credentials = Vec::new();
+    if !mentions_secret(text) {
+        return Vec::new();
+    }
+
+    let mut credentials = named::find(text);
     for (pattern, confirm) in PATTERNS.iter() {
         let mut from = 0;
         while let Some(found) = pattern.captures_at(text, from) {
             let value = found.name("value").expect("every pattern has this group");
-            // A harmless value may contain another pair, as in `--set=password=x`.
+            // A harmless value may contain another match, as a list of URLs does.
             from = value.start();
             if confirm(&found) {
                 from = value.end();
-                credentials
-                    .push(Found { range: value.range(), name: found.name("name").map(|name| name.as_str()) });
+                let name = found.name("name").map(|name| name.as_str());
+                credentials.push(Found { range: value.range(), name, is_certain: true });
             } else if value.len() > RESCANNED_BYTES_MAX {
                 from = value.end();
             }
@@ -100,7 +83,7 @@ pub(crate) fn find(text: &str) -> Vec<Found<'_>> {
     credentials
 }
 
-/// A longer harmless value is not searched again, which bounds the time for a text such as `a=a=a=…`.
+/// A longer harmless value is not searched again, which bounds the time for a text such as `a://:1/a://:1/…`.
 const RESCANNED_BYTES_MAX: usize = 2048;
 
 #[cfg(test)]

@@ -45,6 +45,7 @@ mod observation;
 mod outcome;
 mod phrase;
 mod rank;
+mod redaction;
 mod rule;
 pub mod runbook;
 mod verdict;

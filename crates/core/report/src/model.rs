@@ -1,8 +1,6 @@
 //! [`Report`] and [`Draft`].
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::collections::BTreeMap;
 
 use crate::headline::Terms;
 use crate::runbook::Runbook;
@@ -138,12 +136,19 @@ pub struct Report {
     /// Kept for [`Report::into_draft`].
     #[serde(skip)]
     pub(crate) terms: Terms,
+    /// After `--show-values`, the same report with placeholders for its hidden values.
+    #[serde(skip)]
+    pub(crate) unresolved: Option<Box<Report>>,
 }
 
 impl Report {
     /// Reopens a report, so that it can be edited and concluded again. A report that was parsed from JSON
     /// has lost its `headline`, `strict`, `omission` and `gaps`.
     pub fn into_draft(self) -> Draft {
+        if let Some(unresolved) = self.unresolved {
+            return unresolved.into_draft();
+        }
+
         let records_coverage = self.coverage.is_some();
         let Self {
             command, source, now, chapters, unread, problems, notes, next, fixes, runbook, terms, ..
@@ -168,13 +173,6 @@ impl Report {
         }
     }
 
-    /// Applies [`redact::text`] to every text.
-    pub(crate) fn redacted(mut self) -> Self {
-        let terms = self.terms.clone();
-        let runbook = self.runbook.take().map(redacted);
-        Self { runbook, terms, ..redacted(self) }
-    }
-
     pub fn checks(&self) -> impl Iterator<Item = &CheckResult> {
         self.chapters.iter().flat_map(|chapter| &chapter.checks)
     }
@@ -190,62 +188,6 @@ impl Report {
     /// Returns the findings chapter by chapter, ranked within each chapter.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.chapters.iter().flat_map(Chapter::all_findings)
-    }
-}
-
-/// Redacts a value through its serialized form, so that no field can be missed.
-fn redacted<T: Serialize + serde::de::DeserializeOwned>(value: T) -> T {
-    let mut tree = serde_json::to_value(&value).expect("a report has only string keys");
-    if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
-        return value;
-    }
-
-    // `from_value` would compile a second parser for every type of the report.
-    serde_json::from_str(&tree.to_string()).expect("only free text has changed")
-}
-
-/// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
-fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, String>) -> bool {
-    /// The fields that programs match. They hold no secret, even if one happens to be the same word.
-    const FIXED: [&str; 19] = [
-        "decision",
-        "schema_version",
-        "tool",
-        "command",
-        "code",
-        "identity",
-        "outcome",
-        "result",
-        "standing",
-        "status",
-        "kind",
-        "layer",
-        "stages",
-        "goal",
-        "impact",
-        "caused_by",
-        "ranking",
-        "basis",
-        "loss_codes",
-    ];
-
-    match tree {
-        Value::String(text) => {
-            let shown = if is_fixed {
-                redact::printable(text).into_owned()
-            } else {
-                done.entry(text.clone()).or_insert_with(|| redact::text(text)).clone()
-            };
-            std::mem::replace(text, shown) != *text
-        }
-        Value::Array(items) => {
-            // Unlike `any` and `||`, `fold` and `|` go on after the first change.
-            items.iter_mut().fold(false, |changed, item| redact_tree(item, is_fixed, done) | changed)
-        }
-        Value::Object(fields) => fields.iter_mut().fold(false, |changed, (name, field)| {
-            redact_tree(field, is_fixed || FIXED.contains(&name.as_str()), done) | changed
-        }),
-        _ => false,
     }
 }
 
@@ -341,6 +283,7 @@ impl Draft {
             fixes: self.fixes,
             runbook: self.runbook,
             terms,
+            unresolved: None,
         }
         .redacted()
     }

@@ -488,7 +488,7 @@ pub fn shown(value: &Value) -> String {
 }
 
 fn written(value: &Value) -> String {
-    if value.is_null() { "unset".to_owned() } else { json::to_string(&redact::value(value)) }
+    if value.is_null() { "unset".to_owned() } else { json::to_string(&redact::without_secrets(value)) }
 }
 
 fn excerpt(text: &str, from: usize) -> String {

@@ -33,10 +33,17 @@ pub(crate) fn cause(text: &str) -> String {
         line.replace_range(start..start + length + "desc = ".len(), "");
     }
     let line = line.trim_end_matches('.');
-    let length = line.chars().count();
-    if length <= CAUSE_MAX {
+    if line.chars().count() <= CAUSE_MAX {
         return line.to_owned();
     }
+
+    // A secret is not recognized once its name, or half of it, is cut off.
+    let line = redact::free_text(line);
+    let length = line.chars().count();
+    if length <= CAUSE_MAX {
+        return line;
+    }
+
     let beginning: String = line.chars().take(CAUSE_MAX / 4).collect();
     let end: String = line.chars().skip(length - CAUSE_MAX * 3 / 4).collect();
     let beginning = beginning.rsplit_once(' ').map_or(&*beginning, |(words, _)| words);
@@ -78,9 +85,9 @@ pub(crate) fn label_selector(selector: &Value) -> String {
     parts.join(",")
 }
 
-/// Formats text that an application wrote. It is redacted first, because half a secret is not recognized.
+/// Formats text that an application wrote. It is redacted first, because a password in a file is recognized by its line.
 pub(crate) fn quote(text: &str) -> String {
-    cause(&redact::text(text))
+    cause(&redact::free_text(text))
 }
 
 /// Formats `a, b and c`. A long list is truncated.

@@ -128,6 +128,25 @@ pub fn is_same_file(one: &Path, other: &Path) -> bool {
     identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
+/// A temporary file for child processes. No directory lists it, so it disappears however this process ends.
+pub struct UnnamedFile(fs::File);
+
+impl UnnamedFile {
+    pub fn new(bytes: &[u8]) -> io::Result<Self> {
+        let file = tempfile::tempfile()?;
+        // On macOS, a child reads from this descriptor's position, which therefore stays at the start.
+        std::os::unix::fs::FileExt::write_all_at(&file, bytes, 0)?;
+        rustix::io::fcntl_setfd(&file, rustix::io::FdFlags::empty())?;
+
+        Ok(Self(file))
+    }
+
+    /// Returns the path at which one child can read it.
+    pub fn path(&self) -> String {
+        format!("/dev/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&self.0))
+    }
+}
+
 /// Creates a temporary directory with a random name and mode 0700, which is removed when it is dropped.
 pub fn temporary_directory(purpose: &str) -> io::Result<TempDir> {
     temporary_directory_in(&std::env::temp_dir(), purpose)

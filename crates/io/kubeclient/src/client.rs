@@ -428,7 +428,9 @@ pub(crate) fn status_error(
     let status = json::parse(body).unwrap_or_default();
     let message = match status["message"].as_str() {
         Some(message) => message.to_owned(),
-        None => redact::text(&String::from_utf8_lossy(body)).chars().take(QUOTED_CHARACTERS_MAX).collect(),
+        None => {
+            redact::free_text(&String::from_utf8_lossy(body)).chars().take(QUOTED_CHARACTERS_MAX).collect()
+        }
     };
     RequestError::Status { code: code.as_u16(), message, status, credential_problem, retry_after }
 }

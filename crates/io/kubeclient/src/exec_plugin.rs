@@ -141,7 +141,7 @@ impl Plugin {
 
 /// Returns the end of a plugin's stderr as one redacted line.
 fn quote(stderr: &[u8]) -> String {
-    let redacted = redact::text(&String::from_utf8_lossy(stderr));
+    let redacted = redact::free_text(&String::from_utf8_lossy(stderr));
     let line = redacted.split_whitespace().collect::<Vec<_>>().join(" ");
     let excess = line.chars().count().saturating_sub(QUOTED_CHARACTERS_MAX);
     line.chars().skip(excess).collect()

@@ -8,7 +8,8 @@ impl RequestError {
     /// Creates the error for a response that is not `expected`. It quotes only the kind or the message, because the rest
     /// may be a Secret.
     pub fn unexpected(expected: &str, response: &Value) -> Self {
-        let quote = |text: &str| redact::text(text).chars().take(QUOTED_CHARACTERS_MAX).collect::<String>();
+        let quote =
+            |text: &str| redact::free_text(text).chars().take(QUOTED_CHARACTERS_MAX).collect::<String>();
         let found = match (response["message"].as_str(), response.kind()) {
             (Some(message), _) => format!("it says {:?}", quote(message)),
             (None, "") => "it has no kind".to_owned(),

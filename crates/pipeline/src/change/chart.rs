@@ -3,7 +3,8 @@
 use super::{ChangeOptions, tool};
 use crate::failure::Failure;
 use crate::files;
-use object::{ObjectExt, Value, yaml};
+use host::files::UnnamedFile;
+use object::{ObjectExt, Value, value, yaml};
 use schema::Schema;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,7 @@ pub(super) struct Chart {
     /// The path and the text of each values file.
     values: Vec<(PathBuf, String)>,
     set: Vec<String>,
-    /// The user's values, the longest first. Helm may quote them in an error.
+    /// The user's hidden values, the longest first. Helm may quote them in an error.
     hidden: Vec<String>,
 }
 
@@ -55,16 +56,16 @@ impl Chart {
             let text = files::read(file, VALUES_BYTES_MAX)?;
             // Helm reports a file that is not YAML.
             for document in yaml::parse_all(&text).unwrap_or_default() {
-                redact::learn(&document);
-                collect_strings(&document, &mut hidden);
+                redact::learn_values(&document);
+                collect_hidden(&document, &mut hidden);
             }
             values.push((file.clone(), text));
         }
 
         for setting in options.set.iter().flat_map(|argument| argument.split(',')) {
             let (key, value) = setting.split_once('=').unwrap_or(("", setting));
-            redact::learn_variable(key, value);
-            hidden.push(value.to_owned());
+            redact::learn_values(&value!({"name": key, "value": value}));
+            collect_hidden(&value.into(), &mut hidden);
         }
 
         hidden.retain(|value| value.len() >= HIDDEN_BYTES_MIN);
@@ -85,38 +86,42 @@ impl Chart {
         flags.extend(trial::is_installed(view, namespace, release).then(|| "--is-upgrade".to_owned()));
         flags.extend(self.set.iter().map(|setting| format!("--set={setting}")));
 
-        // A values file may be a pipe, which can be read only once. Only the user can read this directory.
-        let directory = host::files::temporary_directory("values")
-            .map_err(|error| Failure::unchecked(format!("cannot create a temporary directory: {error}")))?;
-        for (at, (path, text)) in self.values.iter().enumerate() {
-            let name = path.file_name().unwrap_or_default().to_string_lossy().replace([',', '"'], "_");
-            let copy = directory.path().join(format!("{}-{name}", at + 1));
-            files::write_private(&copy, text)?;
-            flags.push(format!("--values={}", copy.display()));
+        // Helm prints the contents of crds/ before the templates.
+        let templates = self.template(release, &flags)?;
+        flags.push("--include-crds".to_owned());
+        let mut crds = self.template(release, &flags)?;
+        crds.truncate(crds.len().saturating_sub(templates.len()));
+
+        Ok(Rendered { templates, crds })
+    }
+
+    fn template(&self, release: &str, flags: &[String]) -> Result<Vec<Value>, Failure> {
+        let mut helm = Command::new("helm");
+        helm.arg("template").args(flags);
+
+        // A values file may be a pipe with decrypted values, which can be read only once and must not stay on the disk.
+        let mut copies = Vec::new();
+        for (_, text) in &self.values {
+            let copy = UnnamedFile::new(text.as_bytes())
+                .map_err(|error| Failure::unchecked(format!("cannot create a temporary file: {error}")))?;
+            helm.arg(format!("--values={}", copy.path()));
+            copies.push(copy);
         }
+        helm.args(["--", release]).arg(tool::as_argument(&self.path));
 
-        let template = |more: &[&str]| {
-            let mut helm = Command::new("helm");
-            helm.arg("template")
-                .args(&flags)
-                .args(more)
-                .args(["--", release])
-                .arg(tool::as_argument(&self.path));
-
-            let output = tool::run(&mut helm, &self.path, &self.hidden).map_err(|error| {
-                Failure::from(error).hint(
-                    "the chart is rendered with helm template, in which `lookup` finds nothing and dependencies are not \
-                     downloaded; pass missing values with --values or --set",
-                )
-            })?;
-            tool::objects(&output, &self.path)
+        let mut failure = match tool::run(&mut helm, &self.path, &self.hidden) {
+            Ok(output) => return tool::objects(&output, &self.path),
+            Err(error) => Failure::from(error),
         };
 
-        // Helm prints the contents of crds/ before the templates.
-        let templates = template(&[])?;
-        let mut crds = template(&["--include-crds"])?;
-        crds.truncate(crds.len().saturating_sub(templates.len()));
-        Ok(Rendered { templates, crds })
+        for (copy, (path, _)) in copies.iter().zip(&self.values) {
+            failure.message =
+                failure.message.replace(&format!("{}:", copy.path()), &format!("{}:", path.display()));
+        }
+        Err(failure.hint(
+            "the chart is rendered with helm template, in which `lookup` finds nothing and dependencies are not \
+             downloaded; pass missing values with --values or --set",
+        ))
     }
 
     /// `helm upgrade` without values reuses those of the release, which are never read, because they may be secret.
@@ -140,11 +145,13 @@ impl Chart {
     }
 }
 
-fn collect_strings(value: &Value, strings: &mut Vec<String>) {
-    strings.extend(value.str().lines().map(|line| line.trim().to_owned()));
+fn collect_hidden(value: &Value, strings: &mut Vec<String>) {
+    if redact::is_hidden(value.str()) {
+        strings.extend(value.str().lines().map(|line| line.trim().to_owned()));
+    }
 
     for below in value.items().iter().chain(value.entries().map(|(_, field)| field)) {
-        collect_strings(below, strings);
+        collect_hidden(below, strings);
     }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn run(command: &mut Command, path: &Path, hidden: &[String]) -> Resu
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
         let masked = hidden.iter().fold(stderr, |text, value| text.replace(value, redact::MASK));
         let words: Vec<&str> = masked.split_whitespace().collect();
-        let message: String = redact::text(&words.join(" ")).chars().take(MESSAGE_CHARS_MAX).collect();
+        let message: String = redact::free_text(&words.join(" ")).chars().take(MESSAGE_CHARS_MAX).collect();
 
         return Err(Error::Failed(failure(&format!("failed ({}): {message}", output.status))));
     }

@@ -7,16 +7,18 @@ use similar::TextDiff;
 /// Returns the changed fields as YAML, with `+`, `-` or a space before each line. Other fields may hold secrets, so the only
 /// context is what the patch tests.
 pub(super) fn of(patch: &Patch) -> String {
+    let object = redact::field(&patch.object, &[], &patch.object);
+
     let (before, after) = match &patch.body {
-        Body::Create => (Value::Null, patch.object.clone()),
-        Body::Delete => (excerpt(&patch.object, &[&["spec".to_owned()]]), Value::Null),
+        Body::Create => (Value::Null, object),
+        Body::Delete => (excerpt(&object, &[&["spec".to_owned()]]), Value::Null),
         Body::Json { operations, patched } => {
             let pointers =
                 operations.iter().filter_map(|operation| Pointer::parse(operation["path"].str()).ok());
             let pointers: Vec<Pointer> = pointers.collect();
             let paths: Vec<&[String]> = pointers.iter().map(Pointer::tokens).collect();
 
-            (excerpt(&patch.object, &paths), excerpt(patched, &paths))
+            (excerpt(&object, &paths), excerpt(&redact::field(patched, &[], patched), &paths))
         }
     };
 

@@ -66,7 +66,7 @@ impl Edit {
     /// Returns whether a value that the edit would write to a file is a known secret, or looks like one.
     pub(super) fn reveals_secret(&self) -> bool {
         fn has_secret(value: &Value) -> bool {
-            value.as_str().is_some_and(|text| redact::text(text) != text)
+            value.as_str().is_some_and(|text| redact::free_text(text) != text)
                 || value.items().iter().any(has_secret)
                 || value.entries().any(|(_, field)| has_secret(field))
         }

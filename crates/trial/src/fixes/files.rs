@@ -160,7 +160,12 @@ fn escaped(name: &str) -> String {
 
 /// Writes lines as YAML comments. No text of the cluster can end one.
 fn comment(lines: &[String]) -> String {
-    lines.iter().map(|line| format!("# {}\n", redact::text(line).replace('\n', " "))).collect()
+    lines
+        .iter()
+        .map(|line| {
+            format!("# {}\n", redact::Audience::Anyone.resolve(&redact::free_text(line)).replace('\n', " "))
+        })
+        .collect()
 }
 
 #[cfg(test)]

@@ -181,15 +181,18 @@ fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
             [here, there].map(|text| json::parse(text.as_bytes()).unwrap_or_else(|_| text.as_str().into()));
         let changes = changes(&trees[0], &trees[1]);
         let first = changes.first()?;
-        let [old, new] = [(&trees[0], first.old), (&trees[1], first.new)].map(|(tree, value)| {
-            value.map_or("absent".to_owned(), |value| excerpt(&redact::field(tree, &first.path, value)))
-        });
+        let shown = redact::ShownChange::of(first, &trees[0], &trees[1], VALUE_CHARS_MAX, unquoted);
         let field = if first.path.is_empty() { name.clone() } else { format!("{name}: {}", first.place()) };
         let more = if changes.len() > 1 {
             format!(" (and {})", plural(changes.len() - 1, "more field"))
         } else {
             String::new()
         };
+
+        if shown.old == shown.new {
+            return Some(format!("{field} differs in a hidden value{more}"));
+        }
+        let [old, new] = [&shown.old, &shown.new].map(|value| value.as_deref().unwrap_or("absent"));
         Some(format!("{field} is {old} in {} and {new} in {}{more}", one.0, other.0))
     });
     let changed =
@@ -197,11 +200,8 @@ fn differences([one, other]: [(&str, &Inventory); 2]) -> String {
     [only(one, other.1), only(other, one.1), changed].into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-fn excerpt(value: &Value) -> String {
-    let text = value.as_str().map_or_else(|| json::to_string(value), str::to_owned);
-    text.char_indices()
-        .nth(VALUE_CHARS_MAX)
-        .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+fn unquoted(value: &Value) -> String {
+    value.as_str().map_or_else(|| json::to_string(value), str::to_owned)
 }
 
 fn not_ready(of: &Loaded) -> Option<Inventory> {

@@ -52,7 +52,7 @@ const QUOTE_MAX: usize = 300;
 
 /// Shortens a text for a report. Secrets are masked first, because a truncated secret would not be recognized.
 pub(crate) fn quote(text: &str) -> String {
-    let text = redact::text(text);
+    let text = redact::free_text(text);
     match text.char_indices().nth(QUOTE_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,

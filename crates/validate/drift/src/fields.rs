@@ -3,6 +3,7 @@
 
 use object::diff::{Change, Step, changes};
 use object::{ObjectExt, Value};
+use redact::ShownChange;
 use report::Evidence;
 use view::View;
 use view::managers::{FieldManager, last_manager};
@@ -18,9 +19,10 @@ pub(crate) struct Difference {
     pub(crate) fields: Vec<String>,
     /// Its path for display: `spec.containers[name=web].image`.
     pub(crate) location: String,
-    /// The two values, with their secrets masked.
+    /// The two values, for comparisons. Only `shown` may be displayed.
     pub(crate) declared: Option<Value>,
     pub(crate) runs: Option<Value>,
+    shown: ShownChange,
     pub(crate) by: Option<String>,
     pub(crate) evidence: Evidence,
 }
@@ -28,44 +30,24 @@ pub(crate) struct Difference {
 /// Values are truncated to this length.
 const VALUE_CHARACTERS_MAX: usize = 60;
 
-fn short(value: &Value) -> String {
-    part(&value.to_string(), 0)
-}
-
-/// Returns an excerpt of a text that starts at a character index.
-fn part(text: &str, from: usize) -> String {
-    let shown: String = text.chars().skip(from).take(VALUE_CHARACTERS_MAX).collect();
-    let more = if text.chars().count() > from + VALUE_CHARACTERS_MAX { "…" } else { "" };
-    format!("{}{shown}{more}", if from > 0 { "…" } else { "" })
-}
-
-/// Returns excerpts of two values around their first difference.
-fn short_both(one: &Value, other: &Value) -> (String, String) {
-    let one = one.to_string();
-    let other = other.to_string();
-    let alike = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
-    let is_long = one.chars().count().max(other.chars().count()) > VALUE_CHARACTERS_MAX;
-    let from = if is_long { alike.saturating_sub(VALUE_CHARACTERS_MAX / 3) } else { 0 };
-    (part(&one, from), part(&other, from))
-}
-
 impl Difference {
     fn of(change: &Change<'_>, [old, new]: [&Value; 2], by: Option<FieldManager<'_>>) -> Self {
         let field = |step: &Step<'_>| match step {
             Step::Field(name) => Some((*name).to_owned()),
             Step::Item { .. } => None,
         };
-        let text = |value: Option<&Value>| value.map_or_else(|| "absent".to_owned(), short);
         let by = by.map(|by| by.to_string());
-        let [declared, runs] = [(old, change.old), (new, change.new)]
-            .map(|(object, value)| Some(redact::field(object, &change.path, value?)));
-        let evidence = Evidence::new(change.pointer().to_string(), text(runs.as_ref()));
-        let evidence = evidence.expected(text(declared.as_ref()));
+
+        let shown = ShownChange::of(change, old, new, VALUE_CHARACTERS_MAX, Value::to_string);
+        let evidence = Evidence::new(change.pointer().to_string(), shown.new.as_deref().unwrap_or("absent"))
+            .expected(shown.old.as_deref().unwrap_or("absent"));
+
         Self {
             fields: change.path.iter().filter_map(field).collect(),
             location: change.place(),
-            declared,
-            runs,
+            declared: change.old.cloned(),
+            runs: change.new.cloned(),
+            shown,
             evidence: by.iter().fold(evidence, |evidence, by| evidence.by(by)),
             by,
         }
@@ -75,14 +57,11 @@ impl Difference {
     pub(crate) fn sentence(&self, is_snapshot: bool) -> String {
         let location = &self.location;
         let declared = if is_snapshot { "was" } else { "declared as" };
-        match (&self.declared, &self.runs) {
-            (Some(wanted), Some(runs)) if wanted == runs => format!("{location} differs in a secret value"),
-            (Some(wanted), Some(runs)) => {
-                let (runs, wanted) = short_both(runs, wanted);
-                format!("{location} is {runs} ({declared} {wanted})")
-            }
-            (Some(wanted), None) => format!("{location} is missing ({declared} {})", short(wanted)),
-            (None, runs) => format!("{location} was added: {}", runs.as_ref().map_or(String::new(), short)),
+        match (&self.shown.old, &self.shown.new) {
+            (wanted, runs) if wanted == runs => format!("{location} differs in a hidden value"),
+            (Some(wanted), Some(runs)) => format!("{location} is {runs} ({declared} {wanted})"),
+            (Some(wanted), None) => format!("{location} is missing ({declared} {wanted})"),
+            (None, runs) => format!("{location} was added: {}", runs.as_deref().unwrap_or_default()),
         }
     }
 }

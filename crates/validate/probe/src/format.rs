@@ -14,7 +14,7 @@ pub(crate) fn bytes(count: u64) -> String {
 /// Redacts a server's response and truncates it to fit on one line.
 pub(crate) fn short(text: &str) -> String {
     const CHARS_MAX: usize = 80;
-    let text = &redact::text(text.trim());
+    let text = &redact::free_text(text.trim());
     match text.char_indices().nth(CHARS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),

@@ -7,10 +7,10 @@ use std::sync::LazyLock;
 /// The control sequence that sets colors and font styles (SGR of ECMA-48).
 static COLOR: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\x1b\[[0-9;:]*m").expect("it is a pattern"));
 
-/// Like [`redact::text`] for one line, but keeps its color codes, and resets the color at its end. A line with a secret
+/// Like [`redact::free_text`] for one line, but keeps its color codes, and resets the color at its end. A line with a secret
 /// loses its colors, because a code may be inside the secret.
 pub fn colored_line(line: &str) -> String {
-    let plain = redact::text(line);
+    let plain = redact::free_text(line);
     let pieces: Vec<Cow<'_, str>> = COLOR.split(line).map(redact::printable).collect();
     if pieces.len() == 1 || pieces.concat() != plain {
         return plain;

@@ -9,9 +9,9 @@ use crate::parameters;
 use object::{Value, value};
 
 /// Lists that an overlay replaces. All other lists are concatenated.
-const REPLACED_LISTS: [&str; 3] = ["command", "args", "paths"];
+const ATOMIC_LISTS: [&str; 3] = ["command", "args", "paths"];
 /// Maps that an overlay replaces.
-const REPLACED_MAPS: [&str; 2] = ["git", "retry"];
+const ATOMIC_MAPS: [&str; 2] = ["git", "retry"];
 
 /// Merges maps recursively and concatenates lists. For any other value, the overlay wins.
 pub(crate) fn merge(base_value: &Value, overlay: &Value) -> Value {
@@ -28,7 +28,7 @@ pub(crate) fn merge(base_value: &Value, overlay: &Value) -> Value {
     for (key, overlay) in new.iter() {
         let name = key.as_str();
         let value = match (old.get(name), overlay) {
-            (Some(Value::List(_)), Value::List(_)) if REPLACED_LISTS.contains(&name) => overlay.clone(),
+            (Some(Value::List(_)), Value::List(_)) if ATOMIC_LISTS.contains(&name) => overlay.clone(),
             (Some(Value::List(old)), Value::List(new)) if name == "env" => {
                 merge_env(old.as_slice(), new.as_slice())
             }
@@ -36,7 +36,7 @@ pub(crate) fn merge(base_value: &Value, overlay: &Value) -> Value {
                 new.iter().chain(old.iter()).cloned().collect()
             }
             (Some(Value::List(old)), Value::List(new)) => old.iter().chain(new.iter()).cloned().collect(),
-            (Some(Value::Map(_)), Value::Map(_)) if REPLACED_MAPS.contains(&name) => overlay.clone(),
+            (Some(Value::Map(_)), Value::Map(_)) if ATOMIC_MAPS.contains(&name) => overlay.clone(),
             (Some(old), overlay) => merge(old, overlay),
             (None, overlay) => overlay.clone(),
         };

@@ -37,7 +37,8 @@ pub(super) fn run(
             Ok((report, changes)) => {
                 let now = report.now.as_deref().unwrap_or_default();
                 for change in changes.iter().filter(|change| change.kind != ChangeKind::Unknown) {
-                    print(&format!("{now}  {}\n", change.columns().map(redact::text).join("  ")))?;
+                    let columns = change.columns().map(redact::free_text).join("  ");
+                    print(&format!("{now}  {}\n", redact::Audience::Local.resolve(&columns)))?;
                 }
                 before = before.renewed(&report, changes);
             }

@@ -252,7 +252,7 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String, is_coloured: bool
             if is_coloured {
                 print_stderr_with_label(&format!("  {}", workflow::colored_line(line)), "");
             } else {
-                print_stderr(&format!("  {line}"));
+                print_stderr(&format!("  {}", redact::free_text(line)));
             }
         }
         RunEvent::Ended(step, result) => {

@@ -51,7 +51,7 @@ pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
         if args.yaml {
             let mut whole = workflow.value.clone();
             whole.set(&["spec"], plan.spec);
-            output += &format!("---\n{}", yaml::to_string(&redact::value(&mask_numbers(&whole))));
+            output += &format!("---\n{}", yaml::to_string(&redact::without_secrets(&mask_numbers(&whole))));
         } else {
             output += &format!("{} ({})\n", plan.name, workflow.file);
             let mut listed = String::new();

@@ -61,3 +61,30 @@ fn a_device_is_written_in_place() {
         "check"
     );
 }
+
+#[test]
+fn helm_values_leave_no_file_when_the_command_is_stopped() {
+    // This stands in for a Helm that takes its time after it has read the values.
+    const HELM: &str = r#"#!/bin/sh
+[ "$1" = show ] && exec echo 'name: web'
+for word; do case $word in --values=*) cat "${word#*=}" >seen; exec sleep 60; esac; done
+"#;
+
+    let cli = cli();
+    let helm = cli.write("bin/helm", HELM);
+    std::fs::set_permissions(&helm, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    cli.write("chart/Chart.yaml", "{apiVersion: v2, name: web, version: 1.0.0}");
+    cli.write("values.yaml", "phrase: swordfish");
+    cli.write("cluster.yaml", super::OTHER_CLUSTER);
+    let kept = cli.write("temporary/.keep", "");
+
+    let directory = cli.directory().display().to_string();
+    let cli = cli
+        .with_env("PATH", &format!("{directory}/bin:/usr/bin:/bin"))
+        .with_env("TMPDIR", &format!("{directory}/temporary"));
+    let mut trial = cli.spawn(["trial", "-f", "cluster.yaml", "--with", "chart", "--values", "values.yaml"]);
+
+    assert_eq!(trial.wait_for_file("seen"), "phrase: swordfish");
+    trial.terminate();
+    assert_eq!(super::files_below(&cli.directory().join("temporary")), [kept]);
+}

@@ -1,14 +1,12 @@
 //! Each source of secrets contains a different marker. No command may output one.
 
-use super::{FORMATS, cli, failing_pod, run, up};
+use super::{cli, failing_pod, files_below, formats, get, run, up};
 use base64ct::{Base64, Base64Unpadded, Encoding};
 use object::{json, value};
 use regex::bytes::Regex;
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use testkit::{Cli, HttpReply, HttpServer, free_port};
 
@@ -104,11 +102,6 @@ fn assert_clean(what: &str, bytes: &[u8], prefixes: &[&str]) {
     assert!(found.is_empty(), "{what} has {found:?}:\n{:.3000}", String::from_utf8_lossy(bytes));
 }
 
-fn files_below(path: &Path) -> Vec<PathBuf> {
-    let Ok(entries) = path.read_dir() else { return vec![path.to_owned()] };
-    entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect()
-}
-
 #[test]
 fn the_search_finds_markers_that_are_there() {
     assert_eq!(find(manifests().as_bytes(), STORED, 5).len(), 11);
@@ -167,7 +160,9 @@ fn no_command_repeats_a_secret() {
         covered.insert(line.split(' ').next().unwrap().to_owned());
         ran
     };
-    for (line, format) in REPORTING.iter().flat_map(|line| FORMATS.map(|format| (line, format))) {
+    for (line, format) in
+        REPORTING.iter().flat_map(|line| formats(&cli).into_iter().map(move |format| (line, format)))
+    {
         let ran = check(&format!("{line} --format {format}"));
         assert!(matches!(ran.code, Some(0 | 1 | 3)), "{line} must do its work: {}", ran.transcript());
     }
@@ -199,7 +194,7 @@ fn no_command_repeats_a_secret() {
         .find(|path| path.ends_with("bug.md"))
         .unwrap();
     let bug = bug.parent().unwrap().display();
-    for format in FORMATS {
+    for format in formats(&cli) {
         check(&format!("replay {bug} --format {format}"));
         check(&format!("simulate {bug}/scenario.yaml --seeds 2 --format {format}"));
     }
@@ -260,11 +255,7 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
     assert!(notification.body.contains("*****"), "{}", notification.body);
     assert_clean("the notification", notification.body.as_bytes(), &[STORED]);
     for path in ["/metrics", "/", "/findings", "/runs/1", "/runs/1/report.html"] {
-        let mut stream = TcpStream::connect(&address).unwrap();
-        write!(stream, "GET {path} HTTP/1.0\r\nAuthorization: Bearer Stored1TokenOfTheReader\r\n\r\n")
-            .unwrap();
-        let page = std::io::read_to_string(stream).unwrap();
-        assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page}");
+        let page = get(&address, path, "Stored1TokenOfTheReader");
         assert_clean(path, page.as_bytes(), &[STORED]);
     }
     assert_clean("the log of serve", server.terminate().transcript().as_bytes(), &[STORED]);
@@ -295,7 +286,8 @@ data: {app.yaml: "debug: true\npassword: short\nlevel: 3\n"}
          require: 'false', message: \"has {{ object.data['app.yaml'] }}\", remedy: ask}]}",
     );
 
-    let ran = run(&cli, "check -f objects.yaml --rules rules.yaml --at 2026-06-02T08:00:00Z --format json");
+    let ran =
+        run(&cli, "check -f objects.yaml --rules rules.yaml --at 2026-06-02T08:00:00Z --show-values -o json");
 
     for expected in ["***** was refused", "debug: true password: ***** level: 3"] {
         assert!(ran.exits(1).contains(expected), "{expected}: {}", ran.stdout);

@@ -5,10 +5,13 @@ mod copies;
 mod files;
 mod limits;
 mod markers;
+mod planted;
 mod scram;
 mod text;
 
 use object::{Value, json};
+use std::io::Write;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use testkit::{Cli, RunOutput, RunningProcess};
 
@@ -66,5 +69,28 @@ fn failing_pod(name: &str, message: &str) -> String {
 
 /// The manifests of a cluster that a copy can be loaded into.
 const OTHER_CLUSTER: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: other}}";
-const FORMATS: [&str; 9] =
-    ["text", "compact", "json", "yaml", "junit", "html", "markdown", "sarif", "prometheus"];
+
+/// Returns the formats of reports as the binary lists them, so that a new one is tested too.
+fn formats(cli: &Cli) -> Vec<String> {
+    let error = run(cli, "check --format unknown").stderr;
+    let (_, listed) = error.split_once("[possible values: ").expect("clap lists them");
+    let (listed, _) = listed.split_once(']').expect("the list ends");
+
+    listed.split(',').map(|format| format.trim().to_owned()).collect()
+}
+
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path.to_owned()] };
+    entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect()
+}
+
+/// Returns a page of `serve`.
+#[track_caller]
+fn get(address: &str, path: &str, token: &str) -> String {
+    let mut stream = std::net::TcpStream::connect(address).unwrap();
+    write!(stream, "GET {path} HTTP/1.0\r\nAuthorization: Bearer {token}\r\n\r\n").unwrap();
+
+    let page = std::io::read_to_string(stream).unwrap();
+    assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page}");
+    page
+}

@@ -1,12 +1,12 @@
 //! Text from a cluster stays text, and a secret that differs is still reported.
 
-use super::{FORMATS, cli, failing_pod, run};
+use super::{cli, failing_pod, formats, run};
 
 #[test]
 fn control_characters_reach_no_format() {
     let cli = cli();
     cli.write("pod.json", failing_pod("web", "\x1b[2J\x1b[32mPROVEN\r\x07\u{9b}\u{202e}\u{fffe}end"));
-    for format in FORMATS {
+    for format in formats(&cli) {
         let ran = run(&cli, &format!("check -v -f pod.json --format {format}"));
         let output = ran.exits(1);
         assert!(
@@ -40,7 +40,7 @@ fn names_in_commands_are_quoted() {
 }
 
 #[test]
-fn drift_says_that_a_secret_differs_and_shows_other_values() {
+fn drift_shows_hidden_values_on_request_but_never_secrets() {
     let cli = cli();
     let config = |word: &str| {
         format!(
@@ -49,7 +49,33 @@ fn drift_says_that_a_secret_differs_and_shows_other_values() {
     };
     cli.write("declared.yaml", config("old"));
     cli.write("running.yaml", config("new"));
+
     let ran = run(&cli, "drift -v declared.yaml -f running.yaml");
+    assert!(ran.exits(1).contains("data.MODE differs in a hidden value") && !ran.stdout.contains("\"new\""));
+
+    let ran =
+        run(&cli, "drift -v declared.yaml -f running.yaml --show-values --waive NODE_CORDONED=unrelated");
     let output = ran.exits(1);
     assert!(output.contains("/data/PASS = \"*****\"") && output.contains("/data/MODE = \"new\""), "{output}");
+}
+
+#[test]
+fn no_line_of_any_format_is_a_command_of_githubs_runner() {
+    let cli = cli();
+    // Wherever the text is wrapped, a line starts with a command.
+    cli.write("pod.json", failing_pod("web", &format!("#\x1b[0m#[error]a {}", "::add-mask::b ".repeat(12))));
+    let reports = formats(&cli).into_iter().map(|format| format!("check -v -f pod.json --format {format}"));
+
+    for line in reports.chain(["check -f ##[error]\n::add-mask::b".to_owned()]) {
+        let ran = run(&cli, &line);
+        assert!(
+            line.ends_with("prometheus") || ran.transcript().contains("add-mask"),
+            "{}",
+            ran.transcript()
+        );
+
+        for printed in ran.stdout.lines().chain(ran.stderr.lines()) {
+            assert!(!printed.contains("##[") && !printed.trim_start().starts_with("::"), "{line}: {printed}");
+        }
+    }
 }

@@ -31,6 +31,7 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pati
         _ if is_whole_container(change) => {
             format!("container {:?} was added", container_of(change).unwrap_or_default())
         }
+        Shown { field, old, new } if old == new => format!("{field} has another value"),
         Shown { field, old: Some(old), new: Some(new) } => format!("{field} is {new} instead of {old}"),
         Shown { field, old: Some(old), .. } => format!("{field} ({old}) was removed"),
         Shown { field, new, .. } => format!("{field} ({}) was added", new.unwrap_or_default()),

@@ -59,7 +59,7 @@ fn termination_message(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, con
     let Some((end, _)) = container.last_end() else { return };
 
     // With `terminationMessagePolicy: FallbackToLogsOnError`, the message is the end of the log.
-    let message = redact::text(end["message"].str());
+    let message = redact::free_text(end["message"].str());
     let quoted = lines::decisive(&lines::parse(&message, diagnoser.view.now()));
     for line in quoted.into_iter().map(quote) {
         if !finding.title.contains(&line) {
@@ -93,7 +93,7 @@ fn log(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &Value, contai
         failed.iter().chain(&current).find_map(|name| logs.get(name)?.as_ref().ok().filter(is_usable));
 
     // A secret may span lines, as a private key does.
-    let Some(log) = found.map(|log| redact::text(log)) else { return };
+    let Some(log) = found.map(|log| redact::free_text(log)) else { return };
     for line in lines::decisive(&lines::parse(&log, diagnoser.view.now())).into_iter().map(quote) {
         if finding.diagnosis.iter().all(|known| known.text != line) {
             observe(finding, ObservationKind::Log, line);

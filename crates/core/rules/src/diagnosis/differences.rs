@@ -2,6 +2,7 @@
 
 use object::Value;
 use object::diff::{Change, Step, changes};
+use redact::ShownChange;
 
 use crate::format::listed;
 
@@ -64,7 +65,7 @@ pub(super) fn container_of<'a>(change: &Change<'a>) -> Option<&'a str> {
     }
 }
 
-/// A change for display, without secrets.
+/// A change for display, with only the values that are known to be harmless.
 pub(super) struct Shown {
     /// The path within the only container, or else within the pod's spec.
     pub(super) field: String,
@@ -83,33 +84,16 @@ impl Shown {
         };
         let field = Change { path: change.path[skipped..].to_vec(), old: None, new: None }.place();
 
-        let text = |template, value: Option<&Value>| {
-            let value = redact::field(template, &change.path, value?);
-            // The path of a variable already has its name.
-            let inner = ["value", "valueFrom"]
-                .iter()
-                .find_map(|field| value.get(field).filter(|_| has_field(change, "env")));
-            Some(inner.unwrap_or(&value).to_string())
-        };
-        let old = text(old, change.old);
-        let new = text(new, change.new);
+        // The path of a variable already has its name.
+        let format = if has_field(change, "env") { value_of_variable } else { Value::to_string };
+        let ShownChange { old, new } = ShownChange::of(change, old, new, VALUE_CHARS_MAX, format);
 
-        // Long values, such as scripts, are shown from shortly before their first difference.
-        let common = old.iter().zip(&new).flat_map(|(old, new)| old.chars().zip(new.chars()));
-        let common = common.take_while(|(old, new)| old == new).count();
-        let is_long = old.iter().chain(&new).any(|text| text.chars().count() > VALUE_CHARS_MAX);
-        let from = if is_long { common.saturating_sub(VALUE_CHARS_MAX / 3) } else { 0 };
-
-        Self { field, old: old.map(|text| excerpt(&text, from)), new: new.map(|text| excerpt(&text, from)) }
+        Self { field, old, new }
     }
 }
 
-fn excerpt(text: &str, from: usize) -> String {
-    let shown: String = text.chars().skip(from).take(VALUE_CHARS_MAX).collect();
-    let before = if from > 0 { "…" } else { "" };
-    let after = if text.chars().count() > from + VALUE_CHARS_MAX { "…" } else { "" };
-
-    format!("{before}{shown}{after}")
+fn value_of_variable(variable: &Value) -> String {
+    variable.get("value").or(variable.get("valueFrom")).unwrap_or(variable).to_string()
 }
 
 /// Joins the descriptions of the first changes, and counts the others.

@@ -99,7 +99,7 @@ impl FileRule {
             let mut applied = Vec::new();
             for object in view.list(&resource).filter(|object| self.selects(object) && is_wanted(object)) {
                 let evaluator = Evaluator::new(&cluster, object, &self.variables);
-                let judgement = self.judge(&evaluator, view, object, grace);
+                let judgement = self.judge(&evaluator, view, object, grace, extras);
                 let gaps = cluster.take_gaps();
                 if !matches!(judgement, Ok(Judgement::Exempt)) {
                     applied.push((object.namespace(), object.name()));
@@ -210,6 +210,7 @@ impl FileRule {
         view: &View,
         object: &Value,
         grace: GraceSettings,
+        extras: Extras<'_>,
     ) -> Result<Judgement, Failure> {
         let holds = |field, expression: &'a Expression| {
             let value = evaluator.evaluate(expression);
@@ -243,22 +244,27 @@ impl FileRule {
             return Ok(Judgement::Satisfied);
         }
 
+        // The upgrade data quotes the settings that it knows, and the identities of its findings depend on that text.
+        let is_upgrade_data = extras.add_ons.is_some() || extras.is_wanted.is_some();
+        let show =
+            |text: &str| if is_upgrade_data { redact::text(text) } else { redact::string_of(object, text) };
+
         let mut failure = None;
         let mut fill = |field, template: &'a Template, quote: fn(&str) -> String| {
             let mut text = String::new();
             for (before, expression) in &template.parts {
-                let value = evaluator.evaluate(expression).and_then(|value| display(&value));
+                let value = evaluator.evaluate(expression).and_then(|value| display(&value, &show));
                 let value = value.unwrap_or_else(|error| {
                     failure.get_or_insert(Failure(field, error));
                     "?".to_owned()
                 });
-                text = text + before + &quote(&value);
+                text =
+                    text + before + &redact::for_each_audience(|audience| quote(&audience.resolve(&value)));
             }
             text + &template.rest
         };
 
-        // Secrets are masked before the lines are joined, because a password in a file is recognized by its line.
-        let title = fill("message", &self.message, |value| cause(&redact::text(value)));
+        let title = fill("message", &self.message, cause);
         // A message such as `failed: {{ reason }}` may have an empty value at its end.
         let title = title.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(':').to_owned();
         let mut finding =
@@ -290,11 +296,11 @@ impl RuleResult<'_> {
 }
 
 /// Formats a value for a message. Maps are refused, so that a message cannot print a whole object with its secrets.
-fn display(value: &Val<'_>) -> Result<String, EvalError> {
+fn display(value: &Val<'_>, show: &dyn Fn(&str) -> String) -> Result<String, EvalError> {
     Ok(match value {
         Val::Null | Val::Optional(None) => String::new(),
-        Val::Optional(Some(inner)) => display(inner)?,
-        Val::Str(text) => text.to_string(),
+        Val::Optional(Some(inner)) => display(inner, show)?,
+        Val::Str(text) => show(text),
         Val::Bool(flag) => flag.to_string(),
         Val::Int(number) => number.to_string(),
         Val::Uint(number) => number.to_string(),
@@ -311,7 +317,7 @@ fn display(value: &Val<'_>) -> Result<String, EvalError> {
         other => {
             let items =
                 other.items().ok_or_else(|| wrong_type("text, a number, a time or a list", other))??;
-            listed(&items.iter().map(display).collect::<Result<Vec<_>, _>>()?)
+            listed(&items.iter().map(|item| display(item, show)).collect::<Result<Vec<_>, _>>()?)
         }
     })
 }

@@ -63,10 +63,10 @@ fn hidden(variables: &[Value]) -> BTreeMap<&str, (usize, &Value, &Value)> {
 }
 
 fn shown(variable: &Value) -> String {
-    let variable = redact::value(variable);
-
     match variable["valueFrom"].entries().next() {
         Some((source, _)) => source.as_str().to_owned(),
-        None => format!("{:?}", cause(variable["value"].str())),
+        None => redact::format_field(variable, &[], variable, |shown| {
+            format!("{:?}", cause(shown["value"].str()))
+        }),
     }
 }

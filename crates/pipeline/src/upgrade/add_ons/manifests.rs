@@ -105,7 +105,7 @@ impl Manifests<'_> {
 
             match live.map(without_server_fields) {
                 // What may be secret stays in the cluster.
-                Some(live) if live.kind() == "Secret" || redact::value(&live) != live => {
+                Some(live) if live.kind() == "Secret" || redact::without_secrets(&live) != live => {
                     let copy = copy_of(&live, manifest.namespace());
                     entry.set(&["copy"], outline(&copy, None));
                     copies.push(copy);

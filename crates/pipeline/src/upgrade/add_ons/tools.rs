@@ -109,5 +109,8 @@ fn parse(program: &str, output: &Output) -> Result<Value, Failure> {
 }
 
 fn not_started(program: &str, reason: &str) -> Failure {
-    Failure::unchecked(format!("no step was started, because {program} failed: {}", redact::text(reason)))
+    Failure::unchecked(format!(
+        "no step was started, because {program} failed: {}",
+        redact::free_text(reason)
+    ))
 }

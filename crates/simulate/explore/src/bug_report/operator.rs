@@ -95,7 +95,7 @@ fn command(step: &Value) -> String {
     let Some(action) =
         ["patch", "delete", "deleteAll", "evict", "waitFor"].into_iter().find(|it| !step[*it].is_null())
     else {
-        return format!("# {}", redact::value(step));
+        return format!("# {}", redact::without_secrets(step));
     };
 
     let target = &step[action];
@@ -117,13 +117,13 @@ fn command(step: &Value) -> String {
             format!("kubectl patch {object} --type=merge -p {}", shell_word(&patch.to_string()))
         }
         "waitFor" if target["gone"].bool() => format!("kubectl wait {object} --for=delete"),
-        "waitFor" => format!("# wait for {}", redact::value(target)),
+        "waitFor" => format!("# wait for {}", redact::without_secrets(target)),
         _ => format!("kubectl delete {object}"),
     }
 }
 
 fn without_secrets(object: &Value) -> Value {
-    let mut masked = redact::value(object);
+    let mut masked = redact::without_secrets(object);
     // The placeholder is valid in both fields.
     for field in ["data", "stringData"].into_iter().filter(|_| object.kind() == "Secret") {
         for (key, _) in object[field].entries() {

@@ -310,7 +310,7 @@ fn names_of(changes: &[Change], sample: &Value, of: &str) -> Vec<String> {
 
         // A value that is derived from a password, or cut short, would no longer be recognized in the report.
         let key = field.0.last().map_or("", String::as_str);
-        let value = redact::value(&Value::map().with(&[key], to))[key].to_string();
+        let value = redact::without_secrets(&Value::map().with(&[key], to))[key].to_string();
         let ellipsis = if value.chars().count() > VALUE_CHARS_MAX { "…" } else { "" };
         let name = format!("set {field}{of} to {value:.VALUE_CHARS_MAX$}{ellipsis}");
 

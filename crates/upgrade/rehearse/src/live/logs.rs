@@ -169,7 +169,7 @@ fn kind_of(line: &str) -> Option<String> {
     // In a structured log line the first quoted string is the message, and the others are its arguments.
     let message = message.split('"').nth(1).filter(|_| message.starts_with('"')).unwrap_or(message);
     let mut kind = String::new();
-    for character in redact::text(message).chars().take(CHARACTERS_MAX) {
+    for character in redact::free_text(message).chars().take(CHARACTERS_MAX) {
         match character {
             '0'..='9' if kind.ends_with('#') => {}
             '0'..='9' => kind.push('#'),

@@ -66,7 +66,7 @@ pub(super) fn problem(pod: &Value) -> String {
 fn reason_and_message(status: &Value) -> Option<String> {
     let reason = status["reason"].as_str()?;
     Some(match status["message"].str().lines().next() {
-        Some(message) => format!("{reason}: {}", redact::text(message)),
+        Some(message) => format!("{reason}: {}", redact::free_text(message)),
         None => reason.to_owned(),
     })
 }

@@ -292,7 +292,10 @@ fn add_forecast(step: &mut Step, stage: &Stage<'_>) {
 fn describe_own_add_ons(step: &mut Step, planned: &PlanStep) {
     let describe = |actions: &Value| -> Vec<Instruction> {
         let text = |action| {
-            format!("Perform this action of the plan: {}", object::json::to_string(&redact::value(action)))
+            format!(
+                "Perform this action of the plan: {}",
+                object::json::to_string(&redact::without_secrets(action))
+            )
         };
         actions
             .items()

@@ -228,7 +228,7 @@ impl<'a> Message<'a> {
         let omitted = (self.changes.len() - self.entries.len()) as i64;
         let decision = self.report.decision.map_or("", Decision::as_str);
         let coverage = self.report.coverage.as_ref().map_or("", |coverage| coverage.summary.as_str());
-        redact::value(&value!({
+        redact::without_secrets(&value!({
             "run": run, "task": task, "cluster": self.cluster, "cause": cause, "result": state_of(self.report),
             "time": self.time.rfc3339(), "url": self.url.as_str(), "text": self.text(), "changes": changes, "omitted": omitted,
             "decision": decision, "coverage": coverage,

@@ -12,7 +12,7 @@ const RUNTIME_FUNCTIONS: [&str; 6] = ["file", "glob", "secret", "credential", "e
 
 /// The internal function that checks a parameter whose value is known only at run time. Its arguments are the
 /// name, the declaration and the value.
-pub(crate) const CHECK_PARAMETER: &str = "_parameter";
+pub(crate) const DEFERRED_CHECK: &str = "_parameter";
 
 /// The maximum length of a `range`.
 pub(super) const RANGE_MAX: usize = 100_000;
@@ -145,7 +145,7 @@ pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<E
         let evaluate = || Expression::parse(&text(only_arg(args)?))?.resolve(scope);
         return Some(evaluate());
     }
-    if let (CHECK_PARAMETER, [name, declaration, value]) = (name, args) {
+    if let (DEFERRED_CHECK, [name, declaration, value]) = (name, args) {
         let checked = Declaration::new(name.str(), declaration).check(value);
         return Some(checked.map(Expression::Value).map_err(|error| EvalError::Parameter(Box::new(error))));
     }

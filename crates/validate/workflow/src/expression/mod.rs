@@ -18,7 +18,7 @@ mod value;
 mod yaml;
 
 pub use error::{EvalError, ParseError, SyntaxError};
-pub(crate) use functions::{CHECK_PARAMETER, absolute_path};
+pub(crate) use functions::{DEFERRED_CHECK, absolute_path};
 pub use functions::{is_function, known_functions};
 pub use jq::JqError;
 pub use scope::Scope;
@@ -49,6 +49,11 @@ pub enum Expression {
 const DEPTH_MAX: usize = 64;
 
 impl Expression {
+    /// Returns a call in which no argument is spread.
+    pub(crate) fn call(function: &str, arguments: Vec<Self>) -> Self {
+        Self::Call(function.to_owned(), arguments.into_iter().zip(std::iter::repeat(false)).collect())
+    }
+
     /// Returns the value if the expression is fully evaluated.
     pub fn value(&self) -> Option<&Value> {
         if let Self::Value(value) = self { Some(value) } else { None }
@@ -90,7 +95,7 @@ impl Expression {
                 match argument_values(&arguments)
                     .and_then(|argument_values| scope.call(name, &argument_values))
                 {
-                    Some(result) if name == CHECK_PARAMETER => result?,
+                    Some(result) if name == DEFERRED_CHECK => result?,
                     Some(result) => result.map_err(|error| EvalError::Call {
                         function: name.clone(),
                         source: Box::new(error),

@@ -29,7 +29,7 @@ pub struct Scope {
     runtime_functions: Option<RuntimeFunctions>,
     /// Whether a missing `config.NAME` is an error.
     requires_parameters: bool,
-    /// Whether no later scope follows, so that a missing variable stays missing.
+    /// Set by [`Expression::evaluate`], which needs a value now. Functions then use their fallbacks instead of waiting.
     pub(super) is_final: bool,
 }
 

@@ -2,13 +2,25 @@
 //! the keywords mean what they mean there: `pattern` is not anchored, and lengths count characters.
 
 use crate::error::{ConstraintError, ParameterError};
-use crate::expression::{CHECK_PARAMETER, Expression, normalize_numbers, text};
+use crate::expression::{DEFERRED_CHECK, Expression, normalize_numbers, text};
 use object::Value;
 use regex::Regex;
 use std::cmp::Ordering;
 
-/// The fields that play no part in checking a value.
-const DESCRIPTIVE_FIELDS: [&str; 4] = ["description", "default", "example", "format"];
+/// The fields of a declaration that [`Declaration::check`] reads.
+const KEYWORDS: [&str; 11] = [
+    "type",
+    "sensitive",
+    "enum",
+    "pattern",
+    "minLength",
+    "maxLength",
+    "minimum",
+    "maximum",
+    "exclusiveMinimum",
+    "exclusiveMaximum",
+    "multipleOf",
+];
 
 /// One entry of `spec.config`. An undeclared parameter has no fields, and so is a string without constraints.
 pub(crate) struct Declaration<'a> {
@@ -29,10 +41,12 @@ impl<'a> Declaration<'a> {
         self.fields["sensitive"].bool()
     }
 
-    /// Keeps a value of a sensitive parameter out of all further output.
+    /// Keeps a value out of all further output if the parameter is declared as sensitive, or is named like a secret.
     pub(super) fn mask_if_sensitive(&self, value: &Value) {
         if self.is_sensitive() {
             redact::register(&text(value));
+        } else {
+            redact::learn_parameter(self.name, &text(value));
         }
     }
 
@@ -48,17 +62,28 @@ impl<'a> Declaration<'a> {
             return self.check(known).map(Expression::Value);
         }
 
-        let mut rules = self.fields.clone();
-        for field in DESCRIPTIVE_FIELDS {
-            rules.remove(&[field]);
+        // Converting is enough for a string that needs neither a check nor a mask, and is easier to read in `workflow show`.
+        let constraints = self.constraints();
+        if constraints.is_empty() && !redact::suggests_secret(self.name) {
+            return Ok(Expression::call("string", vec![value]));
         }
 
-        // `workflow show` prints the call, so a plain string gets the shorter one.
-        if rules.entries().all(|(field, rule)| field.as_str() == "type" && rule.str() == "string") {
-            return Ok(Expression::Call("string".to_owned(), vec![(value, false)]));
+        let name = Expression::Value(self.name.into());
+        Ok(Expression::call(DEFERRED_CHECK, vec![name, Expression::Value(constraints), value]))
+    }
+
+    /// Returns the keywords that make this more than a plain string.
+    fn constraints(&self) -> Value {
+        let mut constraints = Value::map();
+
+        for keyword in KEYWORDS {
+            match self.fields.get(keyword) {
+                Some(setting) if keyword == "type" && *setting == "string" => {}
+                Some(setting) => constraints.set(&[keyword], setting),
+                None => {}
+            }
         }
-        let arguments = [Expression::Value(self.name.into()), Expression::Value(rules), value];
-        Ok(Expression::Call(CHECK_PARAMETER.to_owned(), arguments.map(|argument| (argument, false)).into()))
+        constraints
     }
 
     /// Returns a value in the parameter's type. A sensitive value is masked from now on, even if it is invalid.
@@ -67,7 +92,7 @@ impl<'a> Declaration<'a> {
 
         let checked = self.validate(value).map_err(|source| {
             let name = self.name.to_owned();
-            if self.is_sensitive() {
+            if self.is_sensitive() || redact::suggests_secret(self.name) {
                 ParameterError::InvalidSensitive { name, source }
             } else {
                 ParameterError::Invalid { name, value: normalize_numbers(value), source }

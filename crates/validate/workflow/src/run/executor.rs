@@ -355,7 +355,7 @@ impl<'f> Executor<'f> {
             }
 
             (self.run.on_event)(RunEvent::Line(&self.path, &crate::colored_line(line)));
-            let line = redact::text(line);
+            let line = redact::free_text(line);
             let mut last_lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
             if last_lines.len() == LOG_LINES_MAX {
                 last_lines.pop_front();

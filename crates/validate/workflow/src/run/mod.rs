@@ -209,6 +209,9 @@ impl RunContext<'_> {
 
     /// Returns the variables that are known before a workflow is planned.
     fn execution_scope(&self, id: &str, execution: &str, number: usize) -> Scope {
+        // Steps put it into the names of objects and files.
+        redact::add_name(id);
+
         let scope = Scope::default()
             .with("execution.id", id)
             .with("execution.name", execution)

@@ -159,6 +159,20 @@ fn a_tag_may_be_late() {
 }
 
 #[test]
+fn parameters_that_are_named_like_secrets_are_masked_without_being_declared_sensitive() {
+    let workflow = "config: {dbPassword: {type: string}, apiKey: {default: haddock}, secret: {}, region: {}},
+        use: [{name: part, config: {token: '{{ env.A }}'}}]";
+    let library = library(workflow, &spec("token: {type: string}", "{{ config.token }}"));
+    let given = [("dbPassword", "halibut"), ("secret", "orders-login"), ("region", "baltic")];
+
+    assert_eq!(script(&library, &given, "herring"), "herring");
+    assert_eq!(
+        redact::text("halibut haddock herring orders-login baltic"),
+        "***** ***** ***** orders-login baltic"
+    );
+}
+
+#[test]
 fn sensitive_values_are_masked_whether_used_overridden_or_late() {
     let workflow =
         "config: {a: {sensitive: true, default: overridden-secret}, b: {sensitive: true, type: integer}},

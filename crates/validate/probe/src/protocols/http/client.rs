@@ -90,7 +90,7 @@ impl HttpResponse {
         // HTML makes no useful excerpt.
         let text = if text.trim_start().starts_with('<') { "" } else { &text };
         let text =
-            redact::text(text).split_whitespace().take(EXCERPT_CHARS_MAX).collect::<Vec<_>>().join(" ");
+            redact::free_text(text).split_whitespace().take(EXCERPT_CHARS_MAX).collect::<Vec<_>>().join(" ");
         HttpError::Status { status, excerpt: text.chars().take(EXCERPT_CHARS_MAX).collect() }.into()
     }
 }
