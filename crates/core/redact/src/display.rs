@@ -29,16 +29,6 @@ pub fn format_field(
     for_each_audience(|audience| format(&masked(value, field, audience)))
 }
 
-/// Returns a string for a finding, after an expression has taken it from an unknown field while it checked an object.
-pub fn string_of(object: &Value, text: &str) -> String {
-    // Another object may have a variable with the same word, such as `Failed`.
-    if !hidden::contains(text) || is_shown_in(object, Field::default(), text) {
-        return crate::free_text(text);
-    }
-
-    for_each_audience(|audience| masked_text(text, Field::VALUES, audience))
-}
-
 /// Returns whether a text is a value that was read from a free-form field, and is not known to be harmless.
 pub fn is_hidden(text: &str) -> bool {
     hidden::contains(text)
@@ -130,18 +120,6 @@ fn leads_to(tree: &Value, path: &[Step<'_>], value: &Value) -> bool {
     }
 }
 
-fn is_shown_in(value: &Value, field: Field<'_>, text: &str) -> bool {
-    if value.as_str() == Some(text) {
-        return !field.is_free_form() || harmless::shown(text, field) == text;
-    }
-
-    let items = value.items();
-    (0..items.len()).any(|at| is_shown_in(&items[at], field.item(items, at), text))
-        || value.entries().any(|(key, child)| {
-            key.as_str() == text || is_shown_in(child, field.entry(value, key.as_str()), text)
-        })
-}
-
 fn masked(value: &Value, field: Field<'_>, audience: Audience) -> Value {
     match value {
         Value::Map(map) => map
@@ -158,7 +136,7 @@ fn masked(value: &Value, field: Field<'_>, audience: Audience) -> Value {
     }
 }
 
-fn masked_text(text: &str, field: Field<'_>, audience: Audience) -> String {
+pub(crate) fn masked_text(text: &str, field: Field<'_>, audience: Audience) -> String {
     if field.is_sensitive() && !is_reference(text) {
         return MASK.to_owned();
     }
@@ -232,6 +210,7 @@ mod tests {
                 "timeout 5 /bin/redis-cli -p 6379 -a ***** ping",
             ),
             ("mysqladmin -uroot -pabc ping", "mysqladmin -uroot ***** ping"),
+            ("run --token -Ab3 --token --verbose", "run --token ***** --token --verbose"),
             ("redis-cli -a $(PASSWORD)", "redis-cli -a $(PASSWORD)"),
             ("ls -a data -pq", "ls -a data -pq"),
         ] {

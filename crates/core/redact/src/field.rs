@@ -1,7 +1,7 @@
 //! Which fields of an object are free-form, and which are sensitive. Masking a tree and learning its values both use this.
 
 use crate::clients::CLIENTS;
-use crate::names::{is_secret_field, suggests_secret};
+use crate::names::{is_secret_field, looks_like_name, suggests_secret};
 use object::{ObjectExt, Value};
 
 /// The maps whose keys users choose, like the names of variables.
@@ -102,6 +102,7 @@ impl<'a> Field<'a> {
             _ if self.content == Content::Label => Content::Label,
             _ if LABELS.contains(&key) && map[key].as_map().is_some() => Content::Label,
             "apiVersion" | "kind" | "metadata" | "status" if is_root => Content::Defined,
+            "path" if map[key].str().contains('?') => Content::FreeForm,
             // It is a pod template.
             "data" if is_root && map.kind() == "ControllerRevision" => Content::Defined,
             _ if FREE_FORM.contains(&key) || is_root && is_custom_resource(map) => Content::FreeForm,
@@ -112,7 +113,9 @@ impl<'a> Field<'a> {
     /// Returns the field of an item of the list that stands in this field.
     pub(crate) fn item(self, items: &'a [Value], at: usize) -> Self {
         let flag = at.checked_sub(1).map_or("", |before| items[before].str());
-        let follows_flag = flag.starts_with('-') && !flag.contains('=') && !items[at].str().starts_with('-');
+        let name = items[at].str().split('=').next().unwrap_or_default();
+        let is_flag = name.starts_with('-') && looks_like_name(name);
+        let follows_flag = flag.starts_with('-') && !flag.contains('=') && !is_flag;
 
         if follows_flag && suggests_secret(flag) {
             Self::variable(flag)

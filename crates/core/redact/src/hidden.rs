@@ -5,12 +5,14 @@ use crate::field::Field;
 use crate::names::looks_like_name;
 use crate::public::{self, Fingerprints};
 use crate::value_set::ValueSet;
-use crate::{JSON_STRING, MASK, harmless};
+use crate::{JSON_STRING, MASK, harmless, random};
 use std::ops::{Range, RangeInclusive};
 use std::sync::{LazyLock, PoisonError, RwLock};
 
 /// A shorter value occurs in other text by chance, and a longer one is a file, which no message repeats whole.
 const DISTINCTIVE_BYTES: RangeInclusive<usize> = 7..=2048;
+/// A larger file, such as a dashboard or a bundle of certificates, is not searched for passwords.
+const SEARCHED_BYTES_MAX: usize = 16 << 10;
 /// So many plain words do not occur in other text by chance, and may be a passphrase.
 const PASSPHRASE_WORDS_MIN: usize = 3;
 
@@ -24,18 +26,40 @@ pub(crate) fn learn(value: &str, field: Field<'_>) {
     if shown == value {
         return;
     }
-    ALL.insert(value);
+    let is_new = ALL.insert(value);
 
     // Of `--flag=value`, a message repeats only the value.
     let flag = shown.strip_suffix(MASK).filter(|flag| flag.ends_with('='));
     let value = value.strip_prefix(flag.unwrap_or_default()).unwrap_or(value).trim();
 
-    if is_distinctive(value, field.is_variable || field.name == "args" || flag.is_some()) {
-        let json = object::json::to_string(&value.into());
+    let is_variable = field.is_variable || field.name == "args" || flag.is_some();
+    let mut parts = Vec::from_iter(is_distinctive(value, is_variable).then_some(value));
+    if is_new && value.len() <= SEARCHED_BYTES_MAX {
+        parts.extend(random::password_like(value, 0..value.len()).map(|word| &value[word]));
+        parts.extend(private_parts_of_url(value));
+    }
+
+    for part in parts {
+        let json = object::json::to_string(&part.into());
         let mut values = DISTINCTIVE.write().unwrap_or_else(PoisonError::into_inner);
-        values.insert(value);
+        values.insert(part);
         values.insert(&json[1..json.len() - 1]);
     }
+}
+
+/// Returns the login, the query and the distinctive parts of the path. A diagnosis needs the rest.
+fn private_parts_of_url(value: &str) -> Vec<&str> {
+    let Some((_, rest)) = value.split_once("://").filter(|_| !value.contains([' ', '\n'])) else {
+        return Vec::new();
+    };
+    let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+    let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+
+    let mut parts: Vec<&str> = rest.split('/').skip(1).filter(|part| is_distinctive(part, true)).collect();
+    parts.extend(
+        [login, query].into_iter().filter(|part| part.contains([':', '=']) || is_distinctive(part, true)),
+    );
+    parts
 }
 
 /// Returns whether a value is unlike the words, paths, names and addresses that a diagnosis needs. Annotations and custom
@@ -45,7 +69,8 @@ fn is_distinctive(value: &str, is_variable: bool) -> bool {
         return false;
     }
 
-    if !value.contains(' ') && !looks_like_name(value) {
+    let is_dns_name = value.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.'));
+    if !value.contains(' ') && !is_dns_name && !looks_like_name(value) {
         return true;
     }
     if !is_variable || value.starts_with('-') || value.contains(['/', '.']) {
@@ -125,6 +150,21 @@ mod tests {
             free_text("warning: /etc/feed.conf has Autumn2031!, gander77 and purple-otter-canoe"),
             "warning: /etc/feed.conf has *****, ***** and *****"
         );
+    }
+
+    #[test]
+    fn a_repeated_url_or_file_loses_its_private_parts() {
+        for (value, expected) in [
+            ("postgres://app:12/walrus@db:5432/shop", "postgres://*****@db:5432/shop"),
+            (
+                "https://feed.example.com/hook/walrus31?code=narwhal",
+                "https://feed.example.com/hook/*****?*****",
+            ),
+            ("define('A', 'Walrus2031');\nrun();", "define('A', '*****');\nrun();"),
+        ] {
+            learn(&value!({"apiVersion": "v1", "kind": "ConfigMap", "data": {"a": value}}));
+            assert_eq!(free_text(value), expected);
+        }
     }
 
     #[test]

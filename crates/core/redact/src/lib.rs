@@ -21,6 +21,7 @@
 //!   key or a copy.
 
 mod clients;
+mod computed;
 mod display;
 mod field;
 mod harmless;
@@ -36,7 +37,8 @@ mod random;
 mod runner;
 mod value_set;
 
-pub use display::{ShownChange, field, format_field, is_hidden, string_of, without_secrets};
+pub use computed::ObjectStrings;
+pub use display::{ShownChange, field, format_field, is_hidden, without_secrets};
 pub use known::{Secret, keep_visible, register};
 pub use learn::{learn, learn_all, learn_parameter, learn_values, learn_variable};
 pub use local::{Audience, for_each_audience, show_values_locally, shows_values_locally};

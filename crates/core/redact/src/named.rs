@@ -2,10 +2,11 @@
 //! and a value.
 
 use crate::names::{
-    is_reference, is_secret_field, is_switch, looks_like_name, names_credential, names_password,
+    is_reference, is_secret_field, is_switch, last_word, looks_like_name, names_credential, names_password,
+    suggests_secret,
 };
 use crate::patterns::Found;
-use crate::{MASK, public, regex};
+use crate::{MASK, public, random, regex};
 use regex::Regex;
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -13,22 +14,30 @@ use std::sync::LazyLock;
 /// A value that is looked at but not masked is searched again, so this bounds the time for a text such as `pw:pw:pw:…`.
 const VALUE_BYTES_MAX: usize = 8192;
 
+/// How far after a sensitive name a word that looks like a password is masked, whatever stands between them.
+const NEAR_BYTES_MAX: usize = 48;
+
 static NAME: LazyLock<Regex> = LazyLock::new(|| regex(r"[A-Za-z][A-Za-z0-9_.-]*"));
 
 /// What may stand between a name and its value.
 static GAP: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r#"(?x)
-        ^(?<quote> \\*["'`] )? \]?
+        ^(?<quote> \\*["'`] | &quot; | %22 )? \]?
         (?: (?<pair> ,? \s* \\*["']? [Vv]alue \\*["']? \x20?[:=] )
-          | [\x20\t]* (?<operator> => | := | -> | ==? | %3[Dd] | [:>,|(] )
+          | [\x20\t]* (?<operator> => | := | -> | ==? | %3[ADad] | [:>,|(] )
           | [\x20\t]+ (?:(?:is|was|to):?\x20)?
         )
         [\x20\t]*
-        (?: Some\( | \[\]string\{ | <!\[CDATA\[ | \[\x20? )?
+        (?<next_line> (?:[|>]-?)? \n [\x20\t]* )?
         (?<scheme> (?i:basic|bearer|token|digest|negotiate|apikey) (?:\x20|%20) )?"#,
     )
 });
+
+/// A type before a string, as in `Some("…")`, `string(9) "…"`, `[]string{"…"}` or `str = "…"`.
+static TYPE: LazyLock<Regex> = LazyLock::new(|| regex(r"^[\w.\[\]]+(?:\(\d+\) | = |[({]\[?)"));
+/// What ends a value that may have spaces: the next pair, a comment, or the punctuation around it.
+static PHRASE_END: LazyLock<Regex> = LazyLock::new(|| regex(r#", |[^;] [\w.-]+[:=]| \#|\\?"|\n"#));
 
 /// The words with which a message goes on to say something about a credential. Any other word may be the credential.
 const REMARKS: &str = "a again an and argument as at authentication bad because but by can cannot command context could \
@@ -60,6 +69,13 @@ pub(crate) fn find(text: &str) -> Vec<Found<'_>> {
         if is_secret_field(name.as_str()) || name.as_str() == "secret" {
             found.extend(value_after(text, name.range()).inspect(|value| from = value.range.end));
         }
+
+        if suggests_secret(name.as_str()) && name.as_str() != "PASS" {
+            let limit = text.floor_char_boundary(name.end() + 2 * NEAR_BYTES_MAX);
+            let near = random::password_like(text, name.end()..limit)
+                .filter(|word| word.start <= name.end() + NEAR_BYTES_MAX);
+            found.extend(near.map(|range| Found { range, name: None, is_certain: false }));
+        }
     }
     found
 }
@@ -74,21 +90,28 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     let operator = gap.name("operator").map_or("", |operator| operator.as_str());
     let lead = before.trim_end_matches([' ', '\t', '-', '"', '\'', '\\']);
     let starts_line = lead.is_empty() || lead.ends_with('\n');
-    let is_key = gap.name("quote").is_some() && (starts_line || lead.ends_with(['{', ',', '[', '(']));
+    let is_key = gap.name("quote").is_some()
+        && (starts_line || lead.ends_with("%22") || lead.ends_with([';', '{', ',', '[', '(']));
 
-    let quoted = quoted_length(rest);
+    let is_assigned = matches!(operator, ":" | "=" | "=>");
+    let has_spaces = is_assigned && gap[0].ends_with(' ') && may_have_spaces(name);
+
+    let quoted = quoted_length(rest).or_else(|| enclosed_length(rest).filter(|_| is_assigned));
     let length = match quoted {
         Some(length) => length,
         None if operator == ">" => rest.find("</").filter(|_| before.ends_with('<'))?,
-        None if starts_line
-            && matches!(operator, ":" | "=")
-            && gap[0].ends_with(' ')
-            && is_whole_line(name) =>
-        {
-            line_length(rest)
-        }
+        None if has_spaces && starts_line => line_length(rest),
+        None if has_spaces && !is_switch(&rest[..word_length(rest)]) => phrase_length(rest),
         None => word_length(rest),
     };
+
+    // The next line is the value only if it is one word, and not another key.
+    if gap.name("next_line").is_some()
+        && (operator != ":" || rest[..line_length(rest)].contains([' ', ':', '=']))
+    {
+        return None;
+    }
+
     let value = rest[..length].trim_matches(['"', '\'', '`', '\\']);
     if is_reference(value) || is_switch(value) || value == MASK || !value.contains(char::is_alphanumeric) {
         return None;
@@ -108,12 +131,16 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     };
 
     let is_credential = match link {
+        // Kubernetes's own fields called `secret` name a Secret.
+        Link::Assignment if name == "secret" => {
+            !(public::is_name(value) || value.contains(['-', '/']) && looks_like_name(value))
+        }
         Link::Assignment => true,
         // Sentences name flags, too: "--token and --admin-token".
         Link::Flag => !value.starts_with('-') && (quoted.is_some() || !is_words(value)),
         _ if public::is_name(value) || is_remark(value) => false,
         Link::Colon
-            if names_password(name) || names_credential(name) && (name != "token" || quoted.is_some()) =>
+            if may_have_spaces(name) || names_credential(name) && (name != "token" || quoted.is_some()) =>
         {
             true
         }
@@ -128,7 +155,6 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     };
     let may_be_word = link == Link::Flag && names_password(name) && is_words(value) && !is_remark(value);
 
-    // Kubernetes's own fields called `secret` name a Secret.
     let is_certain = is_credential && matches!(link, Link::Assignment | Link::Flag) && name != "secret";
     (is_credential || may_be_word).then_some(Found {
         range: start..start + length,
@@ -137,9 +163,29 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     })
 }
 
-/// Returns whether the value of a name at the start of a line may have spaces.
-fn is_whole_line(name: &str) -> bool {
-    names_password(name) || name.to_ascii_lowercase().ends_with("cookie")
+/// Returns whether a name is that of a passphrase, or of a header with several words.
+fn may_have_spaces(name: &str) -> bool {
+    names_password(name) || name.ends_with("Authorization") || last_word(name) == "cookie"
+}
+
+/// Returns the length of a list, or of a string with its type.
+fn enclosed_length(text: &str) -> Option<usize> {
+    if let Some(wrapper) = TYPE.find(text)
+        && let Some(length) = quoted_length(&text[wrapper.end()..])
+    {
+        return Some(wrapper.end() + length);
+    }
+
+    let items = text.lines().next()?.strip_prefix('[')?;
+    Some(items.find(']').map_or(items.len(), |end| end + 1) + 1)
+}
+
+fn phrase_length(text: &str) -> usize {
+    let Some(end) = PHRASE_END.find(text) else { return text.len() };
+
+    // The match of the next pair starts with the last character of the value.
+    let is_pair = end.as_str().ends_with([':', '=']);
+    if is_pair { text.ceil_char_boundary(end.start() + 1) } else { end.start() }
 }
 
 /// Returns the length of the string at the start of a text, with its quotes. They may be escaped, as in JSON within JSON.
@@ -168,7 +214,7 @@ fn word_length(text: &str) -> usize {
         .unwrap_or_default();
 
     // A password may have these characters too, so they end it only before another pair.
-    let mut separators = word.match_indices(['&', ';']);
+    let mut separators = word.match_indices(['&', ';']).filter(|(at, _)| *at > 0);
     if let Some((end, _)) = separators.next().filter(|(at, _)| word[*at..].contains('=')) {
         word = &word[..end];
     }
@@ -227,6 +273,16 @@ mod tests {
             "next=%2Flogin%3Fpassword%3Dswordfish",
             "ALTER ROLE app PASSWORD 'swordfish' failed",
             "the password is swordfish",
+            r#"["password"]=> string(9) "swordfish""#,
+            "password=SecretStr('swordfish') user='app'",
+            r#"ERROR password: str = "swordfish""#,
+            "ERROR Cookie: a=b; sid=swordfish",
+            "ERROR password: correct horse swordfish, user: app",
+            "ERROR Authorization: SSWS swordfish",
+            r#"{"passwords": ["one", "swordfish"]}"#,
+            "got &quot;password&quot;:&quot;swordfish&quot;",
+            "ERROR password:\n  swordfish",
+            "Invalid API key provided: Aswordfish31",
             "run --password swordfish --verbose",
             "DBPASS=a&swordfish",
             r#"truncated {"password": "swordfish"#,
@@ -254,6 +310,8 @@ mod tests {
             "system:serviceaccount:external-secrets:default cannot list secrets",
             "changes env[name=API_TOKEN].value",
             "the password is wrong",
+            r#"unable to fetch secret="scrape-configs", ns="demo""#,
+            "auth:\n  enabled: true",
             "token expired at 2026-12-30T11:58:01Z",
             "--- PASS: TestLogin (0.01s)",
         ] {

@@ -47,7 +47,9 @@ const FOLLOWERS: [&str; 26] = [
 ];
 
 /// After one of these words, a hexadecimal number or a UUID identifies something and grants no access.
-const IDENTIFYING: [&str; 12] = [
+const IDENTIFYING: [&str; 14] = [
+    "trace",
+    "request",
     "sha",
     "md",
     "digest",
@@ -99,6 +101,18 @@ pub(crate) fn identifiers(name: &str) -> impl Iterator<Item = &str> {
     long.chain(uuids(name, 0..name.len())).map(|range| &name[range])
 }
 
+/// Returns the words in a part of a text that look like a password that a person chose, such as `Maple2031`. Some identifiers
+/// do too, so this counts only where there is another reason for suspicion.
+pub(crate) fn password_like(text: &str, within: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+    const BYTES_MIN: usize = 7;
+
+    runs(text, within, |byte| byte.is_ascii_alphanumeric()).filter(|range| {
+        let word = &text[range.clone()];
+        let has_digit = word.bytes().any(|byte| byte.is_ascii_digit());
+        word.len() >= BYTES_MIN && has_digit && is_mixed_case(word) && !public::is_name(word)
+    })
+}
+
 /// Returns the longest ranges within a part of a text whose bytes all pass a test.
 fn runs(text: &str, mut rest: Range<usize>, belongs: fn(u8) -> bool) -> impl Iterator<Item = Range<usize>> {
     let bytes = text.as_bytes();
@@ -138,7 +152,7 @@ fn is_random_group(text: &str, parts: &[Range<usize>], whole: Range<usize>) -> b
 
         pairs += word.len() - 1;
         unusual += unusual_pairs(word);
-        has_mixed_case |= is_mixed_case(word) && unusual_pairs(word) > 0;
+        has_mixed_case |= is_mixed_case(word) && unusual_pairs(word) * 3 >= word.len();
     }
 
     // Without mixed case, short random parts make up the name of a pod or a node.
@@ -230,8 +244,11 @@ fn is_identifier(text: &str, range: &Range<usize>) -> bool {
     let is_tag = repository.ends_with(':') && repository.contains('/') && !after.starts_with('@');
     let is_output_of_sha256sum = (before.is_empty() || before.ends_with('\n')) && after.starts_with("  ");
 
+    let label = before.trim_end_matches(|letter: char| !letter.is_alphabetic()).to_ascii_lowercase();
+    let labels = [last_word(before), last_word(label.trim_end_matches("id"))];
+
     word.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')
-        && (is_tag || is_output_of_sha256sum || IDENTIFYING.contains(&&*last_word(before)))
+        && (is_tag || is_output_of_sha256sum || labels.iter().any(|label| IDENTIFYING.contains(&&**label)))
 }
 
 /// Returns whether a text starts with the rest of a DNS name. Clouds generate the first labels of theirs.
@@ -289,6 +306,8 @@ mod tests {
 
         for line in [
             "KeyError: 'CELLAR_URL'",
+            "gateway.networking.k8s.io/GRPCRoute/healthy.yaml",
+            "trace_id=4bf92f3577b34da6a3ce929d0e0e4736, request id: f80c99fc-c78d-4b1c-806d-3a162fbbc900",
             "Pod/cart-5d8f7c9b6d-x2x9z on aks-pool1-12345678-vmss00000a is in CrashLoopBackOff",
             "pod prometheus-operator-admission-webhook-controller-5d8f7c9b6dx2x9z",
             "pod backup-9f86d081884c7d659a2feaa0c55ad015-x2x9z",

@@ -19,9 +19,26 @@ pub fn colored_line(line: &str) -> String {
     pieces.iter().zip(codes).flat_map(|(piece, code)| [&**piece, code]).collect()
 }
 
+/// Like [`colored_line`], for a line that may be the value of a name at the end of the previous one.
+pub(crate) fn masked_after(previous: &str, line: &str) -> String {
+    if !previous.trim_end().ends_with(':') {
+        return colored_line(line);
+    }
+
+    let both = redact::free_text(&format!("{previous}\n{line}"));
+    let last = both.rsplit('\n').next().unwrap_or_default();
+    if last.contains(redact::MASK) { last.to_owned() } else { colored_line(line) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_password_on_the_line_after_its_name_is_masked() {
+        assert_eq!(masked_after("password:", "  swordfish"), "  *****");
+        assert_eq!(masked_after("result:", "  swordfish"), "  swordfish");
+    }
 
     #[test]
     fn a_line_keeps_its_colors_unless_it_has_a_secret() {

@@ -246,8 +246,8 @@ impl FileRule {
 
         // The upgrade data quotes the settings that it knows, and the identities of its findings depend on that text.
         let is_upgrade_data = extras.add_ons.is_some() || extras.is_wanted.is_some();
-        let show =
-            |text: &str| if is_upgrade_data { redact::text(text) } else { redact::string_of(object, text) };
+        let strings = redact::ObjectStrings::of(object);
+        let show = |text: &str| if is_upgrade_data { redact::text(text) } else { strings.show(text) };
 
         let mut failure = None;
         let mut fill = |field, template: &'a Template, quote: fn(&str) -> String| {

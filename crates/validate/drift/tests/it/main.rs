@@ -148,14 +148,14 @@ fn scaling_to_zero_is_drift_without_a_field_manager() {
 #[test]
 fn long_values_are_shown_where_they_differ() {
     let config = |end: &str| {
-        let text = "a lot of text, ".repeat(9);
+        let text = "broker:9092, ".repeat(9);
         format!(
-            "apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a, namespace: b}}\ndata: {{c: '{text}{end}'}}\n"
+            "apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a, namespace: b}}\ndata: {{c: '{text}{end}:9092'}}\n"
         )
     };
     let declared = Declaration::new(yaml::parse(&config("old")).unwrap(), "a file");
     let title = compare(&[declared], &view(&config("new"))).findings[0].title.clone();
-    assert!(title.contains("a lot of text, new") && title.contains("a lot of text, old"), "{title}");
+    assert!(title.contains("broker:9092, new") && title.contains("broker:9092, old"), "{title}");
     assert!(title.len() < 200, "{title}");
 }
 
@@ -247,7 +247,7 @@ fn declarations_come_from_last_applied_annotations_and_helm_releases() {
         summarize(&compare(&declared, &view)),
         "\
 OBJECT_GONE ConfigMap shop/b: not found in the cluster, but is declared in Helm release shop/web, revision 4
-OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\" (declared as \"info\")
+OBJECT_CHANGED ConfigMap shop/a: data.level differs in a hidden value
 "
     );
 }
@@ -274,7 +274,7 @@ subjects: [{kind: User, name: eve}]
         "\
 RIGHTS_WIDENED ClusterRoleBinding all: new object: User eve now has the permissions of ClusterRole cluster-admin
 OBJECT_GONE ConfigMap shop/b: not found in the cluster, but exists in the snapshot of 2026-02-01T12:00:00Z
-OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\" (was \"info\")
+OBJECT_CHANGED ConfigMap shop/a: data.level differs in a hidden value
 OBJECT_NEW ConfigMap shop/c: the object is not in the earlier snapshot
 "
     );

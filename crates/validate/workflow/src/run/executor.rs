@@ -354,13 +354,14 @@ impl<'f> Executor<'f> {
                 }
             }
 
-            (self.run.on_event)(RunEvent::Line(&self.path, &crate::colored_line(line)));
-            let line = redact::free_text(line);
             let mut last_lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
+            let line = crate::color::masked_after(last_lines.back().map_or("", String::as_str), line);
+            (self.run.on_event)(RunEvent::Line(&self.path, &line));
+
             if last_lines.len() == LOG_LINES_MAX {
                 last_lines.pop_front();
             }
-            last_lines.push_back(line);
+            last_lines.push_back(redact::printable(&line).into_owned());
         };
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
 
