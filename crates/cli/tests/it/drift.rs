@@ -57,7 +57,8 @@ fn a_live_cluster_and_files_give_the_same_result() {
         "running.yaml",
     ]);
     up.wait_for_file("ship.yaml");
-    let live = cli.run(["drift", "declared.yaml", "--kubeconfig", "ship.yaml", "--format", "json"]);
+    let live =
+        cli.run(["drift", "declared.yaml", "--kubeconfig", "ship.yaml", "--format", "json", "--show-values"]);
     let same = cli.run(["drift", "running.yaml", "--kubeconfig", "ship.yaml"]);
     up.terminate();
     let live = json(live.exits(1));
@@ -67,7 +68,15 @@ fn a_live_cluster_and_files_give_the_same_result() {
     // A List of ServiceAccounts is taken as complete.
     let accounts = "---\nkind: ServiceAccountList\napiVersion: v1\nitems: []\n";
     cli.write("running.yaml", cli.read("running.yaml") + accounts);
-    let files = cli.run(["drift", "declared.yaml", "--manifests", "running.yaml", "--format", "json"]);
+    let files = cli.run([
+        "drift",
+        "declared.yaml",
+        "--manifests",
+        "running.yaml",
+        "--format",
+        "json",
+        "--show-values",
+    ]);
     let files = found(&json(files.exits(1)));
     let expected = [
         "\"OBJECT_CHANGED\" \"ConfigMap default/settings\": \"/data/level\" \"\\\"debug\\\"\" \"\\\"info\\\"\"",

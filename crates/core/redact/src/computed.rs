@@ -59,10 +59,9 @@ impl<'a> ObjectStrings<'a> {
         }
 
         let may_be_part = computed.len() >= BYTES_MIN && !self.is_repeated(computed);
-        let source = self
-            .hidden
-            .iter()
-            .rfind(|value| value.text == computed || may_be_part && value.text.contains(computed));
+        let source = self.hidden.iter().rfind(|value| {
+            value.text.eq_ignore_ascii_case(computed) || may_be_part && value.text.contains(computed)
+        });
         if source.is_some() || hidden::contains(computed) {
             return masked_text(computed, source.map_or(Field::VALUES, |value| value.field), audience);
         }
@@ -97,6 +96,7 @@ mod tests {
         let strings = ObjectStrings::of(&object);
 
         assert_eq!(strings.show("alpha=swordfish size=1Gi"), "alpha=***** size=1Gi");
+        assert_eq!(strings.show("SWORDFISH"), "*****");
         assert_eq!(strings.show("beta turbot"), "*****");
         assert_eq!(strings.show("failed: trunk was not found"), "failed: trunk was not found");
     }

@@ -10,7 +10,7 @@ const VARIABLE_MAPS: [&str; 4] = ["data", "binaryData", "stringData", "env"];
 const ITEM: &str = "item";
 
 /// The fields of Kubernetes's own kinds that pass users' text on to a program. The `value` beside a `name` does so too.
-const FREE_FORM: [&str; 12] = [
+pub(crate) const FREE_FORM: [&str; 12] = [
     "annotations",
     "args",
     "binaryData",

@@ -71,7 +71,7 @@ fn is_harmless(value: &str, field: Field<'_>) -> bool {
         return true;
     }
 
-    let is_service = value.ends_with(".svc") || value.contains(".svc.");
+    let is_service = value.split('.').skip(1).any(|label| label == "svc");
     if is_host(value) && (is_service || HOST_NAMES.contains(&&*last_word(field.name))) {
         return true;
     }

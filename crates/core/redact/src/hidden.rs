@@ -1,7 +1,7 @@
 //! The values that this process has read and that are not known to be harmless. They are masked where a message repeats
 //! them, so a feature that prints one by mistake does not reveal it.
 
-use crate::field::Field;
+use crate::field::{FREE_FORM, Field};
 use crate::names::looks_like_name;
 use crate::public::{self, Fingerprints};
 use crate::value_set::ValueSet;
@@ -100,25 +100,40 @@ pub(crate) fn find(text: &str) -> Vec<Range<usize>> {
         !(public::is_name(value) || is_part_of_name && looks_like_name(value))
     });
 
-    found.extend(in_rejection(text));
+    // A rejection may have a diff of many lines, but in a log each line stands alone.
+    let is_log = text.starts_with('{') || !text.lines().next().unwrap_or_default().contains(" is invalid: ");
+    let mut offset = 0;
+    for part in text.split_inclusive(|letter| is_log && letter == '\n') {
+        found
+            .extend(in_quoted_object(part).into_iter().map(|range| range.start + offset..range.end + offset));
+        offset += part.len();
+    }
     found
 }
 
-/// Returns the hidden values in a validation error of the API server, which may quote a whole pod template. Each value has its
-/// own quotes there, so even a plain word is recognized.
-fn in_rejection(text: &str) -> Vec<Range<usize>> {
-    let Some(start) = text.find(" is invalid: ").or_else(|| text.find(" value: ")) else { return Vec::new() };
+/// Returns the hidden values in JSON, and in a validation error of the API server, which may quote a whole pod template. Each
+/// value has its own quotes there, so even a plain word is recognized.
+fn in_quoted_object(text: &str) -> Vec<Range<usize>> {
+    let rejection = text.find(" is invalid: ").or_else(|| text.find(" value: "));
+    let Some(start) = rejection.or_else(|| text.find("{\"")) else { return Vec::new() };
 
     let mut found = Vec::new();
     let mut done = start;
     let mut is_of_schema = false;
+    let mut is_free_form = false;
     while let Some(quoted) = JSON_STRING.find_at(text, done) {
         let gap = &text[done..quoted.start()];
         done = quoted.end();
 
         is_of_schema = gap.ends_with("supported values: ") || is_of_schema && gap == ", ";
         let is_key = text[done..].starts_with(':') && !gap.ends_with("value: ");
-        if is_of_schema || is_key {
+
+        // The level of a log line in JSON stays readable, although a variable has the same word.
+        is_free_form &= !gap.contains(['}', ']']);
+        let key = quoted.as_str().trim_matches('"');
+        is_free_form |= is_key && (key == "value" || FREE_FORM.contains(&key));
+
+        if is_of_schema || is_key || rejection.is_none() && !is_free_form {
             continue;
         }
 
@@ -177,13 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_does_not_quote_even_a_plain_word() {
+    fn even_a_plain_word_is_masked_in_a_quoted_object() {
         learn(
             &value!({"apiVersion": "example.com/v1", "kind": "Feed", "spec": {"a": "marlin", "b": "Hourly"}}),
         );
 
         for message in [
             r#"Job.batch "a" is invalid: spec.template: Invalid value: {"args":["marlin"],"dnsPolicy":"None"}: immutable"#,
+            r#"{"level":"Hourly","exec":{"command":["marlin"]},"period":"Hourly"}"#,
             r#"spec.a: Unsupported value: "marlin": supported values: "Daily", "Hourly""#,
         ] {
             assert_eq!(free_text(message), message.replace("marlin", "*****"));

@@ -24,13 +24,13 @@ static GAP: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r#"(?x)
         ^(?<quote> \\*["'`] | &quot; | %22 )? \]?
-        (?: (?<pair> ,? \s* \\*["']? [Vv]alue \\*["']? \x20?[:=] )
+        (?: (?<pair> ,? \s* \\*["']? [Vv]alue \\*["']? \x20?[:=] | </\w+> \s* <(?:value|string)> )
           | [\x20\t]* (?<operator> => | := | -> | ==? | %3[ADad] | [:>,|(] )
           | [\x20\t]+ (?:(?:is|was|to):?\x20)?
         )
         [\x20\t]*
         (?<next_line> (?:[|>]-?)? \n [\x20\t]* )?
-        (?<scheme> (?i:basic|bearer|token|digest|negotiate|apikey) (?:\x20|%20) )?"#,
+        (?<scheme> (?i-u:basic|bearer|token|digest|negotiate|apikey) (?:\x20|%20) )?"#,
     )
 });
 
@@ -41,7 +41,7 @@ static PHRASE_END: LazyLock<Regex> = LazyLock::new(|| regex(r#", |[^;] [\w.-]+[:
 
 /// The words with which a message goes on to say something about a credential. Any other word may be the credential.
 const REMARKS: &str = "a again an and argument as at authentication bad because but by can cannot command context could \
-    default does empty environment error field file flag for forbidden found from given has hash here if in incorrect \
+    default does empty environment error field file first flag for forbidden found from given has hash here if in incorrect \
     instead invalid is key login may mismatch must nil no none not null of on only open option or parameter permission policy \
     read reset secret set should that the this to too twice unable unbound unknown unset value variable was when which with \
     without wrong";
@@ -88,6 +88,10 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     let rest = &text[start..text.floor_char_boundary(start + VALUE_BYTES_MAX)];
 
     let operator = gap.name("operator").map_or("", |operator| operator.as_str());
+    if operator == "," && gap.name("quote").is_none() {
+        return None;
+    }
+
     let lead = before.trim_end_matches([' ', '\t', '-', '"', '\'', '\\']);
     let starts_line = lead.is_empty() || lead.ends_with('\n');
     let is_key = gap.name("quote").is_some()
@@ -99,7 +103,9 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     let quoted = quoted_length(rest).or_else(|| enclosed_length(rest).filter(|_| is_assigned));
     let length = match quoted {
         Some(length) => length,
-        None if operator == ">" => rest.find("</").filter(|_| before.ends_with('<'))?,
+        None if gap[0].ends_with('>') && operator.len() < 2 => {
+            rest.find('<').filter(|at| rest[*at..].starts_with("</") && !before.ends_with('/'))?
+        }
         None if has_spaces && starts_line => line_length(rest),
         None if has_spaces && !is_switch(&rest[..word_length(rest)]) => phrase_length(rest),
         None => word_length(rest),
@@ -118,6 +124,7 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     }
 
     let ends_line = line_length(&rest[length..]) == 0;
+    let is_last = ends_line || rest[length..].starts_with(['"', '\'']);
     let link = match operator {
         _ if gap.name("pair").is_some() => Link::Assignment,
         ":" if is_key || gap.name("scheme").is_some() && name.ends_with("ion") => Link::Assignment,
@@ -125,8 +132,16 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
         // Here the name is that of an object or a resource: `Secret shop/db-password: not found`.
         ":" if before.ends_with('/') || gap.name("quote").is_some() => Link::Neighbor,
         ":" => Link::Colon,
-        "" if before.ends_with("--") => Link::Flag,
-        "" | "," | "|" | "(" | "->" => Link::Neighbor,
+        "" | "," if before.ends_with("--") => Link::Flag,
+        // A pair, a row of a table, or a line that has nothing but a variable and its value.
+        "," if is_key && !lead.ends_with(',') => Link::Colon,
+        "|" | "->" => Link::Colon,
+        "" if gap[0].contains('\t')
+            || is_last && names_password(name) && !name.eq_ignore_ascii_case("pass") =>
+        {
+            Link::Colon
+        }
+        "" | "==" | "," | "(" => Link::Neighbor,
         _ => Link::Assignment,
     };
 
@@ -138,6 +153,7 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
         Link::Assignment => true,
         // Sentences name flags, too: "--token and --admin-token".
         Link::Flag => !value.starts_with('-') && (quoted.is_some() || !is_words(value)),
+        Link::Neighbor if name.eq_ignore_ascii_case("pass") => false,
         _ if public::is_name(value) || is_remark(value) => false,
         Link::Colon
             if may_have_spaces(name) || names_credential(name) && (name != "token" || quoted.is_some()) =>
@@ -145,9 +161,7 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
             true
         }
         Link::Neighbor
-            if name.eq_ignore_ascii_case("password")
-                && operator.is_empty()
-                && (ends_line || quoted.is_some()) =>
+            if name.eq_ignore_ascii_case("password") && operator.is_empty() && quoted.is_some() =>
         {
             true
         }
@@ -165,7 +179,7 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
 
 /// Returns whether a name is that of a passphrase, or of a header with several words.
 fn may_have_spaces(name: &str) -> bool {
-    names_password(name) || name.ends_with("Authorization") || last_word(name) == "cookie"
+    names_password(name) && name != "pass" || name.ends_with("Authorization") || last_word(name) == "cookie"
 }
 
 /// Returns the length of a list, or of a string with its type.
@@ -238,7 +252,7 @@ fn is_words(value: &str) -> bool {
 fn is_ordinary(value: &str, name: &str) -> bool {
     const COUNT_BYTES_MAX: usize = 5;
 
-    let value = value.trim_start_matches(['(', '[', '{', '<']);
+    let value = value.trim_start_matches(['(', '[', '{', '<', '-']);
     if value.len() <= COUNT_BYTES_MAX || value.contains(['=', ' ']) || value.contains("://") {
         return true;
     }
@@ -273,6 +287,16 @@ mod tests {
             "next=%2Flogin%3Fpassword%3Dswordfish",
             "ALTER ROLE app PASSWORD 'swordfish' failed",
             "the password is swordfish",
+            "Command '['admin.sh', '--password', 'swordfish']' returned non-zero exit status 1",
+            r#"args: ["--client-secret","swordfish"]"#,
+            r#"setProperty("password", "swordfish")"#,
+            r#"<property name="password">swordfish</property>"#,
+            "<name>password</name><value>swordfish</value>",
+            "| password | swordfish |",
+            "password -> swordfish, user -> app",
+            "ENV DB_PASSWORD swordfish",
+            ">>> 'masterauth swordfish'",
+            "dbpw=swordfish",
             r#"["password"]=> string(9) "swordfish""#,
             "password=SecretStr('swordfish') user='app'",
             r#"ERROR password: str = "swordfish""#,
@@ -303,13 +327,15 @@ mod tests {
             "start.sh: line 3: DB_PASSWORD: unbound variable",
             "jwt.InvalidTokenError: Signature has expired",
             "failed to fetch anonymous token: connection refused",
-            r#"couldn't find key password in Secret shop/db-v2"#,
+            "couldn't find key password in Secret shop/db-v2",
             r#"secret "db-login-7h2k9m5t8f" not found"#,
             r#"Secret shop/db-password: keys "password", "username" and "token" are missing"#,
             "dial tcp auth-service:8080: i/o timeout",
             "system:serviceaccount:external-secrets:default cannot list secrets",
             "changes env[name=API_TOKEN].value",
             "the password is wrong",
+            "expected at least 3 fields (`token,user,uid`)",
+            "the server requires a password; pass --password or set PGPASSWORD",
             r#"unable to fetch secret="scrape-configs", ns="demo""#,
             "auth:\n  enabled: true",
             "token expired at 2026-12-30T11:58:01Z",

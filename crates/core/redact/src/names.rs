@@ -17,11 +17,11 @@ const PARTS: [&str; 9] = [
     "privatekey",
 ];
 /// These do so as a whole word: `API_KEY`, but not `KEYCLOAK`.
-const WORDS: [&str; 7] = ["pw", "key", "keys", "auth", "authorization", "salt", "signature"];
+const WORDS: [&str; 6] = ["key", "keys", "auth", "authorization", "salt", "signature"];
 /// These do so as the last word: `GITHUB_PAT`, but not `COOKIE_DOMAIN`.
 const LAST_WORDS: [&str; 3] = ["cookie", "pat", "pin"];
 /// These do so at the end of a word: `DBPASS`. People choose such a secret, so it may be a plain word.
-const PASSWORD_ENDINGS: [&str; 5] = ["password", "passwd", "passphrase", "pass", "pwd"];
+const PASSWORD_ENDINGS: [&str; 7] = ["password", "passwd", "passphrase", "pass", "pwd", "pw", "masterauth"];
 /// A name that ends with one of these describes a secret or says where it is: `secretName`, `TOKEN_TTL`, `KeyError`.
 const DESCRIBING: [&str; 24] = [
     "error",
@@ -74,11 +74,13 @@ pub fn suggests_secret(name: &str) -> bool {
 
     let spaced = spaced(name);
     let mut words = spaced.split_whitespace();
-    let has_word = words.clone().any(|word| WORDS.contains(&word) || names_password(word));
+    let has_word = words.clone().any(|word| WORDS.contains(&word) || PASSWORD_ENDINGS.contains(&word));
     let has_part = PARTS.iter().any(|part| spaced.contains(part));
     let last = words.next_back().unwrap_or_default();
 
-    LAST_WORDS.contains(&last) || (has_word || has_part) && !DESCRIBING.contains(&last)
+    names_password(name)
+        || LAST_WORDS.contains(&last)
+        || (has_word || has_part) && !DESCRIBING.contains(&last)
 }
 
 /// Returns the words of a name in lowercase, with spaces between them.
@@ -104,7 +106,10 @@ pub(crate) fn last_word(name: &str) -> String {
 /// Returns whether a name ends like `dbPassword`. On its own, `PASS` is the result of a test.
 pub(crate) fn names_password(name: &str) -> bool {
     let last = last_word(name);
-    let is_other_word = name == "PASS" || matches!(&*last, "bypass" | "compass");
+    // The generated suffix of a pod's name may end with `pw` or `pwd`.
+    let is_suffix =
+        name.contains('-') && name.rsplit('-').next().is_some_and(|end| end.len() == 5 && !end.contains('a'));
+    let is_other_word = name == "PASS" || is_suffix || matches!(&*last, "bypass" | "compass");
 
     !is_other_word && PASSWORD_ENDINGS.iter().any(|ending| last.ends_with(ending))
 }
@@ -174,9 +179,16 @@ mod tests {
         ] {
             assert!(suggests_secret(name), "{name}");
         }
-        for name in
-            ["secretName", "TOKEN_TTL", "--tls-private-key-file", "bypass", "KEYCLOAK_REALM", "LOG_LEVEL", ""]
-        {
+        for name in [
+            "secretName",
+            "TOKEN_TTL",
+            "--tls-private-key-file",
+            "bypass",
+            "cart-5d8f7c9b6-xkqpw",
+            "KEYCLOAK_REALM",
+            "LOG_LEVEL",
+            "",
+        ] {
             assert!(!suggests_secret(name), "{name}");
         }
     }

@@ -192,7 +192,10 @@ fn is_mixed_case(word: &str) -> bool {
 
 /// Counts the neighboring characters that would be unusual in an English word or in an identifier.
 fn unusual_pairs(word: &str) -> usize {
-    let bytes = word.as_bytes();
+    let bytes = match word.as_bytes() {
+        [name @ .., b'V' | b'v', b'0'..=b'9'] => name,
+        unversioned => unversioned,
+    };
 
     let mut count = 0;
     for at in 1..bytes.len() {
@@ -226,7 +229,8 @@ fn is_identifier(text: &str, range: &Range<usize>) -> bool {
     let before = &text[text.floor_char_boundary(range.start.saturating_sub(CONTEXT_BYTES_MAX))..range.start];
     let after = &text[range.end..];
 
-    if public::is_name(word) {
+    // The API server quotes regular expressions with classes of letters.
+    if public::is_name(word) || before.ends_with("([") && after.starts_with("]*") {
         return true;
     }
     if is_mixed_case(word) {
@@ -306,6 +310,7 @@ mod tests {
 
         for line in [
             "KeyError: 'CELLAR_URL'",
+            "set failCgroupV1: false",
             "gateway.networking.k8s.io/GRPCRoute/healthy.yaml",
             "trace_id=4bf92f3577b34da6a3ce929d0e0e4736, request id: f80c99fc-c78d-4b1c-806d-3a162fbbc900",
             "Pod/cart-5d8f7c9b6d-x2x9z on aks-pool1-12345678-vmss00000a is in CrashLoopBackOff",

@@ -22,6 +22,18 @@ rules:
   - {code: PRINTS_DATA, kinds: [ConfigMap], require: false, message: '{{ object.data.alpha }}', remedy: \"{{ object.annotation('alpha') }}\"}
 ";
 
+const CRD: &str = "\
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: feeds.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Feed, plural: feeds}
+  versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+";
+
 /// Generates credentials, and recognizes them again.
 struct Credentials {
     state: u64,
@@ -119,6 +131,7 @@ fn write_input(cli: &Cli) -> Credentials {
     let metadata = value!({"name": "feed", "namespace": "default"});
     let pod = value!({"restartPolicy": "Never", "containers": [{"name": "app", "image": "feed:1"}]});
     objects.extend([
+        object::yaml::parse(CRD).unwrap(),
         value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": &metadata}),
         value!({"apiVersion": "example.com/v1", "kind": "Feed", "metadata": &metadata}),
         value!({"apiVersion": "batch/v1", "kind": "Job", "metadata": &metadata, "spec": {"template": {"spec": pod}}}),

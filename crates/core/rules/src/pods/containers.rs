@@ -190,7 +190,8 @@ fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) ->
         .evidence(condition_evidence(pod, "Ready", "lastTransitionTime", "Ready=True"));
     if !observed.is_null() {
         let pointer = container.spec_pointer(probe);
-        symptom = symptom.evidence(Evidence::new(pointer, object::json::to_string(observed)));
+        let shown = redact::format_field(observed, &[], observed, object::json::to_string);
+        symptom = symptom.evidence(Evidence::new(pointer, shown));
     }
     symptom.evidence.extend(failing.map(events::evidence));
 

@@ -15,7 +15,7 @@ const CLUSTER: &str = r"
 - {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: other, labels: {app: cart}}}
 - apiVersion: apps/v1
   kind: Deployment
-  metadata: {name: cart, namespace: shop, uid: d1, generation: 2, annotations: {owner: team a}, creationTimestamp: 2026-03-01T12:00:00Z}
+  metadata: {name: cart, namespace: shop, uid: d1, generation: 2, annotations: {owner: team a, backup: '0 3 * * *'}, creationTimestamp: 2026-03-01T12:00:00Z}
   spec: {selector: {matchLabels: {app: cart}}, paused: null}
   status:
     conditions:
@@ -60,7 +60,8 @@ fn expressions_reach_the_object_and_the_rest_of_the_cluster() {
     let view = cluster();
     for (expression, expected) in [
         ("object.field('spec.paused', false)", "false"),
-        ("object.annotation('owner') + object.label('none')", "team a"),
+        ("object.annotation('backup') + object.label('none')", "0 3 * * *"),
+        ("object.annotation('owner')", "*****"),
         ("object.condition('Available').summary()", "condition Available has been False for 5m: no pods"),
         ("object.condition('Ready').summary()", "condition Ready is missing"),
         ("object.condition('Available').isOutdated", "true"),
@@ -122,9 +123,9 @@ fn values_stay_text_in_a_remedy_and_maps_are_not_printed() {
     let view = cluster();
     let result = run(
         &view,
-        "require: false\nremedy: notify {{ object.annotation('owner') }}\nmessage: is {{ object.spec }}",
+        "require: false\nremedy: notify {{ object.annotation('backup') }}\nmessage: is {{ object.spec }}",
     );
-    assert_eq!(result.findings[0].remedy, ["notify 'team a'"]);
+    assert_eq!(result.findings[0].remedy, ["notify '0 3 * * *'"]);
     assert_eq!((result.findings[0].title.as_str(), result.errors.len()), ("is ?", 1));
 }
 
