@@ -90,7 +90,7 @@ impl Code {
     }
 
     pub fn explanation(self) -> &'static Explanation {
-        &explanation::ALL[self as usize]
+        explanation::of(self)
     }
 
     /// Returns the codes that report a Kubernetes reason, such as `CrashLoopBackOff`. Case is ignored.

@@ -2,7 +2,7 @@
 
 use super::Code;
 use object::Value;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 /// What `seaworthy explain` and the manual say about a code.
 #[derive(Clone, Debug)]
@@ -59,16 +59,21 @@ const FILES: &[&str] = files![
     "workloads"
 ];
 
-fn parse_files() -> Vec<Value> {
-    FILES.iter().map(|text| object::yaml::parse(text).expect("the files in codes/ are valid YAML")).collect()
+fn parse(file: &str) -> Value {
+    object::yaml::parse(file).expect("the files in codes/ are valid YAML")
 }
 
-/// The explanations in the order of [`Code::ALL`].
-pub(super) static ALL: LazyLock<Vec<Explanation>> = LazyLock::new(|| {
-    let files = parse_files();
-    let explain = |code: &Code| {
-        let entry = files.iter().map(|file| &file[code.as_str()]).find(|entry| !entry.is_null());
-        let entry = entry.unwrap_or_else(|| panic!("no file in codes/ explains {code}"));
+/// Returns the explanation of a code. Most commands need few, so only its own file is parsed.
+pub(super) fn of(code: Code) -> &'static Explanation {
+    static PARSED: [OnceLock<Value>; FILES.len()] = [const { OnceLock::new() }; FILES.len()];
+    static ALL: [OnceLock<Explanation>; Code::ALL.len()] = [const { OnceLock::new() }; Code::ALL.len()];
+
+    ALL[code as usize].get_or_init(|| {
+        let heading = format!("\n{code}:");
+        let file = FILES.iter().position(|text| text.contains(&heading) || text.starts_with(&heading[1..]));
+        let file = file.unwrap_or_else(|| panic!("no file in codes/ explains {code}"));
+
+        let entry = &PARSED[file].get_or_init(|| parse(FILES[file]))[code.as_str()];
         let list = |key: &str| entry[key].items().iter().map(|item| item.str().trim().to_owned()).collect();
         Explanation {
             meaning: entry["meaning"].str().trim().to_owned(),
@@ -78,9 +83,8 @@ pub(super) static ALL: LazyLock<Vec<Explanation>> = LazyLock::new(|| {
             fix: list("fix"),
             parameters: list("parameters"),
         }
-    };
-    Code::ALL.iter().map(explain).collect()
-});
+    })
+}
 
 #[cfg(test)]
 mod tests {
@@ -89,7 +93,7 @@ mod tests {
     #[test]
     fn every_code_has_one_complete_explanation() {
         let keys = ["meaning", "reasons", "example", "causes", "fix", "parameters"];
-        let files = parse_files();
+        let files: Vec<Value> = FILES.iter().copied().map(parse).collect();
         let entries: Vec<_> = files.iter().flat_map(Value::entries).collect();
         assert_eq!(entries.len(), Code::ALL.len());
         for (name, entry) in entries {
