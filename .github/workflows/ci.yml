@@ -6,12 +6,17 @@ on:
   push:
     branches: [main]
   workflow_call:
+    inputs:
+      sweeps:
+        description: Run the tests at full size instead of the usual suite
+        type: boolean
+        default: false
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.ref }}-${{ inputs.sweeps }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -19,7 +24,7 @@ jobs:
   # deny the user namespaces of the workflow tests, which would then not run.
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 100
+    timeout-minutes: ${{ inputs.sweeps && 300 || 100 }}
     container:
       image: rust:bookworm
       # The tests mount file systems, run podman and Chromium, and wait for orphaned processes to be reaped.
@@ -43,10 +48,14 @@ jobs:
             ~/.cache/seaworthy/clients
             ~/.cache/seaworthy/tools
           save-if: ${{ github.ref == 'refs/heads/main' }}
-      - run: CARGO_TARGET_DIR="$GITHUB_WORKSPACE/target" bash .ci/run
+      - if: inputs.sweeps
+        run: cargo xtask sweeps
+      - if: ${{ !inputs.sweeps }}
+        run: CARGO_TARGET_DIR="$GITHUB_WORKSPACE/target" bash .ci/run
 
   # These jobs also show that `cargo test` needs neither root nor installed servers.
   macos:
+    if: ${{ !inputs.sweeps }}
     strategy:
       fail-fast: false
       matrix:

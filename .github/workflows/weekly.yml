@@ -1,4 +1,4 @@
-# The tests that take too long for every change: real controllers, and incidents, upgrades and workflows on real clusters.
+# The tests that take too long for every change: full sweeps, real controllers, and the tiers on real clusters.
 # They cache nothing, because GitHub evicts a cache that is not used for a week.
 name: Weekly
 
@@ -15,6 +15,11 @@ concurrency:
   group: weekly-${{ github.ref }}
 
 jobs:
+  sweeps:
+    uses: ./.github/workflows/ci.yml
+    with:
+      sweeps: true
+
   # The clusters create network namespaces and cgroups, so they run on the virtual machine and not in a container.
   test:
     strategy:

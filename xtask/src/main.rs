@@ -21,6 +21,7 @@ mod incidents;
 mod reference;
 mod screenshot;
 mod steps;
+mod sweeps;
 mod test;
 mod tidy;
 mod tier;
@@ -81,6 +82,11 @@ const COMMANDS: &[Command] = &[
         name: "test",
         about: "the full suite: lints, `cargo test`, slow tests and real servers (see --help)",
         run: test::run,
+    },
+    Command {
+        name: "sweeps",
+        about: "run the tests with all their seeds, inputs and simulated time",
+        run: sweeps::run,
     },
     Command {
         name: "tidy",
@@ -190,10 +196,13 @@ fn print_help() {
     }
 }
 
-/// Returns the workspace root.
+/// Returns the workspace root, or the working directory if Cargo did not start xtask.
 pub(crate) fn root() -> PathBuf {
-    let manifest_directory = PathBuf::from(
-        std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into()),
-    );
-    manifest_directory.parent().map_or(manifest_directory.clone(), PathBuf::from)
+    let Some(manifest_directory) = std::env::var_os("CARGO_MANIFEST_DIR") else {
+        return std::env::current_dir().unwrap_or_default();
+    };
+
+    let mut root = PathBuf::from(manifest_directory);
+    root.pop();
+    root
 }

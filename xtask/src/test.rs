@@ -7,7 +7,7 @@ mod tools;
 
 pub(crate) use nextest::Nextest;
 pub(crate) use summary::Summary;
-pub(crate) use tools::cache_directory;
+pub(crate) use tools::{cache_directory, install_servers};
 
 use crate::steps::{self, Steps, cargo};
 use crate::{Failure, guests, tidy, tier};
@@ -15,12 +15,13 @@ use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
 const USAGE: &str = "\
-usage: cargo xtask test [--quick | --rest | --packages | NEXTEST ARGUMENTS]
+usage: cargo xtask test [--quick | --lints | --rest | --packages | NEXTEST ARGUMENTS]
 
 Runs the lints, `cargo test`, and what it leaves out: doc tests, slow tests and those with real servers.
 
   --quick            only format, tidy, clippy and `cargo test`
-  --rest             everything except `cargo test`, for a script that has already run it
+  --lints            only format, tidy, licenses and clippy
+  --rest             everything except --lints and `cargo test`, for a script that has already run them
   --packages         print the Debian packages that the tests need, and exit
   NEXTEST ARGUMENTS  only the tests that they select, ignored or not; for example a part of a name";
 
@@ -29,6 +30,7 @@ Runs the lints, `cargo test`, and what it leaves out: doc tests, slow tests and 
 enum Selection<'a> {
     All,
     Quick,
+    Lints,
     Rest,
     Nextest(&'a [&'a str]),
 }
@@ -36,7 +38,7 @@ enum Selection<'a> {
 /// Runs the checks and the tests. The last line of the output has the counts.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let is_own_option = |argument: &&str| ["--quick", "--rest", "--packages"].contains(argument);
+    let is_own_option = |argument: &&str| ["--quick", "--lints", "--rest", "--packages"].contains(argument);
     let selection = match arguments[..] {
         ["--help" | "-h"] => {
             println!("{USAGE}");
@@ -49,9 +51,13 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         }
         [] => Selection::All,
         ["--quick"] => Selection::Quick,
+        ["--lints"] => Selection::Lints,
         ["--rest"] => Selection::Rest,
         _ if arguments.iter().any(is_own_option) => {
-            return Err(Failure::new("--quick, --rest and --packages take no other argument", USAGE));
+            return Err(Failure::new(
+                "--quick, --lints, --rest and --packages take no other argument",
+                USAGE,
+            ));
         }
         _ => Selection::Nextest(&arguments),
     };
@@ -62,7 +68,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 
     steps.print_times();
     print!("{summary}");
-    if outcome.is_ok() {
+    if outcome.is_ok() && selection != Selection::Lints {
         println!("\n{}", summary.counts());
     }
     outcome.map_err(|failure| failure.with_last_line(summary.counts()))
@@ -70,7 +76,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 
 fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>) -> Result<(), Failure> {
     // Questions come first, so that the rest runs unattended.
-    if selection != Selection::Quick {
+    if !matches!(selection, Selection::Quick | Selection::Lints) {
         steps.step("system packages", tools::install_servers)?;
     }
     if let Selection::Nextest(arguments) = selection {
@@ -79,14 +85,18 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
     }
     steps.step("toolchain", tools::install_components)?;
 
-    steps.step("format", || steps::run(&mut cargo(&["fmt", "--all", "--check"]), "cargo fmt --all"))?;
-    if selection == Selection::Quick {
-        // The full suite runs tidy as one of the ignored tests.
-        steps.step("tidy", || tidy::run(&[]))?;
-    }
-    steps.step("lints", lints)?;
-
     if selection != Selection::Rest {
+        // The quickest comes first.
+        steps.step("format", || steps::run(&mut cargo(&["fmt", "--all", "--check"]), "cargo fmt --all"))?;
+        steps.step("tidy", || tidy::run(&[]))?;
+        if selection != Selection::Quick {
+            steps.step("licenses, bans and sources", deny)?;
+        }
+        steps.step("lints", lints)?;
+
+        if selection == Selection::Lints {
+            return Ok(());
+        }
         steps.step("cargo test", || cargo_test(&[], summary))?;
     }
     if selection == Selection::Quick {
@@ -94,7 +104,6 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
         return Ok(());
     }
 
-    steps.step("licenses, bans and sources", deny)?;
     steps.step("build without the guest feature", without_guest)?;
     steps.step("documentation", documentation)?;
     // Every library sets `doctest = false`, because rustdoc takes seconds for each. `--doc` overrides that.

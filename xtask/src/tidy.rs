@@ -45,6 +45,7 @@ const RULES: &[Rule] = &[
     ("sizes", text::sizes),
     ("home-paths", text::home_paths),
     ("outside-paths", text::outside_paths),
+    ("compiled-paths", text::compiled_paths),
     ("registry-hosts", text::registry_hosts),
     ("determinism", code::determinism),
     ("assertions", code::tests_assert),

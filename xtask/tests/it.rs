@@ -1,10 +1,9 @@
-//! Tests of the `xtask` binary. They also make `cargo test` build that binary, which `.ci/run` then uses.
+//! Tests of the `xtask` binary.
 
-use std::path::Path;
 use std::process::{Command, Output};
 
 fn xtask(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_xtask")).args(arguments).output().expect("xtask starts")
+    Command::new(testkit::binary("xtask")).args(arguments).output().expect("xtask starts")
 }
 
 #[test]
@@ -29,7 +28,7 @@ fn conflicting_selections_are_rejected_before_anything_runs() {
 #[test]
 #[ignore = "needs git"]
 fn tidy_fails_in_a_directory_that_another_repository_ignores() {
-    let outer = Path::new(env!("CARGO_TARGET_TMPDIR")).join("ignoring-repository");
+    let outer = testkit::build_scratch().join("ignoring-repository");
     let sources = outer.join("download");
     std::fs::create_dir_all(sources.join("xtask")).expect("a directory");
     std::fs::write(sources.join("Cargo.toml"), "[workspace]\n").expect("written");
@@ -38,10 +37,38 @@ fn tidy_fails_in_a_directory_that_another_repository_ignores() {
         Command::new("git").args(["init", "--quiet"]).arg(&outer).status().expect("git starts").success()
     );
 
-    let mut tidy = Command::new(env!("CARGO_BIN_EXE_xtask"));
+    let mut tidy = Command::new(testkit::binary("xtask"));
     let output =
         tidy.arg("tidy").env("CARGO_MANIFEST_DIR", sources.join("xtask")).output().expect("xtask starts");
 
     assert!(!output.status.success(), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("git does not list the files"), "{output:?}");
+}
+
+#[test]
+#[ignore = "needs git"]
+fn ci_rewrites_only_the_files_that_differ_in_another_clone() {
+    let directory = testkit::TestDir::new();
+    let shell = |script: &str| {
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-ec", script])
+            .current_dir(directory.path())
+            .env("SYNC", testkit::in_workspace(".ci/sync"));
+
+        let output = shell.output().expect("sh starts");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+
+    shell(
+        r#"git init -q first; cd first; for name in same edited deleted damaged; do echo old >$name; done
+        git add .; git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm a; cd ..
+        bash "$SYNC" first copy; touch -t 200101010000 copy/*; touch -t 200201010000 built
+        echo by a test | tee copy/damaged copy/left
+        git clone -q first second; echo new | tee second/edited second/added; rm second/deleted
+        bash "$SYNC" second copy; diff -r -x .git second copy"#,
+    );
+
+    assert_eq!(shell("cd copy; find * -newer ../built"), "added\ndamaged\nedited\n");
 }

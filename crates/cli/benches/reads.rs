@@ -27,12 +27,12 @@ const COMMANDS: [&str; 6] = [
 ];
 
 fn main() {
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("reads.json");
+    let file = testkit::build_scratch().join("reads.json");
     let list = value!({"apiVersion": "v1", "kind": "List", "items": objects()});
     std::fs::write(&file, list.to_string()).expect("the build directory is writable");
     println!("{}", file.display());
 
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(900));
+    let cli = Cli::new(testkit::binary("seaworthy")).with_timeout(Duration::from_secs(900));
     let given = std::env::args().skip(1).find(|argument| !argument.starts_with('-'));
     let _cluster = given.is_none().then(|| {
         let mut up = cli.spawn([

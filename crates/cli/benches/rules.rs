@@ -30,14 +30,13 @@ const KINDS: [(&str, &str); 5] = [
 
 fn main() -> std::io::Result<()> {
     let binary = std::env::args().skip(1).find(|argument| !argument.starts_with('-'));
-    let binary = binary.unwrap_or_else(|| env!("CARGO_BIN_EXE_seaworthy").to_owned());
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("custom-resources.json");
+    let binary = binary.unwrap_or_else(|| testkit::binary("seaworthy").to_owned());
+    let file = testkit::build_scratch().join("custom-resources.json");
     write_cluster(&file)?;
     let others =
         rules::ALL.iter().filter(|check| !check.waits_to_be_named() && check.name != "operator-health");
     let others = others.map(|check| check.name).collect::<Vec<_>>().join(",");
-    let variants =
-        [["--only", &others], ["--rules", concat!(env!("CARGO_MANIFEST_DIR"), "/benches/rules.yaml")]];
+    let variants = [["--only", &others], ["--rules", testkit::in_crate("benches/rules.yaml")]];
     let mut best = [f64::INFINITY; 2];
     for _ in 0..RUNS {
         for (arguments, best) in variants.iter().zip(&mut best) {

@@ -14,7 +14,7 @@ const MANAGER: &str = "controller-manager=guest:kubernetes@1.36.3";
 fn with_programs() -> Cli {
     let cache = std::env::var("XDG_CACHE_HOME");
     let cache = cache.unwrap_or_else(|_| format!("{}/.cache", std::env::var("HOME").expect("a home")));
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+    Cli::new(testkit::binary("seaworthy"))
         .with_env("XDG_CACHE_HOME", &cache)
         .with_timeout(Duration::from_secs(1800))
 }
@@ -63,7 +63,7 @@ fn after_a_restore_the_real_endpointslice_controller_stalls_with_some_seeds() {
 /// Before you update a hash, check that the old one still replays with a guest that the previous release built.
 #[test]
 fn the_bugs_found_in_kubernetes_replay_with_their_keys() {
-    let found = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/search/found");
+    let found = testkit::in_crate("../../scenarios/search/found");
     let bugs: Vec<_> = std::fs::read_dir(found).expect("a directory").flatten().collect();
     assert!(!bugs.is_empty());
 

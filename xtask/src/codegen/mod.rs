@@ -239,7 +239,7 @@ mod tests {
 
     #[test]
     fn committed_tables_are_what_the_generator_wrote() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask lies in the workspace");
+        let root = &crate::root();
         assert_eq!(check_contents(root), Vec::<String>::new());
     }
 }

@@ -41,10 +41,12 @@ impl Nextest {
         let directory = root().join("target/nextest").join(profile);
         let junit = directory.join("junit.xml");
         let skips = directory.join("skips.tsv");
+        let times = directory.join("cpu-seconds.txt");
         let io_failure = |error| Failure::new(format!("cannot prepare the test run: {error}"), "");
         std::fs::create_dir_all(&directory)
             .and_then(|()| std::fs::write(&junit, ""))
             .and_then(|()| std::fs::write(&skips, ""))
+            .and_then(|()| std::fs::write(&times, ""))
             .map_err(io_failure)?;
 
         // `cargo test` replaces the running xtask, whose path Linux then reports as "xtask (deleted)".
@@ -52,7 +54,9 @@ impl Nextest {
 
         // The same packages as `cargo test` selects, so that nothing is compiled again with other features.
         let mut command = steps::in_workspace(&self.program);
-        command.args(["nextest", "run", "--workspace", "--locked", "--profile", profile]).args(arguments);
+        command.args(["nextest", "run", "--workspace", "--locked", "--profile", profile]);
+        command.args(["--config", "target.'cfg(unix)'.runner = 'xtask/time-test.sh'"]).args(arguments);
+        command.env("SEAWORTHY_TEST_TIMES", &times);
         command.envs(self.environment.iter().cloned());
         command.env("SEAWORTHY_TEST_SKIPS", &skips);
         command.env("SEAWORTHY_TEST_XTASK", xtask);
@@ -66,6 +70,7 @@ impl Nextest {
         let read = |path| std::fs::read_to_string(path).map_err(io_failure);
         let results = read(&junit)?;
         summary.add_nextest(&results, &read(&skips)?);
+        summary.add_cpu_times(&read(&times)?);
 
         if outcome.is_err() && !results.contains("<testcase") {
             return Err(Failure::new("no test ran", "check the test's name, or fix the errors above"));

@@ -16,6 +16,8 @@ pub(crate) struct Summary {
     skipped: BTreeMap<String, Vec<String>>,
     /// The duration of each test in seconds.
     durations: Vec<(f64, String)>,
+    /// The CPU time of each test and its child processes, which depends less on the tests that ran beside it.
+    cpu_seconds: BTreeMap<String, f64>,
 }
 
 impl Summary {
@@ -44,6 +46,19 @@ impl Summary {
             } else if !body.contains("<skipped") {
                 self.passed += 1;
             }
+        }
+    }
+
+    /// Adds the lines that `time-test.sh` wrote: user seconds, system seconds and the test.
+    pub(super) fn add_cpu_times(&mut self, lines: &str) {
+        for line in lines.lines() {
+            let mut columns = line.splitn(3, ' ');
+            let seconds = columns
+                .by_ref()
+                .take(2)
+                .filter_map(|seconds| seconds.replace(',', ".").parse::<f64>().ok())
+                .sum();
+            self.cpu_seconds.insert(columns.next().unwrap_or_default().to_owned(), seconds);
         }
     }
 
@@ -94,10 +109,12 @@ impl fmt::Display for Summary {
         let mut durations: Vec<_> = self.durations.iter().collect();
         durations.sort_by(|a, b| b.0.total_cmp(&a.0));
         if !durations.is_empty() {
-            writeln!(out, "\nslowest tests:")?;
+            let total: f64 = self.cpu_seconds.values().sum();
+            writeln!(out, "\nslowest tests, of {total:.0} CPU seconds in all:")?;
         }
         for (seconds, test) in durations.into_iter().take(SLOWEST_SHOWN) {
-            writeln!(out, "{seconds:>8.1} s  {test}")?;
+            let cpu = self.cpu_seconds.get(test).copied().unwrap_or_default();
+            writeln!(out, "{seconds:>8.1} s {cpu:>7.1} s CPU  {test}")?;
         }
         for (reason, tests) in &self.skipped {
             writeln!(out, "\nskipped: {reason}\n    {}", tests.join("\n    "))?;
@@ -131,8 +148,12 @@ mod tests {
         summary.count_ignored_as_skipped();
         assert_eq!(summary.counts(), "2 passed, 1 failed, 2 skipped");
 
+        summary.add_cpu_times("2.250 0.250 a::it fails\n0,400 0,100 a::it passes\n");
         let text = summary.to_string();
-        assert!(text.contains("slowest tests:\n     7.0 s  a::it fails\n"), "{text}");
+        assert!(
+            text.contains("slowest tests, of 3 CPU seconds in all:\n     7.0 s     2.5 s CPU  a::it fails\n"),
+            "{text}"
+        );
         assert!(text.contains("skipped: no nginx\n    a::it skips\n"), "{text}");
     }
 }

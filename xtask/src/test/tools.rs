@@ -91,7 +91,7 @@ pub(super) fn install_components() -> Result<(), Failure> {
 }
 
 /// Offers to install the missing [`SERVERS`]. The tests that need one of the others are skipped, or fail in CI.
-pub(super) fn install_servers() -> Result<(), Failure> {
+pub(crate) fn install_servers() -> Result<(), Failure> {
     let missing = packages::offer(SERVERS)?;
     if !missing.is_empty() {
         println!("Continuing without {} packages. The summary lists the skipped tests.", missing.len());

@@ -84,15 +84,15 @@ fn tests_without_assertion(files: &[(&str, &str)]) -> Vec<Finding> {
         .filter(|(_, _, function)| asserts(function.text))
         .map(|(_, _, function)| function.name)
         .collect();
+
     // Follows calls to asserting helpers, to a fixed depth.
+    let calls: Vec<_> = all.iter().map(|(_, _, function)| (function.name, callees(function.text))).collect();
     for _ in 0..4 {
-        let more: Vec<&str> = all
-            .iter()
-            .filter(|(_, _, function)| calls_any(function.text, &asserting))
-            .map(|(_, _, function)| function.name)
-            .collect();
+        let callers = calls.iter().filter(|(_, callees)| callees.iter().any(|name| asserting.contains(name)));
+        let more: Vec<&str> = callers.map(|(name, _)| *name).collect();
         asserting.extend(more);
     }
+
     all.iter()
         .filter(|(_, _, function)| is_test(function.attributes) && !asserting.contains(function.name))
         .map(|(path, code, function)| {
@@ -136,19 +136,33 @@ fn is_test(attributes: &str) -> bool {
 }
 
 fn asserts(body: &str) -> bool {
-    ["assert", "panic!", "unreachable!", "testkit::", "poll(", "expect_file(", ".expect_err(", ".unwrap_err("]
-        .iter()
-        .any(|word| body.contains(word))
+    [
+        "assert",
+        "panic!",
+        "unreachable!",
+        "testkit::each_",
+        "poll(",
+        "expect_file(",
+        ".expect_err(",
+        ".unwrap_err(",
+    ]
+    .iter()
+    .any(|word| body.contains(word))
 }
 
-fn calls_any(body: &str, names: &BTreeSet<&str>) -> bool {
-    names.iter().any(|name| {
-        find_name(body, name).iter().any(|at| {
-            let rest = body[at + name.len()..].trim_start_matches('!');
-            let is_call = rest.starts_with(['(', ':']);
-            is_call && !body[..*at].trim_end().ends_with("fn")
-        })
-    })
+/// Returns the names that a function calls, or uses at the start of a path.
+fn callees(body: &str) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+
+    for (at, _) in body.match_indices('(').chain(body.match_indices(':')) {
+        let through_name = body[..at].trim_end_matches('!');
+        let before =
+            through_name.trim_end_matches(|letter: char| letter.is_ascii_alphanumeric() || letter == '_');
+        if !before.trim_end().ends_with("fn") {
+            names.insert(&through_name[before.len()..]);
+        }
+    }
+    names
 }
 
 #[cfg(test)]

@@ -54,6 +54,22 @@ pub(super) fn home_paths(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
+/// Checks that no crate has the path of its checkout or of its build compiled in.
+pub(super) fn compiled_paths(repo: &Repo) -> Vec<Finding> {
+    let pattern =
+        Regex::new(r#"env!\("CARGO_(?:MANIFEST_|BIN_EXE_|TARGET_TMPDIR)"#).expect("a valid pattern");
+    let mut findings = Vec::new();
+
+    for (path, file) in repo.rust() {
+        for (number, _) in file.text.lines().enumerate().filter(|(_, line)| pattern.is_match(line)) {
+            let message =
+                "this path differs between checkouts: use testkit::in_crate, binary or build_scratch";
+            findings.push(Finding::error(format!("{path}:{}", number + 1), message));
+        }
+    }
+    findings
+}
+
 /// A relative path that goes up and into a directory named `shared`.
 const UP_TO_SHARED: &str = r"((?:\.\./)+shared)(?:[^\w.-]|\.?$|\.\s)";
 
@@ -148,6 +164,14 @@ mod tests {
         for text in ["root.join(\"shared\")", "UP/shared.rs", "UP/shared-volumes/a", "UP/common/shared"] {
             assert_eq!(count(text), 0, "{text}");
         }
+    }
+
+    #[test]
+    fn paths_must_be_looked_up_at_run_time() {
+        let count = |text: &str| compiled_paths(&Repo::of(&[("a.rs", text)])).len();
+
+        assert_eq!(count("env!(\"CARGO_MANIFEST_DIR\")"), 1);
+        assert_eq!(count("var(\"CARGO_MANIFEST_DIR\"); env!(\"CARGO_PKG_VERSION\")"), 0);
     }
 
     #[test]

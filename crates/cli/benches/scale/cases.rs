@@ -88,7 +88,7 @@ impl Bench {
 
     /// Checks rules that look up other objects. A baseline may stop them at their cost limit, so it does not run.
     fn lookups(&mut self) {
-        let rules = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/lookups.yaml");
+        let rules = testkit::in_crate("benches/lookups.yaml");
         let baseline = self.baseline.take();
 
         self.growth(&["check", "--rules", rules], Shape::Small, 5_000);

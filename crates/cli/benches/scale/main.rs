@@ -17,7 +17,6 @@ mod table;
 
 use cases::{Bench, CASES};
 use child::Runner;
-use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 use table::Table;
@@ -48,10 +47,10 @@ fn main() -> ExitCode {
 
 /// Returns the bench, and the prefixes that select its cases.
 fn parse() -> Result<(Bench, Vec<String>), String> {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("scale-{}", std::process::id()));
+    let directory = testkit::build_scratch().join(format!("scale-{}", std::process::id()));
     let mut bench = Bench {
         runner: Runner { directory, time_limit: TIME_LIMIT, exit_code: 0 },
-        binary: env!("CARGO_BIN_EXE_seaworthy").into(),
+        binary: testkit::binary("seaworthy").into(),
         baseline: None,
         table: Table::default(),
     };

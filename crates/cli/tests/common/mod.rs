@@ -7,5 +7,5 @@ use testkit::Cli;
 
 /// Returns the binary under test in an isolated environment.
 pub fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+    Cli::new(testkit::binary("seaworthy"))
 }

@@ -14,7 +14,7 @@ pub struct ProbeLog {
 
 impl ProbeLog {
     pub fn new() -> Self {
-        let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+        let cli = Cli::new(testkit::binary("seaworthy"));
         let cli = cli.with_env("GOOD", PASSWORD).with_env("BAD", "wrong-horse");
         Self { cli, text: String::new() }
     }
@@ -76,6 +76,6 @@ impl ProbeLog {
     }
 
     pub fn assert_matches(self, file: &str) {
-        expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/probe/{file}.txt"), &self.text);
+        expect_file(&format!("tests/probe/{file}.txt"), &self.text);
     }
 }

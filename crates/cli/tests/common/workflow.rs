@@ -5,8 +5,7 @@ use testkit::{Cli, RunOutput};
 
 /// Returns the binary with the host's `PATH`, which workflow steps need.
 pub fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-        .with_env("PATH", &std::env::var("PATH").expect("there is a PATH"))
+    Cli::new(testkit::binary("seaworthy")).with_env("PATH", &std::env::var("PATH").expect("there is a PATH"))
 }
 
 /// Runs a workflow with this `spec`, and returns the output and the JSON report.

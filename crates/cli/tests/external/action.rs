@@ -3,13 +3,13 @@
 use crate::tools::conda_program;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use testkit::{Cli, HttpReply, HttpServer, with_tools};
+use testkit::{Cli, CratePath, HttpReply, HttpServer, with_tools};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+static ROOT: CratePath = CratePath::new("../..");
 
 /// Runs the action's script in the environment that a runner gives a composite step.
 fn action(args: &str, slack_webhook: &str) -> Cli {
-    let binaries = Path::new(env!("CARGO_BIN_EXE_seaworthy")).parent().expect("a directory");
+    let binaries = Path::new(testkit::binary("seaworthy")).parent().expect("a directory");
     Cli::new("/bin/bash")
         .with_env("PATH", &format!("{}:/usr/bin:/bin", binaries.display()))
         .with_env("RUNNER_TEMP", ".")
@@ -140,6 +140,10 @@ fn the_workflows_and_scripts_pass_their_linters() {
         let shellcheck = conda_program("shellcheck", "shellcheck")?;
         let scripts = ["install", "run"].map(|name| format!("{ROOT}/.github/action/{name}.sh"));
         Cli::new(&shellcheck).run(scripts).exits(0);
+
+        Cli::new(&shellcheck)
+            .run([".ci/run", ".ci/sync", "xtask/time-test.sh"].map(testkit::in_workspace))
+            .exits(0);
 
         let cluster = std::fs::read_dir(format!("{ROOT}/xtask/cluster")).expect("a committed directory");
         let cluster = cluster.map(|entry| entry.expect("a file").path());

@@ -2,9 +2,9 @@
 
 use crate::tools::conda_program;
 use std::process::Command;
-use testkit::{Cli, Unavailable, with_tools};
+use testkit::{Cli, CratePath, Unavailable, with_tools};
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/changes");
+static FIXTURES: CratePath = CratePath::new("tests/fixtures/changes");
 
 /// Names its objects after what it knows about the cluster and the release.
 const TEMPLATE: &str = r#"

@@ -16,7 +16,7 @@ const NODE_CLIENT: &str = "@kubernetes/client-node@1.4.0";
 const UPSTREAM: &str = "reference-1.36.3/bin";
 
 fn scripts() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients")
+    Path::new(testkit::crate_directory()).join("tests/clients")
 }
 
 fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
@@ -37,7 +37,7 @@ fn client(program: &Path, cluster: &Cli) -> Cli {
 fn sees(client: &Cli, arguments: &[&str], expected: &str) {
     let ran = client.run(arguments);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/clients/{expected}"), &ran.stdout);
+    expect_file(&format!("tests/clients/{expected}"), &ran.stdout);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
 #[test]
 #[ignore = "needs client libraries"]
 fn an_operator_made_with_kube_rs_sees_a_real_cluster() {
-    let program = Path::new(env!("CARGO_BIN_EXE_seaworthy")).with_file_name("examples/kube-rs-client");
+    let program = Path::new(testkit::binary("seaworthy")).with_file_name("examples/kube-rs-client");
     if !program.is_file() {
         return Unavailable::Required("the client is not built: run the tests with --workspace".to_owned())
             .skip();

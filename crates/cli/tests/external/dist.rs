@@ -29,7 +29,7 @@ fn xtask() -> Option<Command> {
 
     // xtask finds the checkout through this variable, which is set to the package under test.
     let mut xtask = Command::new(path);
-    xtask.env("CARGO_MANIFEST_DIR", concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask"));
+    xtask.env("CARGO_MANIFEST_DIR", testkit::in_crate("../../xtask"));
     Some(xtask)
 }
 
@@ -43,7 +43,7 @@ fn succeed(command: &mut Command) {
 fn pack(mut xtask: Command, directory: &Path) {
     std::fs::create_dir(directory).expect("a new directory");
     // Compressing the debug information would take longer than the rest of the test.
-    tool(directory, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
+    tool(directory, &["strip", "-o", "seaworthy", testkit::binary("seaworthy")]);
     succeed(xtask.args(["dist", "--out"]).arg(directory).arg("--binary").arg(directory.join("seaworthy")));
 }
 

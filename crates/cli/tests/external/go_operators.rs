@@ -6,9 +6,9 @@ use object::yaml;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use testkit::Cli;
+use testkit::{Cli, CratePath};
 
-const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
+static CONFIG: CratePath = CratePath::new("../../examples/go-operator/config");
 const MANAGER: &str = include_str!("../fixtures/operator-manager.yaml");
 const DEFINITION: &str =
     include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
@@ -21,6 +21,18 @@ pub(crate) fn cli_with_go() -> Option<Cli> {
     let values = String::from_utf8_lossy(&values);
     let path = std::env::var("PATH").expect("PATH is set");
     let cli = cli().with_env("PATH", &path).with_timeout(Duration::from_secs(1200));
+
+    // Compiling Go's runtime to machine code takes minutes, and the cache is keyed by content. The full sweeps start
+    // with an empty one.
+    if testkit::sweep(true, false) {
+        let shared = testkit::build_scratch().join("compiled-guests");
+        let library = cli.directory().join("../home/cache/seaworthy/guests");
+        for directory in [&shared, &library] {
+            std::fs::create_dir_all(directory).unwrap();
+        }
+        std::os::unix::fs::symlink(shared, library.join("compiled")).unwrap();
+    }
+
     Some(names.iter().zip(values.lines()).fold(cli, |cli, (name, value)| cli.with_env(name, value)))
 }
 
@@ -55,7 +67,7 @@ fn assert_is_formatted(directory: &Path) {
 #[ignore = "needs Go"]
 fn the_code_that_is_added_to_guests_is_formatted() {
     if cli_with_go().is_some() {
-        assert_is_formatted(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../guests/go")));
+        assert_is_formatted(Path::new(testkit::in_crate("../../guests/go")));
     }
 }
 

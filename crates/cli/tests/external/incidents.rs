@@ -32,7 +32,7 @@ struct Score {
 }
 
 fn faults() -> Vec<Fault> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/incidents");
+    let directory = Path::new(testkit::crate_directory()).join("tests/fixtures/incidents");
     let paths = directory.read_dir().unwrap().map(|entry| entry.unwrap().path());
 
     let read = |path: std::path::PathBuf| Fault {

@@ -92,7 +92,7 @@ fn replay_with(kubectl: &Kubectl, name: &str, arguments: &[&str]) {
         .with_env("PATH", &format!("{}:/usr/local/bin:/usr/bin:/bin", programs.display()))
         .with_env("KUBECONFIG", "config")
         .with_timeout(Duration::from_secs(60));
-    let cluster = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cluster = Cli::new(testkit::binary("seaworthy"));
     let _running: Option<RunningProcess<'_>> = match std::env::var_os("KUBECTL_CLUSTER") {
         Some(config) => {
             shell.write("config", std::fs::read(&config).expect("KUBECTL_CLUSTER names a kubeconfig"));
@@ -107,8 +107,8 @@ fn replay_with(kubectl: &Kubectl, name: &str, arguments: &[&str]) {
     };
     let path = format!("tests/kubectl/{name}.txt");
     let session =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).expect("the session");
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &path, &play(&shell, &session, kubectl.minor));
+        std::fs::read_to_string(Path::new(testkit::crate_directory()).join(&path)).expect("the session");
+    testkit::expect_file(&path, &play(&shell, &session, kubectl.minor));
 }
 
 /// Runs the commands of a session with kubectl 1.`minor`, and returns the session with their output.
@@ -259,17 +259,22 @@ fn container_commands_get_a_response() {
     if kubectl.minor < 31 {
         return testkit::skip("needs kubectl 1.31 or newer: older ones use SPDY for exec");
     }
-    let scenario = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kubectl/containers.yaml");
+    let scenario = testkit::in_crate("tests/kubectl/containers.yaml");
     replay_with(&kubectl, "containers", &["--scenario", scenario]);
 }
 
 #[test]
 #[ignore = "needs kubectl"]
 fn every_version_gives_the_same_output() {
-    let kubectls = match kubectls() {
+    let mut kubectls = match kubectls() {
         Ok(found) => found,
         Err(missing) => return missing.skip(),
     };
+    // The oldest and the newest version always stay.
+    while kubectls.len() > testkit::sweep(2, usize::MAX) {
+        kubectls.remove(1);
+    }
+
     let start = |kubectl: Kubectl| {
         (kubectl.minor, std::thread::spawn(move || replay_with(&kubectl, "any-version", &["--nodes", "2"])))
     };

@@ -2,16 +2,16 @@
 
 use crate::go_operators::{cli_with_go, lint_go, run};
 use std::path::Path;
-use testkit::Cli;
+use testkit::{Cli, CratePath};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+static ROOT: CratePath = CratePath::new("../..");
 const COMPONENT: &str = "    store: {program: \"guest:store.wasm\", pods: {container: store}}\n";
 
 #[test]
 #[ignore = "needs Go"]
 fn a_program_plays_the_pods_of_a_database() {
     let Some(cli) = cli_with_go() else { return };
-    let example = Path::new(ROOT).join("examples/pod-program");
+    let example = Path::new(ROOT.as_str()).join("examples/pod-program");
     for name in ["go.mod", "scenario.yaml", "operator/main.go", "operator/client.go", "store/main.go"] {
         cli.write(name, std::fs::read(example.join(name)).unwrap());
     }

@@ -468,7 +468,7 @@ fn writes_survive_a_failover_or_are_reported_as_lost() {
     let directory = directory();
     let primary = postgres.primary(directory.path(), &["synchronous_standby_names=*"]);
     let replica = postgres.replica(directory.path(), &primary);
-    let cluster = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("PGPASSWORD", PASSWORD);
+    let cluster = Cli::new(testkit::binary("seaworthy")).with_env("PGPASSWORD", PASSWORD);
     let cluster = cluster.with_env("PATH", &std::env::var("PATH").expect("there is a PATH"));
     let mut running = cluster.spawn(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
     running.wait_for_file("ship.yaml");

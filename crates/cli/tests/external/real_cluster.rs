@@ -146,7 +146,7 @@ pub fn xtask() -> [String; 4] {
         "env".to_owned(),
         format!("XDG_CACHE_HOME={}", cache_home.display()),
         // xtask finds the checkout through this variable, which is set to the package under test.
-        concat!("CARGO_MANIFEST_DIR=", env!("CARGO_MANIFEST_DIR"), "/../../xtask").to_owned(),
+        format!("CARGO_MANIFEST_DIR={}", testkit::in_crate("../../xtask")),
         std::env::var("SEAWORTHY_TEST_XTASK").expect("xtask runs this test"),
     ]
 }

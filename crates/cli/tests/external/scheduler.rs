@@ -199,7 +199,7 @@ fn generated_pods_fit_on_the_same_nodes_as_with_kube_scheduler() {
 
         if first == 0 {
             let name = "../testing/conformance/recordings/scheduling.txt";
-            testkit::expect_file(env!("CARGO_MANIFEST_DIR"), name, &recording);
+            testkit::expect_file(name, &recording);
         }
         let total = recording.lines().count() - 1;
         assert!(found.is_empty(), "{} of {total} pods differ:\n{}", found.len(), found.join("\n"));

@@ -27,11 +27,11 @@ seaworthy catalog run pod-health --config namespace=shop
 
 fn seaworthy() -> Cli {
     let path = std::env::var("PATH").expect("there is a PATH");
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("PATH", &path).with_timeout(Duration::from_secs(600))
+    Cli::new(testkit::binary("seaworthy")).with_env("PATH", &path).with_timeout(Duration::from_secs(600))
 }
 
 fn catalog() -> String {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../catalog").display().to_string()
+    Path::new(testkit::crate_directory()).join("../../catalog").display().to_string()
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn the_index_and_the_page_name_every_entry() {
     )
     .expect("it is a text");
     let index = serde_json::to_string_pretty(&index).expect("it is JSON") + "\n";
-    expect_file(env!("CARGO_MANIFEST_DIR"), "../../catalog/catalog-index.json", &index);
-    expect_file(env!("CARGO_MANIFEST_DIR"), "../../docs/reference/catalog.md", &page);
+    expect_file("../../catalog/catalog-index.json", &index);
+    expect_file("../../docs/reference/catalog.md", &page);
 }
 
 #[test]

@@ -3,9 +3,9 @@
 use crate::common::cli;
 use crate::support::{CRASHING, FakeCluster, json, kubeconfig, well_formed};
 use std::path::Path;
-use testkit::Cli;
+use testkit::{Cli, CratePath};
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 
 /// Returns a List of healthy pods.
 fn pods(count: usize, padding: usize) -> String {
@@ -134,7 +134,7 @@ fn kubeconfigs_are_found_where_kubectl_finds_them() {
 
 #[test]
 fn defects_of_the_recorded_cluster_are_found() {
-    let ran = cli().run(["check", "--manifests", HARBOR, "--format", "json"]);
+    let ran = cli().run(["check", "--manifests", HARBOR.as_str(), "--format", "json"]);
     let report = json(ran.exits(1));
     assert_eq!(report["source"]["objects"], 711);
     let findings = report["chapters"][0]["checks"].as_array().unwrap().iter();
@@ -165,7 +165,7 @@ fn defects_of_the_recorded_cluster_are_found() {
 #[ignore = "slow"]
 fn a_namespace_check_includes_findings_of_its_dependencies() {
     let run = |namespace: &str| {
-        let ran = cli().run(["check", "-f", HARBOR, "--namespace", namespace, "--format", "json"]);
+        let ran = cli().run(["check", "-f", HARBOR.as_str(), "--namespace", namespace, "--format", "json"]);
         json(&ran.stdout)
     };
     let findings = |report: &serde_json::Value| -> Vec<String> {
@@ -178,7 +178,7 @@ fn a_namespace_check_includes_findings_of_its_dependencies() {
     };
     let shop = run("shop");
     let data = run("data");
-    let whole = json(&cli().run(["check", "-f", HARBOR, "--format", "json"]).stdout);
+    let whole = json(&cli().run(["check", "-f", HARBOR.as_str(), "--format", "json"]).stdout);
     assert!(
         findings(&shop).iter().all(|found| !found.contains("StorageClass") && !found.contains("Claim")),
         "{shop:#}"
@@ -505,9 +505,9 @@ fn a_closed_stdout_is_not_an_error() {
     let shell = Cli::new("/bin/sh");
     let script = format!(
         "'{}' check --manifests '{HARBOR}' --verbose | while read line; do exit 0; done; echo done",
-        env!("CARGO_BIN_EXE_seaworthy")
+        testkit::binary("seaworthy")
     );
     let ran = shell.run(["-c", &script]);
     assert_eq!((ran.exits(0), ran.stderr.as_str()), ("done\n", ""));
-    assert!(Path::new(HARBOR).is_dir());
+    assert!(Path::new(HARBOR.as_str()).is_dir());
 }

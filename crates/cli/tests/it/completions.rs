@@ -5,7 +5,7 @@ use testkit::Cli;
 #[test]
 #[ignore = "needs bash"]
 fn bash_completes_commands_and_their_options() {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let script = cli.run(["completion", "bash"]).exits(0).to_owned();
     assert_eq!(cli.run(["completions", "bash"]).exits(0), script, "the former name still works");
     let bash = Cli::new("/bin/bash");

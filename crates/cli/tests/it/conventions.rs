@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-use testkit::{Cli, HttpReply, HttpServer, RunOutput};
+use testkit::{Cli, CratePath, HttpReply, HttpServer, RunOutput};
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 
 /// Runs a command line whose words contain no spaces. `HARBOR` stands for the recorded broken cluster.
 fn run(cli: &Cli, line: &str) -> RunOutput {
-    cli.run(line.split_whitespace().map(|word| if word == "HARBOR" { HARBOR } else { word }))
+    cli.run(line.split_whitespace().map(|word| if word == "HARBOR" { HARBOR.as_str() } else { word }))
 }
 
 #[track_caller]

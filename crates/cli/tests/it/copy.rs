@@ -136,7 +136,7 @@ fn codes(ran: &testkit::RunOutput) -> Vec<String> {
 #[ignore = "slow"]
 fn an_anonymized_copy_has_the_same_findings() {
     let cli = cli();
-    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+    let harbor = testkit::in_crate("../core/rules/tests/fixtures/harbor");
     let made = cli.run(["copy", "anonymize", "-f", harbor, "-o", "nobody.tar.gz"]);
     let stdout = made.exits(0);
     assert!(stdout.contains("verified that none remains"), "{stdout}");

@@ -5,9 +5,9 @@ use crate::support::{CRASHING, json, kubeconfig};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
-use testkit::{Cli, HttpReply, HttpServer};
+use testkit::{Cli, CratePath, HttpReply, HttpServer};
 
-const CRATE: &str = env!("CARGO_MANIFEST_DIR");
+static CRATE: CratePath = CratePath::new("");
 const FATAL: &str = "FATAL: cannot log in to postgres://app:hunter2@db for customer 4711";
 
 fn check_case(cli: &Cli, name: &str, more: &[&str]) -> testkit::RunOutput {
@@ -45,7 +45,7 @@ fn cluster_with_log(cli: &Cli, status: u16) -> HttpServer {
 #[test]
 fn each_incident_is_reported_with_its_cause() {
     let cli = cli();
-    let cases = Path::new(CRATE).join("tests/fixtures/diagnosis").read_dir().unwrap();
+    let cases = Path::new(CRATE.as_str()).join("tests/fixtures/diagnosis").read_dir().unwrap();
     let names: BTreeSet<String> =
         cases.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
 
@@ -69,7 +69,7 @@ fn each_incident_is_reported_with_its_cause() {
             }
         }
     }
-    testkit::expect_file(CRATE, "tests/fixtures/diagnosis.txt", &text);
+    testkit::expect_file("tests/fixtures/diagnosis.txt", &text);
 }
 
 #[test]

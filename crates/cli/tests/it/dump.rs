@@ -35,7 +35,7 @@ fn held(cli: &Cli, directory: &str) -> BTreeMap<(String, String), Value> {
 fn a_state_directory_of_the_first_release_loads_completely() {
     let cli = cli();
     // Written by commit fbf691c for a Deployment of two pods on two nodes.
-    let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/state-1");
+    let fixture = Path::new(testkit::crate_directory()).join("tests/fixtures/state-1");
     for file in std::fs::read_dir(fixture).expect("the recorded folder").map(|file| file.expect("a file")) {
         cli.write(
             &format!("state/{}", file.file_name().display()),
@@ -129,7 +129,7 @@ fn a_check_of_the_copy_finds_what_a_check_of_the_dump_finds() {
 #[test]
 #[ignore = "slow"]
 fn a_check_of_a_large_copy_finds_what_a_check_of_its_dump_finds() {
-    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+    let harbor = testkit::in_crate("../core/rules/tests/fixtures/harbor");
     assert_same_findings(&cli(), Path::new(harbor));
 }
 

@@ -256,7 +256,7 @@ fn the_page_of_the_corpus_is_up_to_date() {
         };
     }
 
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../docs/reference/corpus.md", &page);
+    testkit::expect_file("../../docs/reference/corpus.md", &page);
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use crate::common::cli;
 use crate::support::json;
+use testkit::CratePath;
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 
 /// A pod that cannot pull its image. It starts on line 3.
 const POD: &str = r#"# the shop
@@ -25,16 +26,16 @@ status:
 #[ignore = "slow"]
 fn the_last_screen_has_the_top_findings_and_the_verdict() {
     let cli = cli();
-    let report = json(cli.run(["check", "-f", HARBOR, "--format", "json"]).exits(1));
+    let report = json(cli.run(["check", "-f", HARBOR.as_str(), "--format", "json"]).exits(1));
     let words = report["verdict"]["words"].as_str().expect("the verdict");
-    let ran = cli.run(["check", "-f", HARBOR]);
+    let ran = cli.run(["check", "-f", HARBOR.as_str()]);
     let end: Vec<&str> = ran.exits(1).lines().skip_while(|line| *line != "Fix first:").collect();
     assert!(end.len() < 24, "{end:#?}");
     assert!(end.iter().any(|line| line.starts_with("5. FAIL")), "{end:#?}");
     assert_eq!(end.last(), Some(&words));
     assert!(ran.stdout.contains("45 pods checked") && !ran.stdout.contains("PROVEN"), "{}", ran.stdout);
 
-    let compact = cli.run(["check", "-f", HARBOR, "--format", "compact"]);
+    let compact = cli.run(["check", "-f", HARBOR.as_str(), "--format", "compact"]);
     let findings = report["ranking"].as_array().expect("the ranking").len();
     assert_eq!(
         compact.exits(1).lines().count(),

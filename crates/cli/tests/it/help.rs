@@ -199,14 +199,10 @@ fn the_command_reference_is_current() {
     let files = pages[1..].chunk_by(|one, next| one.path[0] == next.path[0]).map(of_command);
     let mut names = BTreeSet::new();
     for (name, text) in files.chain([("README.md".to_owned(), overview(&pages, &shared))]) {
-        testkit::expect_file(
-            env!("CARGO_MANIFEST_DIR"),
-            &format!("{REFERENCE}/{name}"),
-            &format!("{GENERATED}\n{text}"),
-        );
+        testkit::expect_file(&format!("{REFERENCE}/{name}"), &format!("{GENERATED}\n{text}"));
         names.insert(name);
     }
-    for entry in std::fs::read_dir(format!("{}/{REFERENCE}", env!("CARGO_MANIFEST_DIR"))).unwrap() {
+    for entry in std::fs::read_dir(format!("{}/{REFERENCE}", testkit::crate_directory())).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         assert!(names.contains(&name), "{name} describes no command; delete it");
     }
@@ -291,7 +287,7 @@ fn upgrade_suggests_rehearse() {
 fn as_a_kubectl_plugin_the_usage_says_so() {
     let directory = testkit::TestDir::new();
     let link = directory.path().join("kubectl-seaworthy");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_seaworthy"), &link).unwrap();
+    std::os::unix::fs::symlink(testkit::binary("seaworthy"), &link).unwrap();
     let plugin = Cli::new(link);
     assert!(plugin.run(["--help"]).exits(0).contains("Usage: kubectl seaworthy [OPTIONS] <COMMAND>"));
     assert!(plugin.run(["help", "check"]).exits(0).contains("Usage: kubectl seaworthy check"));

@@ -3,8 +3,9 @@
 use crate::common::cli;
 use report::{Finding, Impact, Report};
 use serde_json::{Value, json};
+use testkit::CratePath;
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 
 fn check(path: &str, objects: &[Value]) -> Report {
     let cli = cli();
@@ -23,7 +24,7 @@ fn find<'a>(report: &'a Report, code: &str) -> &'a Finding {
 
 #[test]
 fn the_cause_of_a_dead_route_comes_first() {
-    let report = check(HARBOR, &[]);
+    let report = check(HARBOR.as_str(), &[]);
     let ranked = report.ranked();
     assert_eq!([&ranked[0].code, &ranked[1].code], ["POD_NOT_READY", "ROUTE_NO_ENDPOINTS"]);
     assert_eq!(
@@ -125,7 +126,7 @@ fn a_lost_node_says_what_it_breaks() {
 
 #[test]
 fn a_finding_on_a_pvc_is_shown_under_the_name_of_the_pvc() {
-    let report = check(HARBOR, &[]);
+    let report = check(HARBOR.as_str(), &[]);
     assert_eq!(
         find(&report, "CLAIM_BEYOND_REPLICAS").shown_object(),
         "PersistentVolumeClaim data/data-postgres-3"

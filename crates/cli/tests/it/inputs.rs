@@ -1,14 +1,14 @@
 //! `seaworthy check` on manifests and on dumps that cover only a part of a cluster.
 
 use std::fmt::Write;
-use testkit::Cli;
+use testkit::{Cli, CratePath};
 
-const INPUTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/inputs");
+static INPUTS: CratePath = CratePath::new("tests/fixtures/inputs");
 
 /// Checks some inputs together, and returns the findings and the verdict.
 fn check(names: &str) -> String {
     let paths: Vec<String> = names.split(',').map(|name| format!("{INPUTS}/{name}")).collect();
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let ran = cli.run(["check", "-f", &paths.join(","), "--at", "2026-06-10T12:00:00Z", "--format", "json"]);
     assert!(!ran.stdout.contains("hunter2"), "{}", ran.stdout);
     let report = object::json::parse(ran.stdout.as_bytes()).unwrap();
@@ -35,9 +35,5 @@ fn manifests_and_partial_dumps_get_the_expected_verdicts() {
         "file-per-object-route-dead",
         "pods-given-said-not-given.yaml",
     ];
-    testkit::expect_file(
-        env!("CARGO_MANIFEST_DIR"),
-        "tests/fixtures/inputs/expected.txt",
-        &inputs.map(check).concat(),
-    );
+    testkit::expect_file("tests/fixtures/inputs/expected.txt", &inputs.map(check).concat());
 }

@@ -2,9 +2,9 @@
 
 use crate::support::json;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use testkit::{Cli, HttpReply, HttpServer};
+use testkit::{Cli, CratePath, HttpReply, HttpServer};
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 const SECRET_PATH: &str = "/services/T000/B000/hunter2hunter2";
 
 /// Returns the binary with the variable `HOOK`, and the receiver behind it, which responds with `statuses` in turn.
@@ -14,7 +14,7 @@ fn with_receiver(statuses: &'static [u16]) -> (Cli, HttpServer) {
         HttpReply::json(statuses[count.fetch_add(1, Ordering::SeqCst).min(statuses.len() - 1)], "ok")
     });
     let url = format!("{}{SECRET_PATH}", receiver.url());
-    (Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("HOOK", &url), receiver)
+    (Cli::new(testkit::binary("seaworthy")).with_env("HOOK", &url), receiver)
 }
 
 /// Writes an input without problems, and returns the arguments that check it.
@@ -29,8 +29,14 @@ fn healthy(cli: &Cli) -> [&'static str; 3] {
 fn both_messages_start_with_the_last_line_and_follow_the_ranking() {
     let (cli, receiver) = with_receiver(&[200]);
     cli.write("hook.txt", format!("{}/hook\n", receiver.url()));
-    let ran =
-        cli.run(["check", "-f", HARBOR, "--slack=env:HOOK", "--webhook=file:hook.txt", "--format=json"]);
+    let ran = cli.run([
+        "check",
+        "-f",
+        HARBOR.as_str(),
+        "--slack=env:HOOK",
+        "--webhook=file:hook.txt",
+        "--format=json",
+    ]);
     let report = report::write::from_json(ran.exits(1)).expect("the output is a report");
     let ranked = report.ranked();
     let requests = receiver.requests();
@@ -60,7 +66,7 @@ fn notify_on_problems_sends_nothing_after_a_clean_run() {
         cli.run(healthy(&cli).into_iter().chain(["--slack=env:HOOK", "--notify-on", when])).exits(0);
         assert_eq!(receiver.requests().len(), sent);
     }
-    cli.run(["check", "-f", HARBOR, "--slack=env:HOOK", "--notify-on=problems"]).exits(1);
+    cli.run(["check", "-f", HARBOR.as_str(), "--slack=env:HOOK", "--notify-on=problems"]).exits(1);
     assert_eq!(receiver.requests().len(), 2);
 }
 
@@ -90,7 +96,7 @@ fn only_transient_errors_are_retried_and_the_url_is_never_printed() {
 #[test]
 fn a_receiver_that_asks_for_a_long_pause_gets_no_second_request() {
     let receiver = HttpServer::start(|_| HttpReply::json(429, "{}").with_header("Retry-After", "600"));
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("HOOK", &format!("{}/hook", receiver.url()));
+    let cli = Cli::new(testkit::binary("seaworthy")).with_env("HOOK", &format!("{}/hook", receiver.url()));
 
     let ran = cli.run(healthy(&cli).into_iter().chain(["--webhook=env:HOOK"]));
 
@@ -109,7 +115,7 @@ fn an_invalid_reference_stops_the_command_before_it_runs() {
         ("env:UNSET", "UNSET"),
         ("env:WORDS", "must start with https://"),
     ] {
-        let ran = cli.run(["check", "-f", HARBOR, "--slack", reference]);
+        let ran = cli.run(["check", "-f", HARBOR.as_str(), "--slack", reference]);
         assert!(ran.exits(2).is_empty() && ran.stderr.contains(error), "{}", ran.transcript());
         assert!(!ran.stderr.contains("hunter2"), "{}", ran.stderr);
     }
@@ -121,7 +127,14 @@ fn an_invalid_reference_stops_the_command_before_it_runs() {
 fn findings_enter_the_baseline_only_after_they_were_delivered() {
     let (cli, _receiver) = with_receiver(&[404, 200]);
     let night = || {
-        cli.run(["check", "-f", HARBOR, "--slack=env:HOOK", "--baseline=b.json", "--save-baseline=b.json"])
+        cli.run([
+            "check",
+            "-f",
+            HARBOR.as_str(),
+            "--slack=env:HOOK",
+            "--baseline=b.json",
+            "--save-baseline=b.json",
+        ])
     };
     assert!(night().stderr.contains("the baseline b.json was not written"));
     night().exits(1);

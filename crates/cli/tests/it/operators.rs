@@ -2,14 +2,15 @@
 
 use crate::common::cli;
 use object::{ObjectExt, Value, value, yaml};
+use testkit::CratePath;
 
 /// The manifests of a typical kubebuilder operator.
-const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
+static CONFIG: CratePath = CratePath::new("../../examples/go-operator/config");
 
 #[test]
 fn a_scenario_is_generated_from_manifests_and_requires_its_program() {
     let cli = cli();
-    let written = cli.run(["guest", "new", CONFIG, "--program", "databases.wasm"]);
+    let written = cli.run(["guest", "new", CONFIG.as_str(), "--program", "databases.wasm"]);
     assert!(written.exits(0).contains("Wrote scenario.yaml"));
     let text = cli.read("scenario.yaml");
     for part in [
@@ -32,7 +33,7 @@ fn a_scenario_is_generated_from_manifests_and_requires_its_program() {
         output.transcript()
     );
     // Existing files are not overwritten.
-    let again = cli.run(["guest", "new", CONFIG]);
+    let again = cli.run(["guest", "new", CONFIG.as_str()]);
     again.exits(2);
     assert!(again.transcript().contains("scenario.yaml already exists"));
 }

@@ -72,7 +72,7 @@ fn invalid_arguments_are_rejected_before_probing() {
         assert!(!ran.transcript().contains("horse"), "{}", ran.transcript());
         ran.stderr
     };
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let check = |words: &[&str], expected: &str| {
         let stderr = usage_error(&cli, words);
         assert!(stderr.contains(expected), "{words:?}: {stderr}");
@@ -100,7 +100,7 @@ fn invalid_arguments_are_rejected_before_probing() {
 fn service_annotations_define_probes() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{\"ready\": true}"));
     let port = server.url().rsplit(':').next().expect("a port").to_owned();
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let service = format!(
         "apiVersion: v1\nkind: ServiceList\nitems:\n- metadata: {{name: web, namespace: shop, annotations: {{\
          probe.seaworthy.dev/url: 'http:///health', probe.seaworthy.dev/query: /ready, probe.seaworthy.dev/expect: 'true'}}}}\n  \
@@ -116,7 +116,7 @@ fn service_annotations_define_probes() {
 
 #[test]
 fn the_list_of_protocols_includes_gpu() {
-    let ran = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(["probe", "--list"]);
+    let ran = Cli::new(testkit::binary("seaworthy")).run(["probe", "--list"]);
     assert!(ran.exits(0).contains("\ngpu\n") && ran.stdout.contains("URL option devices"), "{}", ran.stdout);
 }
 
@@ -124,7 +124,7 @@ fn the_list_of_protocols_includes_gpu() {
 #[ignore = "slow"]
 fn a_load_is_compared_with_an_earlier_one() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let url = server.url();
     let load = ["probe", &url, "--load", "300", "--for", "3s"];
     let ran = cli.run([&load[..], &["-o", "now.json"]].concat());
@@ -150,7 +150,7 @@ fn a_load_is_compared_with_an_earlier_one() {
 fn gpu_probe_reports_missing_and_faulty_devices() {
     let mut log = ProbeLog::new();
     let directory = TestDir::new();
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");
+    let source = Path::new(testkit::crate_directory()).join("tests/fixtures/cuda.c");
     let library = directory.path().join("libcuda.so.1");
     let mut build = std::process::Command::new("cc");
     build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");

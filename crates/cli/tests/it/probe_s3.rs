@@ -7,7 +7,7 @@ fn store() -> HttpServer {
 }
 
 fn cli(environment: &[(&str, &str)]) -> Cli {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     environment.iter().fold(cli, |cli, (name, value)| cli.with_env(name, value))
 }
 

@@ -6,7 +6,7 @@ const RULES: &str = "{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: 
                      kinds: [Mouse.zoo.example], require: 'true', message: sleeps, remedy: wake it}]}";
 
 fn cli() -> Cli {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     cli.write("rules.yaml", RULES);
     cli
 }

@@ -122,7 +122,7 @@ fn start<'a>(cli: &'a Cli, namespace: &str) -> RunningProcess<'a> {
 }
 
 fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("KUBECONFIG", "ship.yaml")
+    Cli::new(testkit::binary("seaworthy")).with_env("KUBECONFIG", "ship.yaml")
 }
 
 fn check(cli: &Cli, arguments: &[&str]) -> RunOutput {

@@ -1,9 +1,10 @@
 //! The answer of `trial`, `rehearse` and `demo` on one screen.
 
 use crate::common::cli;
+use testkit::CratePath;
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
-const CLUSTERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/verdicts/clusters");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
+static CLUSTERS: CratePath = CratePath::new("tests/fixtures/verdicts/clusters");
 
 #[test]
 #[ignore = "slow"]
@@ -27,7 +28,7 @@ fn a_broken_cluster_takes_60_lines_and_has_the_window_of_its_runbook() {
         let run = cli.run([
             command,
             "-f",
-            HARBOR,
+            HARBOR.as_str(),
             "--controllers",
             "model",
             "--runbook",

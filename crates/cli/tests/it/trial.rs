@@ -3,6 +3,7 @@
 use crate::common::cli;
 use crate::support::{FakeCluster, json, kubeconfig, well_formed};
 use std::collections::BTreeSet;
+use testkit::CratePath;
 
 fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value {
     let chapters = report["chapters"].as_array().expect("chapters");
@@ -287,16 +288,16 @@ webhooks:
     }
 }
 
-const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+static HARBOR: CratePath = CratePath::new("../core/rules/tests/fixtures/harbor");
 
 fn cluster(name: &str) -> String {
-    format!("{}/tests/fixtures/verdicts/clusters/{name}.yaml", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/tests/fixtures/verdicts/clusters/{name}.yaml", testkit::crate_directory())
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zone() {
-    let report = json(cli().run(["trial", "-f", HARBOR, "-o", "json"]).exits(1));
+    let report = json(cli().run(["trial", "-f", HARBOR.as_str(), "-o", "json"]).exits(1));
     let upgrade = chapter(&report, "rehearse");
     let parts = upgrade["checks"].as_array().expect("checks").iter().chain([upgrade]);
     let findings = parts.flat_map(|part| part["findings"].as_array().expect("findings"));

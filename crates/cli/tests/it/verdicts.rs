@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use testkit::{Cli, TestDir};
+use testkit::{Cli, CratePath, TestDir};
 use view::View;
 
-const CRATE: &str = env!("CARGO_MANIFEST_DIR");
+static CRATE: CratePath = CratePath::new("");
 
 fn files(directory: &str) -> Vec<PathBuf> {
-    let entries = Path::new(CRATE).join("tests/fixtures/verdicts").join(directory).read_dir().unwrap();
+    let entries =
+        Path::new(CRATE.as_str()).join("tests/fixtures/verdicts").join(directory).read_dir().unwrap();
     entries.map(|entry| entry.unwrap().path()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -22,7 +23,7 @@ fn name(path: &Path) -> &str {
 
 /// Runs a command, and returns its exit code, findings, skipped parts and stand-ins.
 fn verdict(title: &str, args: &[&str]) -> String {
-    let ran = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(args.iter().copied().chain(["--format", "json"]));
+    let ran = Cli::new(testkit::binary("seaworthy")).run(args.iter().copied().chain(["--format", "json"]));
     let report = object::json::parse(ran.stdout.as_bytes()).unwrap();
     let mut text = format!("== {title}: exit {}\n", report["verdict"]["exit_code"]);
     for chapter in report["chapters"].items() {
@@ -60,19 +61,20 @@ fn trial(title: &str, cluster: &Path, more: &[&str]) -> String {
 #[ignore = "slow"]
 fn trial_fails_only_clusters_that_an_upgrade_would_break() {
     let verdicts = for_each(&files("clusters"), |cluster| trial(name(cluster), cluster, &[]));
-    testkit::expect_file(CRATE, "tests/fixtures/verdicts/trial.txt", &verdicts.concat());
+    testkit::expect_file("tests/fixtures/verdicts/trial.txt", &verdicts.concat());
 }
 
 #[test]
 #[ignore = "slow"]
 fn new_manifests_are_validated_like_the_api_server_does() {
-    let cluster = Path::new(CRATE).join("tests/fixtures/verdicts/clusters/trial-healthy-cluster.yaml");
+    let cluster =
+        Path::new(CRATE.as_str()).join("tests/fixtures/verdicts/clusters/trial-healthy-cluster.yaml");
     let verdicts = for_each(&files("with"), |manifests| {
         let text = trial(name(manifests), &cluster, &["--with", manifests.to_str().unwrap()]);
         let last_chapter = text.lines().skip_while(|line| !line.contains(" arrive: "));
         text.lines().take(1).chain(last_chapter).map(|line| format!("{line}\n")).collect::<String>()
     });
-    testkit::expect_file(CRATE, "tests/fixtures/verdicts/with.txt", &verdicts.concat());
+    testkit::expect_file("tests/fixtures/verdicts/with.txt", &verdicts.concat());
 }
 
 #[test]
@@ -81,7 +83,7 @@ fn an_upgrade_over_several_versions_starts_at_the_true_one() {
     let cluster = format!("{CRATE}/tests/fixtures/verdicts/clusters/older-proven.yaml");
     let text =
         verdict("1.30 to 1.37", &["rehearse", "--controllers", "model", "--to", "1.37", "-f", &cluster]);
-    testkit::expect_file(CRATE, "tests/fixtures/verdicts/rehearse.txt", &text);
+    testkit::expect_file("tests/fixtures/verdicts/rehearse.txt", &text);
 }
 
 fn findings(view: &View) -> Vec<Finding> {
@@ -91,18 +93,20 @@ fn findings(view: &View) -> Vec<Finding> {
 
 #[test]
 #[ignore = "slow"]
-fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
-    const DAY: Duration = Duration::from_secs(24 * 3600);
+fn a_copy_that_is_left_alone_has_no_new_finding() {
+    let idle = Duration::from_hours(testkit::sweep(2, 24));
     let others = ["tests/fixtures/small-cluster.yaml", "tests/fixtures/ship-dump.yaml"];
     let others = others
         .into_iter()
         .chain(["../core/rules/tests/fixtures/harbor", "../core/rules/tests/fixtures/node"]);
-    let clusters: Vec<PathBuf> =
-        files("clusters").into_iter().chain(others.map(|path| Path::new(CRATE).join(path))).collect();
+    let clusters: Vec<PathBuf> = files("clusters")
+        .into_iter()
+        .chain(others.map(|path| Path::new(CRATE.as_str()).join(path)))
+        .collect();
     let new = for_each(&clusters, |path| {
         let dump = source::read_path(path, &source::Options::default()).unwrap().view;
-        // What the unchanged dump shows a day later is caused by time alone.
-        let known = [findings(&dump), findings(&dump.clone().at(dump.now() + DAY))].concat();
+        // What the unchanged dump shows that much later is caused by time alone.
+        let known = [findings(&dump), findings(&dump.clone().at(dump.now() + idle))].concat();
         // A finding also covers the objects whose own findings it explains.
         let explained: BTreeSet<_> = known.iter().flat_map(|finding| &finding.affected).collect();
         let is_new = |finding: &Finding| {
@@ -110,7 +114,7 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
                 && !explained.contains(&finding.object)
         };
         let later =
-            scenario::simulation::run_idle(&scenario::simulation::initial_state(&dump, 1).unwrap(), DAY, 1)
+            scenario::simulation::run_idle(&scenario::simulation::initial_state(&dump, 1).unwrap(), idle, 1)
                 .unwrap()
                 .view();
         let new = findings(&later).into_iter().filter(is_new);
@@ -121,7 +125,7 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
 
 /// Serves a fixture after one simulated hour, and runs a command against it.
 fn served(fixture: &str, up_args: &[&str], steps: &str, command: &[&str]) -> testkit::RunOutput {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     cli.write("steps.yaml", format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n{steps}"));
     let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/{fixture}.yaml");
     let up = ["up", "-f", &dump, "--listen", "127.0.0.1:0", "--kubeconfig", "config", "--after", "1h"];
@@ -160,7 +164,7 @@ fn a_served_copy_recreates_an_operators_pod_until_its_owner_changes() {
 #[test]
 #[ignore = "slow"]
 fn a_search_stores_a_scenario_with_stand_ins() {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let cli = Cli::new(testkit::binary("seaworthy"));
     let dump = format!("{CRATE}/tests/fixtures/verdicts/clusters/readiness-gate.yaml");
     cli.run(["explore", "-f", &dump, "--faults", "pause", "--runs", "1", "-o", "search"]).exits(0);
     // The rollout only completes if something sets the readiness gate of the new pods.

@@ -20,10 +20,13 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Expands to the path and the contents of a file in `guests/go`.
+/// Expands to the path and the contents of a file in `guests/go`. It is found from the caller's file, so a submodule says `nested`.
 macro_rules! go_file {
+    (nested $directory:literal, $path:literal) => {
+        ($path, include_str!(concat!("../../../../../guests/go/", $directory, $path)))
+    };
     ($directory:literal, $path:literal) => {
-        ($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../guests/go/", $directory, $path)))
+        ($path, include_str!(concat!("../../../../guests/go/", $directory, $path)))
     };
 }
 pub(crate) use go_file;

@@ -18,8 +18,9 @@ pub struct Exception {
 
 /// Reads all exceptions.
 pub fn read() -> Vec<Exception> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/exceptions.yaml");
-    let text = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{path}: {error}"));
+    let path = "crates/testing/conformance/exceptions.yaml";
+    let text = std::fs::read_to_string(testkit::in_workspace(path))
+        .unwrap_or_else(|error| panic!("{path}: {error}"));
     let causes = object::yaml::parse(&text).unwrap_or_else(|error| panic!("{path}: {error}"));
 
     let exception = |cause: &Value, case: &Value| Exception {

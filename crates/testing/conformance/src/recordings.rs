@@ -1,7 +1,7 @@
 //! Loads the recordings of real controllers.
 
 use object::Value;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The scenarios that were used to write the simulated controllers.
 pub const ORIGINAL: &str = "histories";
@@ -9,7 +9,7 @@ pub const ORIGINAL: &str = "histories";
 pub const LATER: &str = "own-histories";
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("recordings")
+    testkit::in_workspace("crates/testing/conformance/recordings")
 }
 
 /// Reads all recordings of a directory, by name.

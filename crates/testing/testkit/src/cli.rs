@@ -34,7 +34,7 @@ pub struct RunOutput {
 }
 
 impl Cli {
-    /// For example `Cli::new(env!("CARGO_BIN_EXE_seaworthy"))`.
+    /// For example `Cli::new(testkit::binary("seaworthy"))`.
     pub fn new(program: impl AsRef<Path>) -> Self {
         let cli = Self {
             program: program.as_ref().to_owned(),

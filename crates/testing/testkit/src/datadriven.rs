@@ -102,8 +102,8 @@ fn difference(expected: &str, actual: &str) -> String {
 
 /// Asserts that `actual` equals a file relative to the crate. `UPDATE_EXPECT=1` rewrites the file instead.
 #[track_caller]
-pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
-    let path = Path::new(manifest_dir).join(name);
+pub fn expect_file(name: &str, actual: &str) {
+    let path = Path::new(crate::crate_directory()).join(name);
     if rewrites() {
         let made = path
             .parent()
@@ -123,12 +123,12 @@ pub fn expect_file(manifest_dir: &str, name: &str, actual: &str) {
 
 /// Runs `test` on each `*.txt` file of a directory, in name order.
 ///
-/// `manifest_dir` is the caller's `env!("CARGO_MANIFEST_DIR")`. `test` sets up the state that the cases of
+/// The directory is relative to the crate. `test` sets up the state that the cases of
 /// one file share, and then calls [`DataFile::check`]. Panics if there are no files, so that a moved
 /// directory does not pass silently.
-pub fn each_file(manifest_dir: &str, directory: &str, mut test: impl FnMut(&DataFile)) {
-    each_text(manifest_dir, directory, "txt", |name, text| {
-        let path = Path::new(manifest_dir).join(name);
+pub fn each_file(directory: &str, mut test: impl FnMut(&DataFile)) {
+    each_text(directory, "txt", |name, text| {
+        let path = Path::new(crate::crate_directory()).join(name);
         let mut file = DataFile::parse(name, text).unwrap_or_else(|error| panic!("{error}"));
         file.path = Some(path);
         test(&file);
@@ -137,8 +137,8 @@ pub fn each_file(manifest_dir: &str, directory: &str, mut test: impl FnMut(&Data
 
 /// Runs `test` on the crate-relative path and the text of each file with this extension, in name order.
 /// Panics if there are no such files.
-pub fn each_text(manifest_dir: &str, directory: &str, extension: &str, mut test: impl FnMut(&str, &str)) {
-    let directory = Path::new(manifest_dir).join(directory);
+pub fn each_text(directory: &str, extension: &str, mut test: impl FnMut(&str, &str)) {
+    let directory = Path::new(crate::crate_directory()).join(directory);
     let listed =
         std::fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
     let paths: BTreeSet<PathBuf> = listed
@@ -149,7 +149,7 @@ pub fn each_text(manifest_dir: &str, directory: &str, extension: &str, mut test:
     for path in paths {
         let text =
             std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        test(&path.strip_prefix(manifest_dir).unwrap_or(&path).display().to_string(), &text);
+        test(&path.strip_prefix(crate::crate_directory()).unwrap_or(&path).display().to_string(), &text);
     }
 }
 
@@ -410,11 +410,14 @@ mod tests {
         test_dir.write("data/a.txt", "say text=a\n----\na\n");
         test_dir.write("data/notes.md", "no case");
         let mut seen = Vec::new();
-        each_file(test_dir.path().to_str().unwrap(), "data", |file| {
+        each_file(test_dir.path().join("data").to_str().unwrap(), |file| {
             file.check(sum);
             seen.push(file.name().to_owned());
         });
-        assert_eq!(seen, ["data/a.txt", "data/b.txt"]);
+        assert_eq!(
+            seen,
+            ["data/a.txt", "data/b.txt"].map(|name| test_dir.path().join(name).display().to_string())
+        );
     }
 
     #[test]
@@ -422,8 +425,8 @@ mod tests {
     fn a_whole_output_is_compared_with_its_file() {
         let test_dir = TestDir::new();
         test_dir.write("a.txt", "one\n");
-        expect_file(test_dir.path().to_str().unwrap(), "a.txt", "one\n");
-        expect_file(test_dir.path().to_str().unwrap(), "a.txt", "two\n");
+        expect_file(test_dir.path().join("a.txt").to_str().unwrap(), "one\n");
+        expect_file(test_dir.path().join("a.txt").to_str().unwrap(), "two\n");
     }
 
     #[test]
@@ -431,6 +434,6 @@ mod tests {
     fn an_empty_directory_fails() {
         let test_dir = TestDir::new();
         test_dir.write("data/notes.md", "");
-        each_file(test_dir.path().to_str().unwrap(), "data", |file| file.check(sum));
+        each_file(test_dir.path().join("data").to_str().unwrap(), |file| file.check(sum));
     }
 }

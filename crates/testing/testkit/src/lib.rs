@@ -22,7 +22,9 @@ mod cache;
 mod cli;
 mod datadriven;
 mod http;
+mod paths;
 mod poll;
+mod size;
 mod skip;
 mod test_dir;
 
@@ -30,6 +32,8 @@ pub use cache::{cache_directory, free_port, lock_cache_entry};
 pub use cli::{Cli, RunOutput, RunningProcess};
 pub use datadriven::{Case, DataFile, ParseError, each_file, each_text, expect_file, shows};
 pub use http::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServer};
+pub use paths::{CratePath, binary, build_scratch, crate_directory, in_crate, in_workspace};
 pub use poll::poll;
+pub use size::sweep;
 pub use skip::{Unavailable, find_tool, skip, third_party_data, with_tools};
 pub use test_dir::TestDir;

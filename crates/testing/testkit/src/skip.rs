@@ -111,7 +111,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "SEAWORTHY_TEST_DATA is set, but")]
     fn a_data_directory_without_the_data_set_fails() {
-        data_set(Path::new(env!("CARGO_MANIFEST_DIR")), "no-such-data");
+        data_set(Path::new(crate::crate_directory()), "no-such-data");
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use object::{ObjectExt, Value, value};
 use report::{Chapter, Draft, Outcome, Report, Source, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
-use trial::{ClusterOrigin, DemoCluster, run_demo, test_resilience, validate_demo};
+use trial::{ClusterOrigin, Defect, DemoCluster, run_demo, test_resilience, validate_demo};
 use view::View;
 
 fn run(seed: u64, without: &[&str]) -> (DemoCluster, Chapter) {
@@ -34,31 +34,26 @@ fn check(seed: u64, chapter: &Chapter) {
     assert_eq!(chapter.outcome, Outcome::Pass, "seed {seed}");
 }
 
-/// Checks a range of seeds, and once for each fault, that leaving it out removes exactly its findings.
-fn each_fault_makes_exactly_its_findings(seeds: std::ops::Range<u64>) -> BTreeSet<&'static str> {
-    let mut left_out = BTreeSet::new();
-    for seed in seeds {
-        let (whole, chapter) = run(seed, &[]);
-        check(seed, &chapter);
-        let Some(defect) = whole.defects.iter().find(|defect| left_out.insert(defect.name)) else { continue };
-        let (_, without) = run(seed, &[defect.name]);
-        check(seed, &without);
-        let mut before = findings(&chapter);
-        let after = findings(&without);
-        let is_of_fault =
-            |text: &str| defect.expected.iter().any(|expected| text.starts_with(expected.code.as_str()));
-        let missing: Vec<String> =
-            before.iter().filter(|(id, _)| !after.contains_key(*id)).map(|(_, t)| t.clone()).collect();
-        assert_eq!(missing.len(), defect.expected.len(), "seed {seed}, without {}: {missing:?}", defect.name);
-        assert!(
-            missing.iter().all(|text| is_of_fault(text)),
-            "seed {seed}, without {}: {missing:?}",
-            defect.name
-        );
-        before.retain(|id, _| after.contains_key(id));
-        assert_eq!(before, after, "seed {seed}, without {}", defect.name);
-    }
-    left_out
+/// Asserts that leaving out a fault removes exactly its findings from a seed's chapter.
+fn check_without(seed: u64, chapter: &Chapter, defect: &Defect) {
+    let (_, without) = run(seed, &[defect.name]);
+    check(seed, &without);
+
+    let mut before = findings(chapter);
+    let after = findings(&without);
+    let is_of_fault =
+        |text: &str| defect.expected.iter().any(|expected| text.starts_with(expected.code.as_str()));
+    let missing: Vec<String> =
+        before.iter().filter(|(id, _)| !after.contains_key(*id)).map(|(_, t)| t.clone()).collect();
+    assert_eq!(missing.len(), defect.expected.len(), "seed {seed}, without {}: {missing:?}", defect.name);
+    assert!(
+        missing.iter().all(|text| is_of_fault(text)),
+        "seed {seed}, without {}: {missing:?}",
+        defect.name
+    );
+
+    before.retain(|id, _| after.contains_key(id));
+    assert_eq!(before, after, "seed {seed}, without {}", defect.name);
 }
 
 /// The number of different faults.
@@ -66,8 +61,20 @@ const FAULTS: usize = 16;
 
 #[test]
 #[ignore = "slow"]
-fn leaving_out_one_fault_removes_exactly_its_findings_over_fifty_seeds() {
-    let left_out = each_fault_makes_exactly_its_findings(1..51);
+fn leaving_out_one_fault_removes_exactly_its_findings() {
+    let mut left_out = BTreeSet::new();
+
+    for seed in 1..=50 {
+        let (whole, chapter) = run(seed, &[]);
+        check(seed, &chapter);
+
+        for defect in whole.defects.iter().filter(|defect| left_out.insert(defect.name)) {
+            check_without(seed, &chapter, defect);
+        }
+        if left_out.len() == FAULTS && seed >= testkit::sweep(3, 50) {
+            break;
+        }
+    }
     assert_eq!(left_out.len(), FAULTS, "every fault was left out once: {left_out:?}");
 }
 
@@ -100,7 +107,7 @@ fn the_same_seed_gives_the_same_report_and_another_seed_another() {
 #[test]
 #[ignore = "slow"]
 fn both_chapters_are_proven_and_the_failure_grows_with_the_gate_off_only() {
-    for seed in 1..6 {
+    for seed in 1..=testkit::sweep(2, 5) {
         let report = report(seed);
         assert_eq!(report.verdict.result, Verdict::Proven, "seed {seed}: {:?}", report.verdict.reasons);
         let withstand = &report.chapters[1];

@@ -127,7 +127,7 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
         [&with_volume("local", HOST, "b4")[..], &[service("local")]].concat(),
     ];
 
-    for seed in 0..2 {
+    for seed in 0..testkit::sweep(1, 2) {
         let view = running([generate(seed, 64), planted.concat()].concat(), |object| Some(object.clone()));
         let expected = [
             "fail UPGRADE_DRAIN_BLOCKED Deployment shop/tight-1",

@@ -12,8 +12,8 @@ fn no_volume_is_copied_twice() {
 
 #[test]
 #[ignore = "slow"]
-fn the_fix_holds_for_a_hundred_seeds() {
-    setup(100).run(|sim| a_bad_minute(sim, Naming::AfterBackup));
+fn the_fix_holds_for_many_seeds() {
+    setup(testkit::sweep(10, 100)).run(|sim| a_bad_minute(sim, Naming::AfterBackup));
 }
 
 /// The bug, which `cargo test -p rust-operator generated -- --nocapture` shows.

@@ -165,7 +165,7 @@ fn seen(request: &HttpRequest) -> String {
 }
 
 fn seaworthy() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_seaworthy"))
+    Path::new(testkit::binary("seaworthy"))
 }
 
 /// Builds a case with one kubeconfig from its `cluster` and `user` fields.
@@ -471,7 +471,7 @@ fn connections_and_authentication_match_kubectl() {
     // Without kubectl our side is still compared with the table, but the test counts as skipped.
     let kubectl = newest_kubectl();
     let name = "tests/access/table.txt";
-    let table = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap_or_default();
+    let table = std::fs::read_to_string(Path::new(testkit::crate_directory()).join(name)).unwrap_or_default();
     let rows = |forms: Vec<AccessCase>| {
         let fixture = Fixture::new();
         let row = |form: &AccessCase| {
@@ -494,7 +494,7 @@ fn connections_and_authentication_match_kubectl() {
         let parts = parts.map(|forms| scope.spawn(|| rows(forms)));
         parts.map(|part| part.join().expect("no part panicked")).concat()
     });
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), name, &written);
+    testkit::expect_file(name, &written);
 }
 
 /// The ServiceAccount token is at a fixed system path, so this test needs its own mount namespace.

@@ -4,11 +4,11 @@ use super::{IMAGE, start_cluster};
 use crate::real_cluster::{RealCluster, succeed};
 use crate::tools::conda_program;
 use serde_json::json;
-use testkit::{Cli, poll, with_tools};
+use testkit::{Cli, CratePath, poll, with_tools};
 
-pub(super) const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
+pub(super) static CHART: CratePath = CratePath::new("../../chart");
 /// The files of the chart of version 0.1.0 that `mode=serve` uses.
-const RELEASED_CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/chart-0.1.0");
+static RELEASED_CHART: CratePath = CratePath::new("tests/fixtures/chart-0.1.0");
 pub(super) const TOKEN: &str = "the-token-of-a-reader";
 const CAUSE: &str = "the cart has 0 of 3 items";
 
@@ -108,7 +108,7 @@ fn a_scheduled_workflow_clones_fails_with_its_cause_and_passes_after_the_fix() {
         poll(slack, |messages| messages[failure.len()..].to_lowercase().contains("resolved"));
 
         let backup = cluster.try_kubectl("-n seaworthy exec deploy/seaworthy -- seaworthy serve --backup -");
-        let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+        let cli = Cli::new(testkit::binary("seaworthy"));
         cli.write("backup", backup.stdout);
         cli.run(["serve", "--restore=backup", "--state=restored"]).exits(0);
         let restored = std::fs::read(cli.directory().join("restored/state.db")).expect("a database");

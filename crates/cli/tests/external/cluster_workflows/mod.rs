@@ -28,7 +28,7 @@ fn start_cluster() -> Result<RealCluster, Unavailable> {
 pub fn build_image(directory: &Path) -> PathBuf {
     std::fs::create_dir(directory).expect("a directory");
     let binary = directory.join("seaworthy");
-    succeed(Command::new("strip").arg("-o").arg(&binary).arg(env!("CARGO_BIN_EXE_seaworthy")));
+    succeed(Command::new("strip").arg("-o").arg(&binary).arg(testkit::binary("seaworthy")));
 
     let [program, arguments @ ..] = xtask();
     let mut dist = Command::new(program);

@@ -63,7 +63,7 @@ fn the_fixture_workflows_end_as_expected() {
         Ok(cluster) => cluster,
         Err(missing) => return missing.skip(),
     };
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cluster-workflows");
+    let fixtures = Path::new(testkit::crate_directory()).join("tests/fixtures/cluster-workflows");
     let kubeconfig = cluster.kubeconfig();
 
     for (name, exit_code, expected) in [

@@ -40,7 +40,7 @@ impl<'a> Case<'a> {
 
     /// Runs only the probe, with a JSON report.
     pub fn probe(self) -> RunOutput {
-        let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_env("ADDRESS", self.address);
+        let cli = Cli::new(testkit::binary("seaworthy")).with_env("ADDRESS", self.address);
         let cli = self.environment.iter().fold(cli, |cli, (name, value)| cli.with_env(name, value));
         cli.run(["probe", "env:ADDRESS", "--format", "json"].iter().chain(self.probe_arguments))
     }

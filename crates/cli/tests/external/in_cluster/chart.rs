@@ -5,9 +5,9 @@ use crate::tools::conda_program;
 use object::{ObjectExt, Value, yaml};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
-use testkit::{Cli, HttpReply, HttpServer, Unavailable, poll, with_tools};
+use testkit::{Cli, CratePath, HttpReply, HttpServer, Unavailable, poll, with_tools};
 
-const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../chart");
+static CHART: CratePath = CratePath::new("../../chart");
 
 /// Runs Helm, and returns its standard output or, if it fails, its standard error.
 fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable> {
@@ -24,7 +24,7 @@ fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable
 
 pub fn render(cli: &Cli, values: &str) -> Result<Vec<Value>, Unavailable> {
     let once = || {
-        helm(cli, &["template", "seaworthy", CHART, "--kube-version=1.36.0", "--set", values])
+        helm(cli, &["template", "seaworthy", CHART.as_str(), "--kube-version=1.36.0", "--set", values])
             .map(Result::unwrap)
     };
     let text = once()?;
@@ -222,7 +222,8 @@ fn values_that_would_do_nothing_are_refused() {
             ("prometheusRule.enabled=true", "cannot be scraped"),
         ] {
             let refusal =
-                helm(&cli(), &["template", CHART, "--kube-version=1.36.0", "--set", values])?.unwrap_err();
+                helm(&cli(), &["template", CHART.as_str(), "--kube-version=1.36.0", "--set", values])?
+                    .unwrap_err();
             assert!(refusal.contains(expected), "{refusal}");
         }
         Ok(())
@@ -257,7 +258,13 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
         let objects = render(&cli, "")?;
         helm(
             &cli,
-            &["install", "seaworthy", CHART, "--create-namespace", "--set=cronjob.schedule=0 0 29 2 *"],
+            &[
+                "install",
+                "seaworthy",
+                CHART.as_str(),
+                "--create-namespace",
+                "--set=cronjob.schedule=0 0 29 2 *",
+            ],
         )?
         .unwrap();
         let check = || {
@@ -294,7 +301,7 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
                 .contains("secrets were not read")
         );
 
-        helm(&cli, &["upgrade", "seaworthy", CHART, "--set=mode=serve"])?.unwrap();
+        helm(&cli, &["upgrade", "seaworthy", CHART.as_str(), "--set=mode=serve"])?.unwrap();
         assert!(cluster.names("/apis/batch/v1/cronjobs").is_empty());
         helm(&cli, &["uninstall", "seaworthy"])?.unwrap();
         let core = ["configmaps", "serviceaccounts", "services", "persistentvolumeclaims", "pods"]

@@ -23,7 +23,7 @@ const BROKEN: &str =
 const INGRESS: &str = "/apis/networking.k8s.io/v1/namespaces/default/ingresses/shop";
 
 fn cli() -> Cli {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(600));
+    let cli = Cli::new(testkit::binary("seaworthy")).with_timeout(Duration::from_secs(600));
     cli.with_env("READER", READER)
         .with_env("ADMIN", ADMIN)
         .with_env("PATH", "/usr/bin:/bin")

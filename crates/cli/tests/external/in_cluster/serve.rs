@@ -73,7 +73,7 @@ fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
 fn the_web_ui_and_the_notification_follow_the_order_of_the_report() {
     let cli = cli();
     let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
-    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+    let harbor = testkit::in_crate("../core/rules/tests/fixtures/harbor");
     let task = format!("{{name: t, run: [check, -f, '{harbor}'], schedule: '@every 1h'}}");
     let daemon =
         Daemon::start(&cli, &format!("notifications: [{{webhook: '{}'}}]\ntasks: [{task}]", receiver.url()));

@@ -18,7 +18,7 @@ fn a_backup_of_a_running_server_is_restored_and_nothing_else_is() {
         |daemon: &Daemon<'_>| ["runs", "findings", "trends?task=t&days=2"].map(|path| daemon.api(path));
     let saved = history(&daemon);
     assert!(cli.run(["serve", "--backup=file.db"]).exits(0).starts_with("Wrote file.db with 2 runs"));
-    let mut command = Command::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let mut command = Command::new(testkit::binary("seaworthy"));
     let backup = command.args(["serve", "--backup=-"]).current_dir(cli.directory()).output().unwrap().stdout;
     daemon.run("task=t");
     let refuses = |flag: &str, error: &str| {
@@ -52,7 +52,7 @@ fn a_backup_of_a_running_server_is_restored_and_nothing_else_is() {
 }
 
 fn copy_release_fixture(cli: &Cli) {
-    let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/serve-0.1.0/state");
+    let fixture = Path::new(testkit::crate_directory()).join("tests/fixtures/serve-0.1.0/state");
     assert!(
         Command::new("cp")
             .arg("-R")

@@ -13,9 +13,9 @@ use crate::tools::{conda_program, kubectls};
 use page::Step;
 use shell::Transcript;
 use std::path::{Path, PathBuf};
-use testkit::{Cli, Unavailable, with_tools};
+use testkit::{Cli, CratePath, Unavailable, with_tools};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+static ROOT: CratePath = CratePath::new("../..");
 
 /// Other tests generate these pages from the output of `seaworthy explain` and `--help`.
 const GENERATED: [&str; 2] = ["docs/reference/codes/", "docs/reference/commands/"];
@@ -25,7 +25,8 @@ fn manual_pages() -> Vec<String> {
     let mut pages = Vec::new();
     let mut directories = vec!["docs".to_owned()];
     while let Some(directory) = directories.pop() {
-        for entry in std::fs::read_dir(Path::new(ROOT).join(&directory)).unwrap().map(Result::unwrap) {
+        for entry in std::fs::read_dir(Path::new(ROOT.as_str()).join(&directory)).unwrap().map(Result::unwrap)
+        {
             let path = format!("{directory}/{}", entry.file_name().display());
             if entry.path().is_dir() {
                 directories.push(path);
@@ -48,7 +49,7 @@ fn checked_pages() -> Vec<String> {
 }
 
 fn read_page(page: &str) -> String {
-    std::fs::read_to_string(Path::new(ROOT).join(page)).unwrap()
+    std::fs::read_to_string(Path::new(ROOT.as_str()).join(page)).unwrap()
 }
 
 /// Checks the options of a `seaworthy` command without running it: clap rejects an unknown option that comes before
@@ -122,7 +123,7 @@ fn run_page(text: &str, programs: &[(&str, PathBuf)]) -> PageResult {
 
 fn programs() -> Result<[(&'static str, PathBuf); 3], Unavailable> {
     Ok([
-        ("seaworthy", PathBuf::from(env!("CARGO_BIN_EXE_seaworthy"))),
+        ("seaworthy", PathBuf::from(testkit::binary("seaworthy"))),
         ("kubectl", kubectls()?.pop().expect("at least one").path),
         ("jq", conda_program("jq", "jq")?),
     ])
@@ -161,7 +162,7 @@ fn assert_examples_are_true(is_selected: impl Fn(&str) -> bool) {
             let text = read_page(page);
             let result = run_page(&text, &programs);
             if updates && result.refreshed != text {
-                std::fs::write(Path::new(ROOT).join(page), result.refreshed).unwrap();
+                std::fs::write(Path::new(ROOT.as_str()).join(page), result.refreshed).unwrap();
             }
             errors.extend(result.errors.iter().map(|error| format!("{page}: {error}")));
         }
@@ -235,7 +236,7 @@ fn mdbook_builds_every_page() {
     with_tools(|| {
         let mdbook = Cli::new(conda_program("mdbook", "mdbook")?);
         let book = mdbook.directory().join("book");
-        let output = mdbook.run(["build", ROOT, "--dest-dir", &book.display().to_string()]);
+        let output = mdbook.run(["build", ROOT.as_str(), "--dest-dir", &book.display().to_string()]);
         output.exits(0);
         assert!(!output.stderr.contains("WARN") && !output.stderr.contains("ERROR"), "{}", output.stderr);
 

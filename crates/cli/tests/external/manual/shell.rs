@@ -76,7 +76,7 @@ pub fn run(steps: &[Step], programs: &[(&str, PathBuf)]) -> Vec<Transcript> {
 
     // Markers name their fixtures relative to the repository.
     let server = cli();
-    symlink(Path::new(ROOT).join("crates"), server.directory().join("crates")).unwrap();
+    symlink(Path::new(ROOT.as_str()).join("crates"), server.directory().join("crates")).unwrap();
     let mut clusters = Clusters { server: &server, processes: Vec::new(), contexts: BTreeMap::new() };
     for context in ["prod", "staging"] {
         clusters.start(context, &[]);

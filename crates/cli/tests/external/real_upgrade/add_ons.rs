@@ -6,9 +6,9 @@ use crate::tools::conda_program;
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
-use testkit::{Cli, RunOutput, Unavailable, poll, with_tools};
+use testkit::{Cli, CratePath, RunOutput, Unavailable, poll, with_tools};
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/add-ons");
+static FIXTURES: CratePath = CratePath::new("tests/fixtures/add-ons");
 
 /// A shell in the network of a node, from which Seaworthy can reach the ingress controller.
 struct Workstation {
@@ -22,7 +22,7 @@ impl Workstation {
         let helm = conda_program("helm", "kubernetes-helm")?;
 
         let state = cluster.files.path().join("state");
-        let programs = [Path::new(env!("CARGO_BIN_EXE_seaworthy")), &helm, &state.join("bin/kubectl")]
+        let programs = [Path::new(testkit::binary("seaworthy")), &helm, &state.join("bin/kubectl")]
             .map(|program| program.parent().expect("a directory").display().to_string());
         let shell = Cli::new("nsenter")
             .with_env(
@@ -32,7 +32,7 @@ impl Workstation {
             .with_env("KUBECONFIG", &state.join("control/kubeconfig").display().to_string())
             .with_timeout(Duration::from_mins(10));
 
-        std::os::unix::fs::symlink(FIXTURES, shell.directory().join("add-ons")).expect("a link");
+        std::os::unix::fs::symlink(FIXTURES.as_str(), shell.directory().join("add-ons")).expect("a link");
         Ok(Self { cluster, shell })
     }
 

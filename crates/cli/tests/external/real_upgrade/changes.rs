@@ -7,9 +7,9 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
-use testkit::{poll, with_tools};
+use testkit::{CratePath, poll, with_tools};
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/changes");
+static FIXTURES: CratePath = CratePath::new("tests/fixtures/changes");
 /// All changes run at once, and each that is stuck takes this long.
 const TIMEOUT: &str = "120s";
 /// kube-proxy may send requests to a pod that has just stopped.
@@ -36,7 +36,7 @@ fn changes_end_as_trial_predicts() {
         let (cluster, helm) = &start_cluster("1.34.0")?;
         cluster.kubectl("label node node1 pool=old");
         cluster.kubectl("label node node2 tier=general");
-        std::os::unix::fs::symlink(FIXTURES, cluster.files.path().join("fixtures")).expect("a link");
+        std::os::unix::fs::symlink(FIXTURES.as_str(), cluster.files.path().join("fixtures")).expect("a link");
 
         let changes = changes();
         in_parallel(&changes, |change| change.install(cluster, helm));
@@ -84,7 +84,7 @@ fn changes_end_as_trial_predicts() {
 fn changes() -> Vec<Change> {
     let mut changes = Vec::new();
     for tool in ["kubectl", "helm"] {
-        for entry in Path::new(FIXTURES).join(tool).read_dir().expect("the fixtures exist") {
+        for entry in Path::new(FIXTURES.as_str()).join(tool).read_dir().expect("the fixtures exist") {
             let name = entry.expect("an entry").path().file_stem().expect("a name").display().to_string();
             changes.push(Change { name, is_helm: tool == "helm" });
         }

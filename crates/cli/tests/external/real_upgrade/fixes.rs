@@ -84,7 +84,7 @@ fn the_patches_apply_and_every_node_drains() {
 
 /// Installs the workloads and a webhook that must admit its own pod, all on node1.
 fn install(cluster: &RealCluster) {
-    let fixtures = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/real-upgrade");
+    let fixtures = testkit::in_crate("tests/fixtures/real-upgrade");
     std::os::unix::fs::symlink(fixtures, cluster.files.path().join("fixtures")).expect("a link");
 
     cluster.kubectl("cordon node2 node3");

@@ -320,7 +320,7 @@ fn import_corrupting_image(clusters: &Clusters) {
         chmod 755 image/bin/sh
         "$0/pack-image.sh" corrupting.tar corrupting:1 image sh"#;
 
-    let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask/cluster");
+    let scripts = testkit::in_crate("../../xtask/cluster");
     let directory = clusters.staging.files.path();
     succeed(Command::new("sh").args(["-ec", SCRIPT, scripts]).current_dir(directory));
 

@@ -11,7 +11,7 @@ use testkit::poll;
 ///
 /// All pods run on node1, except `billing`, `ledger` and the second pods of `web`, `db` and `agent`.
 pub fn install(cluster: &RealCluster, helm: &Path, extra: &[&str]) {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/real-upgrade");
+    let fixtures = Path::new(testkit::crate_directory()).join("tests/fixtures/real-upgrade");
     std::os::unix::fs::symlink(fixtures, cluster.files.path().join("fixtures")).expect("a link");
 
     for (node, volume) in [("node1", "db-0"), ("node2", "db-1"), ("node2", "ledger-0")] {
@@ -67,7 +67,7 @@ fn build_socat_image(cluster: &RealCluster) -> PathBuf {
         cp --parents --dereference $(ldd "$1" | grep -o '/[^ ]*') image
         "$0" socat.tar socat:1 image sh"#;
 
-    let pack = concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask/cluster/pack-image.sh");
+    let pack = testkit::in_crate("../../xtask/cluster/pack-image.sh");
     let mut command = Command::new("sh");
     command.args(["-ec", SCRIPT, pack, "/usr/bin/socat"]);
     succeed(command.current_dir(cluster.files.path()));

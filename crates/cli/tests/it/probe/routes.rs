@@ -43,7 +43,7 @@ fn controller() -> HttpServer {
 }
 
 fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
+    Cli::new(testkit::binary("seaworthy"))
 }
 
 fn connect_to(server: &HttpServer) -> String {

@@ -5,7 +5,7 @@ use object::{Value, yaml};
 
 /// Returns the objects that all fixtures of a catalog entry share: its CRDs, and something to work on.
 fn objects_of(entry: &str) -> Vec<Value> {
-    let path = format!("{}/../../catalog/dependencies/{entry}.fixtures.yaml", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../catalog/dependencies/{entry}.fixtures.yaml", testkit::crate_directory());
     yaml::parse(&std::fs::read_to_string(path).unwrap()).unwrap()["objects"].items().to_vec()
 }
 

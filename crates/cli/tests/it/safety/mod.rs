@@ -16,7 +16,7 @@ use std::time::Duration;
 use testkit::{Cli, RunOutput, RunningProcess};
 
 fn cli() -> Cli {
-    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).with_timeout(Duration::from_secs(600));
+    let cli = Cli::new(testkit::binary("seaworthy")).with_timeout(Duration::from_secs(600));
     let kubeconfig = cli.directory().join("config").display().to_string();
     cli.with_env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").with_env("KUBECONFIG", &kubeconfig)
 }

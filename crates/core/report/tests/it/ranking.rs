@@ -138,7 +138,7 @@ fn the_short_forms_of_a_whole_report() {
     let report = crate::common::whole();
     let options = TextOptions::default();
     let written = format!("{}\n{}", compact(&report, &options), summary(&report, &options, Frame::default()));
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/golden/short.txt", &written);
+    testkit::expect_file("tests/golden/short.txt", &written);
 }
 
 #[test]

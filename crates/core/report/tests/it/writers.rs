@@ -7,7 +7,7 @@ use report::{Chapter, CheckResult, Draft, Evidence, Finding, ObjectRef, Outcome,
 
 /// Compares with a file of `tests/golden`.
 fn check_golden(name: &str, got: &str) {
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &format!("tests/golden/{name}"), got);
+    testkit::expect_file(&format!("tests/golden/{name}"), got);
 }
 
 fn empty() -> Report {

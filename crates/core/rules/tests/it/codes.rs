@@ -22,7 +22,7 @@ seaworthy check --only service-health --param service-health.grace=15m
 
 #[test]
 fn the_list_of_checks_is_up_to_date() {
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/checks.md", &document());
+    testkit::expect_file("../../../docs/reference/checks.md", &document());
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn run(case: &Case, view: &View, previous: Option<&View>) -> Vec<CheckResult> {
 fn checks_match_the_fixtures_and_every_code_is_covered() {
     let mut shown = BTreeSet::new();
     let mut understated = BTreeSet::new();
-    each_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures", |file| {
+    each_file("tests/fixtures", |file| {
         let mut before = None;
         file.check(|case| {
             let view = view(case);

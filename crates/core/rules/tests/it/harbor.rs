@@ -416,6 +416,8 @@ fn missing_or_invalid_fields_do_not_crash_checks() {
     let whole = harbor();
     let objects: Vec<Value> = whole.resources().flat_map(|resource| whole.list(resource)).cloned().collect();
     let reads: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads).copied().collect();
+    let mut all_nonsense =
+        [None, Some(value!("?")), Some(value!(i64::MAX)), Some(value!([{}]))].into_iter().cycle();
     let mut seen = BTreeSet::new();
     for resource in whole.resources().map(ToString::to_string).filter(|name| reads.contains(name.as_str())) {
         let Some(first) = whole.list(&*resource).next() else { continue };
@@ -423,7 +425,7 @@ fn missing_or_invalid_fields_do_not_crash_checks() {
         for path in paths(first, &[], 3).into_iter().filter(|path| !NAMES.contains(&path.join("/").as_str()))
         {
             let steps: Vec<&str> = path.iter().map(String::as_str).collect();
-            for nonsense in [None, Some(value!("?")), Some(value!(i64::MAX)), Some(value!([{}]))] {
+            for nonsense in all_nonsense.by_ref().take(testkit::sweep(1, 4)) {
                 let mut objects = objects.clone();
                 match nonsense {
                     Some(nonsense) => objects[at].set(&steps, nonsense),

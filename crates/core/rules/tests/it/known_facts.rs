@@ -89,9 +89,7 @@ fn every_breaking_change_of_an_add_on_has_a_case() {
     let cases = yaml::parse(ADD_ONS).unwrap();
     let tested: BTreeSet<&str> = cases.items().iter().map(|case| case["row"].str()).collect();
 
-    for file in
-        std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/upgrade-data/add-on-changes")).unwrap()
-    {
+    for file in std::fs::read_dir(testkit::in_crate("upgrade-data/add-on-changes")).unwrap() {
         let data = yaml::parse(&std::fs::read_to_string(file.unwrap().path()).unwrap()).unwrap();
 
         for row in data["addOnChanges"].items() {

@@ -3,6 +3,7 @@
 mod generator;
 
 use std::collections::BTreeSet;
+use testkit::CratePath;
 
 use object::{ObjectExt, Time, Value, json, value, yaml};
 use report::Finding;
@@ -13,7 +14,7 @@ use generator::Generator;
 
 const CASES: usize = 1000;
 const SEED: u64 = 66;
-const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/network-policies/verdicts.txt");
+static RECORDED: CratePath = CratePath::new("tests/fixtures/network-policies/verdicts.txt");
 
 /// Returns a view in which the client of a case calls its server through a Service with another port.
 fn view(case: &Value) -> View {
@@ -93,7 +94,7 @@ fn generated() -> Vec<Value> {
 #[test]
 #[expect(clippy::disallowed_methods, reason = "a test may read its fixtures")]
 fn verdicts_agree_with_policy_assistant() {
-    let recorded = std::fs::read_to_string(RECORDED).unwrap();
+    let recorded = std::fs::read_to_string(RECORDED.as_str()).unwrap();
     let cases = generated();
     let lines: String = cases.iter().map(|case| json::to_string(case) + "\n").collect();
     let checksum = object::sha256::sha256_hex(lines.as_bytes());

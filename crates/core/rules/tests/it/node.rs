@@ -17,7 +17,7 @@ fn each_cause_is_found_once_and_every_family_finds_something() {
     for finding in results.iter().flat_map(|result| &result.findings) {
         text += &format!("{} {} {}\n  {}\n", finding.outcome, finding.code, finding.object, finding.title);
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures/node/findings.txt", &text);
+    testkit::expect_file("tests/fixtures/node/findings.txt", &text);
     let found = |name: &str| results.iter().any(|result| result.name == name && !result.findings.is_empty());
     let due = rules::ALL.iter().filter(|check| !check.waits_to_be_named());
     let idle: BTreeSet<&str> = due.map(|check| check.name).filter(|name| !found(name)).collect();

@@ -21,7 +21,7 @@ fn files() -> RuleSet {
 
 #[test]
 fn every_file_in_the_directory_is_built_in() {
-    testkit::each_text(env!("CARGO_MANIFEST_DIR"), "operators", "yaml", |name, _| {
+    testkit::each_text("operators", "yaml", |name, _| {
         assert!(OPERATOR_FILES.iter().any(|(known, _)| name.ends_with(known)), "{name} is not listed");
     });
 }

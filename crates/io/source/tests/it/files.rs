@@ -7,7 +7,7 @@ use testkit::{Case, TestDir, each_file};
 
 #[test]
 fn files_are_read_as_the_fixtures_expect() {
-    each_file(env!("CARGO_MANIFEST_DIR"), "tests/data", |file| file.check(answer));
+    each_file("tests/data", |file| file.check(answer));
 }
 
 /// Answers a case. `stream` reads its input; `folder` writes the files that its input holds, each below a line

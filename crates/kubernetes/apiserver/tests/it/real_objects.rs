@@ -7,8 +7,9 @@ use object::{GroupVersionResource, ObjectExt, Time, Value, diff};
 use schema::{KubernetesVersion, Resource, Schema, Verb};
 use std::fs;
 use store::{Indexes, Limits, Snapshot, Store};
+use testkit::CratePath;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../core/rules/tests/fixtures/harbor");
+static FOLDER: CratePath = CratePath::new("../../core/rules/tests/fixtures/harbor");
 
 /// Returns the objects of a resource, with their kind and version.
 #[expect(clippy::disallowed_methods, reason = "a test reads its fixtures")]

@@ -11,7 +11,7 @@ use std::fmt::Write;
 
 #[test]
 fn responses_match_the_real_server() {
-    testkit::each_text(env!("CARGO_MANIFEST_DIR"), "tests/recordings", "jsonl", |name, text| {
+    testkit::each_text("tests/recordings", "jsonl", |name, text| {
         let mut player = Player::new();
         let mut rows = 0_u32;
         let mut same_status = 0;
@@ -37,7 +37,7 @@ fn responses_match_the_real_server() {
         let summary = format!("{rows} answers, {same_status} statuses equal, {same} whole answers equal\n");
         println!("{name}: {summary}");
         let pinned = name.replace(".jsonl", ".differs");
-        testkit::expect_file(env!("CARGO_MANIFEST_DIR"), &pinned, &(summary + &differing));
+        testkit::expect_file(&pinned, &(summary + &differing));
     });
 }
 

@@ -13,7 +13,7 @@ use crate::scripted::Script;
 
 #[test]
 fn scripts_get_the_expected_responses() {
-    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/scripts", |file| {
+    testkit::each_file("tests/scripts", |file| {
         let mut script = Script::new();
         file.check(|case| script.run(case));
     });

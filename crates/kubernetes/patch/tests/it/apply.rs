@@ -101,7 +101,7 @@ fn describe(error: &ApplyError) -> String {
 
 #[test]
 fn cases() {
-    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/data/apply", |file| {
+    testkit::each_file("tests/data/apply", |file| {
         let mut object = Object::new("ConfigMap");
         file.check(|case| {
             let body = yaml::parse(&case.input).expect("YAML");

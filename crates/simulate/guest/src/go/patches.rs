@@ -90,21 +90,22 @@ pub(super) const USERS_STDLIB_PATCHES: &[(&str, &str, &str)] = &[
 
 /// Files that are added to Go's standard library for users' programs.
 pub(super) const USERS_STDLIB_FILES: &[(&str, &str)] = &[
-    go_file!("_overlay/std/", "crypto/rsa/simulated_wasip1.go"),
-    go_file!("_overlay/std/", "net/simulated_wasip1.go"),
-    go_file!("_overlay/std/", "runtime/simulated_wasip1.go"),
+    go_file!(nested "_overlay/std/", "crypto/rsa/simulated_wasip1.go"),
+    go_file!(nested "_overlay/std/", "net/simulated_wasip1.go"),
+    go_file!(nested "_overlay/std/", "runtime/simulated_wasip1.go"),
 ];
 
 /// Files that are added to other modules, by import path.
 const ADDED_FILES: &[(&str, &str)] = &[
-    go_file!("_overlay/", "k8s.io/client-go/tools/remotecommand/simulated_wasip1.go"),
-    go_file!("_overlay/", "sigs.k8s.io/controller-runtime/pkg/metrics/server/simulated_wasip1.go"),
+    go_file!(nested "_overlay/", "k8s.io/client-go/tools/remotecommand/simulated_wasip1.go"),
+    go_file!(nested "_overlay/", "sigs.k8s.io/controller-runtime/pkg/metrics/server/simulated_wasip1.go"),
 ];
 
 /// The import paths of fsnotify.
 const FSNOTIFY: [&str; 2] = ["github.com/fsnotify/fsnotify", "gopkg.in/fsnotify.v1"];
 /// The watcher for fsnotify before 1.7, which has none for WASI, or one without channels.
-const OLD_FSNOTIFY: (&str, &str) = go_file!("_overlay/github.com/fsnotify/fsnotify/", "backend_other.go");
+const OLD_FSNOTIFY: (&str, &str) =
+    go_file!(nested "_overlay/github.com/fsnotify/fsnotify/", "backend_other.go");
 
 /// Patches to other modules, applied if their version contains the text: file, original text, replacement.
 const MODULE_PATCHES: &[(&str, &str, &str)] = &[

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 const SOURCES: &[(&str, &str)] = &[
     ("go.mod", "module seaworthy/port\n\ngo 1.24\n"),
-    go_file!("port/", "cache.go"),
-    go_file!("port/", "edit.go"),
-    go_file!("port/", "main.go"),
-    go_file!("port/", "platform.go"),
-    go_file!("port/", "repair.go"),
-    go_file!("port/", "system.go"),
+    go_file!(nested "port/", "cache.go"),
+    go_file!(nested "port/", "edit.go"),
+    go_file!(nested "port/", "main.go"),
+    go_file!(nested "port/", "platform.go"),
+    go_file!(nested "port/", "repair.go"),
+    go_file!(nested "port/", "system.go"),
 ];
 
 /// The number of errors that are shown for each package.

@@ -23,11 +23,11 @@ const WALL_NS: i64 = 1_800_000_000_000_000_000;
 
 /// The program in `tests/program`; `None` without Go.
 static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+    let directory = testkit::build_scratch().join("guests");
     std::fs::create_dir_all(&directory).expect("a writable folder");
     let output = directory.join("program.wasm");
     let program = Program {
-        directory: &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program"),
+        directory: &Path::new(testkit::crate_directory()).join("tests/program"),
         package: ".",
         tests: false,
         options: Options::default(),
@@ -210,7 +210,7 @@ fn runs_with_a_shared_prefix_match_independent_runs() {
 #[ignore = "needs Go"]
 fn compilation_mode_does_not_change_a_run() {
     let Some(_) = &*PROGRAM else { return };
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+    let directory = testkit::build_scratch().join("guests");
     let kept = directory.join("tiers");
     let _ = std::fs::remove_dir_all(&kept);
     let times = || {
@@ -237,7 +237,7 @@ fn compilation_mode_does_not_change_a_run() {
 #[ignore = "needs Go"]
 fn a_changed_program_reuses_the_code_of_its_unchanged_functions() {
     let Some(_) = &*PROGRAM else { return };
-    let directory = &Path::new(env!("CARGO_TARGET_TMPDIR")).join("rebuilt");
+    let directory = &testkit::build_scratch().join("rebuilt");
     let _ = std::fs::remove_dir_all(directory);
     std::fs::create_dir_all(directory).expect("a writable folder");
     std::fs::write(directory.join("go.mod"), include_str!("../program/go.mod")).expect("written");

@@ -133,5 +133,5 @@ fn built_in_scenarios_ignore_only_what_is_listed() {
             ignored_input(&scenario, &settings).iter().map(|gap| format!("{name}: {}\n", gap.subject)),
         );
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures/ignored-input.txt", &lines);
+    testkit::expect_file("tests/fixtures/ignored-input.txt", &lines);
 }

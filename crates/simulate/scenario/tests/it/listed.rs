@@ -49,7 +49,7 @@ fn the_list_of_rules_is_up_to_date() {
     for (name, summary) in scenario::RUN_RULES {
         let _ = write!(page, "\n## {name}\n\n{}.\n", capital(summary));
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/scenario-rules.md", &page);
+    testkit::expect_file("../../../docs/reference/scenario-rules.md", &page);
 }
 
 fn capital(text: &str) -> String {
@@ -71,5 +71,5 @@ fn the_tables_of_the_manual_are_those_of_the_reader() {
         let (_, after) = table.split_once("\n\n").expect("something follows it");
         manual = format!("{before}{head}\n|---|---|\n{rows}\n{after}");
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/scenario-files.md", &manual);
+    testkit::expect_file("../../../docs/reference/scenario-files.md", &manual);
 }

@@ -19,7 +19,7 @@ fn every_corpus_scenario_keeps_its_run_key() {
             keys += &format!("{key}\n");
         }
     }
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures/corpus-keys.txt", &keys);
+    testkit::expect_file("tests/fixtures/corpus-keys.txt", &keys);
 }
 
 /// `trial` judges images by pod statuses. A scenario file must not, because users have saved keys like this one.

@@ -19,7 +19,7 @@ fn load(path: &str) -> Result<String, LoadError> {
 
 #[test]
 fn parse_errors_include_position() {
-    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/it/reading", |file| {
+    testkit::each_file("tests/it/reading", |file| {
         file.check(|case| {
             let text = match case.command.as_str() {
                 "whole" => case.input.clone(),

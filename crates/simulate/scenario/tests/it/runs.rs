@@ -300,10 +300,10 @@ fn the_keys_of_the_bugs_found_in_kubernetes_belong_to_their_scenarios() {
     ] {
         let directory = format!("../../../scenarios/search/found/{bug}");
 
-        testkit::each_text(env!("CARGO_MANIFEST_DIR"), &directory, "yaml", |name, text| {
+        testkit::each_text(&directory, "yaml", |name, text| {
             let file = ScenarioFile::parse(name, text, &scenario::no_files).unwrap();
 
-            testkit::each_text(env!("CARGO_MANIFEST_DIR"), &directory, "key", |_, key| {
+            testkit::each_text(&directory, "key", |_, key| {
                 let key = Key::parse(key.trim()).unwrap();
                 assert!(key.digest.is_some() && key.is_of(&file), "{bug}: {key}");
             });

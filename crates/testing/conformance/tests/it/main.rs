@@ -18,7 +18,7 @@ fn all_recordings() -> Vec<(String, Value)> {
 }
 
 fn read_page(path: &str) -> String {
-    std::fs::read_to_string(format!("{}/../../../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    std::fs::read_to_string(format!("{}/../../../{path}", testkit::crate_directory())).unwrap()
 }
 
 #[test]
@@ -34,13 +34,13 @@ fn runs_with_fast_paths_match_the_recordings() {
 #[test]
 #[ignore = "slow: plays every recording with four more seeds"]
 fn exact_runs_match_the_recordings_with_other_seeds() {
-    assert_conforms(&all_recordings(), &Mode::Exact, &SEEDS[1..]);
+    assert_conforms(&all_recordings(), &Mode::Exact, &SEEDS[1..testkit::sweep(2, SEEDS.len())]);
 }
 
 #[test]
 #[ignore = "slow: plays every recording with four more seeds"]
 fn runs_with_fast_paths_match_the_recordings_with_other_seeds() {
-    assert_conforms(&all_recordings(), &Mode::FastPaths, &SEEDS[1..]);
+    assert_conforms(&all_recordings(), &Mode::FastPaths, &SEEDS[1..testkit::sweep(2, SEEDS.len())]);
 }
 
 /// An exception for a run that is never played could not become stale.

@@ -23,5 +23,5 @@ fn the_list_of_active_checks_is_up_to_date() {
             &format!("| `{}` | {} | {} | {} |\n", check.name, check.proves, check.makes, codes.join(", "));
     }
 
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/active-checks.md", &page);
+    testkit::expect_file("../../../docs/reference/active-checks.md", &page);
 }

@@ -31,5 +31,5 @@ fn the_list_of_probes_is_up_to_date() {
         page += &section(&names, protocol.proves, Some(protocol.query), &options);
     }
     page += &section(&["gpu"], gpu::PROVES, None, gpu::OPTIONS);
-    testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/reference/probe-protocols.md", &page);
+    testkit::expect_file("../../../docs/reference/probe-protocols.md", &page);
 }

@@ -37,5 +37,5 @@ fn evaluate_case(case: &Case) -> String {
 
 #[test]
 fn expressions_evaluate_as_in_testkube() {
-    testkit::each_file(env!("CARGO_MANIFEST_DIR"), "tests/data", |file| file.check(evaluate_case));
+    testkit::each_file("tests/data", |file| file.check(evaluate_case));
 }

@@ -11,7 +11,7 @@ use view::View;
 /// Every object of the recorded cluster.
 #[expect(clippy::disallowed_methods, reason = "a test may read its fixtures; the order is set here")]
 pub fn harbor_objects() -> Vec<Value> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/harbor");
+    let folder = Path::new(testkit::crate_directory()).join("tests/fixtures/harbor");
     let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let is_json = |path: &PathBuf| path.extension().is_some_and(|end| end == "json");
     let files: BTreeSet<PathBuf> = files.filter(is_json).collect();
