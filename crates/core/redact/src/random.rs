@@ -263,8 +263,8 @@ fn continues_as_host(text: &str) -> bool {
     let rest = text[..text.bytes().take(DNS_BYTES_MAX).take_while(is_dns).count()].trim_end_matches('.');
     let top_level = rest.rsplit('.').next().unwrap_or_default();
 
-    rest.matches('.').count() >= 2
-        && top_level.len() <= 8
+    rest.contains('.')
+        && (2..=8).contains(&top_level.len())
         && top_level.bytes().all(|byte| byte.is_ascii_lowercase())
 }
 
@@ -310,6 +310,7 @@ mod tests {
 
         for line in [
             "KeyError: 'CELLAR_URL'",
+            "wget: bad address 'qzvkrtplmwxd83hf.example'",
             "set failCgroupV1: false",
             "gateway.networking.k8s.io/GRPCRoute/healthy.yaml",
             "trace_id=4bf92f3577b34da6a3ce929d0e0e4736, request id: f80c99fc-c78d-4b1c-806d-3a162fbbc900",

@@ -12,13 +12,13 @@
 //! use object::{Time, value};
 //! use view::View;
 //!
-//! let config = |level: &str| value!({
-//!     "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "shop", "name": "web"}, "data": {"level": level},
+//! let config = |workers: &str| value!({
+//!     "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "shop", "name": "web"}, "data": {"workers": workers},
 //! });
-//! let running = View::from_objects([config("debug")], Time::parse("2026-01-31T09:30:00Z").unwrap());
-//! let declared = Declaration::new(config("info"), "web.yaml");
+//! let running = View::from_objects([config("8")], Time::parse("2026-01-31T09:30:00Z").unwrap());
+//! let declared = Declaration::new(config("2"), "web.yaml");
 //! let found = compare(&[declared], &running);
-//! assert_eq!(found.findings[0].title, "data.level is \"debug\" (declared as \"info\")");
+//! assert_eq!(found.findings[0].title, "data.workers is \"8\" (declared as \"2\")");
 //! ```
 //!
 //! # Invariants
