@@ -6,6 +6,7 @@ use crate::names::{
     suggests_secret,
 };
 use crate::patterns::Found;
+use crate::value_set::BYTES_MIN;
 use crate::{MASK, public, random, regex};
 use regex::Regex;
 use std::ops::Range;
@@ -119,16 +120,19 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
     }
 
     let value = rest[..length].trim_matches(['"', '\'', '`', '\\']);
-    if is_reference(value) || is_switch(value) || value == MASK || !value.contains(char::is_alphanumeric) {
+    let is_punctuation = value.chars().count() < BYTES_MIN && !value.contains(char::is_alphanumeric);
+    if is_reference(value) || is_switch(value) || value.starts_with(MASK) || is_punctuation {
         return None;
     }
 
     let ends_line = line_length(&rest[length..]) == 0;
     let is_last = ends_line || rest[length..].starts_with(['"', '\'']);
+    let is_message = is_remark(value) && (value.contains(' ') || name.contains("secrets"));
+
     let link = match operator {
         _ if gap.name("pair").is_some() => Link::Assignment,
         ":" if is_key || gap.name("scheme").is_some() && name.ends_with("ion") => Link::Assignment,
-        ":" if starts_line && ends_line && gap[0].ends_with(' ') && !is_remark(value) => Link::Assignment,
+        ":" if starts_line && ends_line && gap[0].ends_with(' ') && !is_message => Link::Assignment,
         // Here the name is that of an object or a resource: `Secret shop/db-password: not found`.
         ":" if before.ends_with('/') || gap.name("quote").is_some() => Link::Neighbor,
         ":" => Link::Colon,
@@ -145,28 +149,9 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
         _ => Link::Assignment,
     };
 
-    let is_credential = match link {
-        // Kubernetes's own fields called `secret` name a Secret.
-        Link::Assignment if name == "secret" => {
-            !(public::is_name(value) || value.contains(['-', '/']) && looks_like_name(value))
-        }
-        Link::Assignment => true,
-        // Sentences name flags, too: "--token and --admin-token".
-        Link::Flag => !value.starts_with('-') && (quoted.is_some() || !is_words(value)),
-        Link::Neighbor if name.eq_ignore_ascii_case("pass") => false,
-        _ if public::is_name(value) || is_remark(value) => false,
-        Link::Colon
-            if may_have_spaces(name) || names_credential(name) && (name != "token" || quoted.is_some()) =>
-        {
-            true
-        }
-        Link::Neighbor
-            if name.eq_ignore_ascii_case("password") && operator.is_empty() && quoted.is_some() =>
-        {
-            true
-        }
-        _ => !is_ordinary(value, name),
-    };
+    // In a list of quoted names, the quotes of the next one mean nothing.
+    let is_quoted = quoted.is_some() && (link != Link::Neighbor || operator.is_empty());
+    let is_credential = is_credential(name, link, value, is_quoted);
     let may_be_word = link == Link::Flag && names_password(name) && is_words(value) && !is_remark(value);
 
     let is_certain = is_credential && matches!(link, Link::Assignment | Link::Flag) && name != "secret";
@@ -175,6 +160,25 @@ fn value_after(text: &str, at: Range<usize>) -> Option<Found<'_>> {
         name: Some(name),
         is_certain,
     })
+}
+
+fn is_credential(name: &str, link: Link, value: &str, is_quoted: bool) -> bool {
+    match link {
+        // Kubernetes's own fields called `secret` name a Secret.
+        Link::Assignment if name == "secret" => {
+            !(public::is_name(value) || value.contains(['-', '/']) && looks_like_name(value))
+        }
+        Link::Assignment => true,
+        // Sentences name flags, too: "--token and --admin-token".
+        Link::Flag => !value.starts_with('-') && (is_quoted || !value.chars().all(char::is_alphabetic)),
+        Link::Neighbor if name.eq_ignore_ascii_case("pass") => false,
+        _ if public::is_name(value) || is_remark(value) => false,
+        Link::Colon if may_have_spaces(name) || names_credential(name) && (name != "token" || is_quoted) => {
+            true
+        }
+        Link::Neighbor if name.eq_ignore_ascii_case("password") && is_quoted => true,
+        _ => !is_ordinary(value, name),
+    }
 }
 
 /// Returns whether a name is that of a passphrase, or of a header with several words.
@@ -297,6 +301,8 @@ mod tests {
             "ENV DB_PASSWORD swordfish",
             ">>> 'masterauth swordfish'",
             "dbpw=swordfish",
+            "password: swordfishing",
+            "run --token purple-swordfish",
             r#"["password"]=> string(9) "swordfish""#,
             "password=SecretStr('swordfish') user='app'",
             r#"ERROR password: str = "swordfish""#,

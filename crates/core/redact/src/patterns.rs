@@ -98,6 +98,7 @@ mod tests {
                 "cannot reach postgres://app:p#s/w@rd@db/shop now",
                 "cannot reach postgres://app:*****@db/shop now",
             ),
+            ("password=!@#$%^", "password=*****"),
             ("redis://:hunter2@cache", "redis://:*****@cache"),
             ("https://ghp_0123456789abc@github.com/a", "https://*****@github.com/a"),
             ("app:hunter2@tcp(db:3306)/shop", "app:*****@tcp(db:3306)/shop"),
