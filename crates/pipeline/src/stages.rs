@@ -21,10 +21,10 @@ use view::View;
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
 const COLLECTIVE: [Code; 4] = [
-    Code::UPGRADE_SERVICE_SILENT,
-    Code::UPGRADE_DATA_LOST,
-    Code::LOSS_NOT_SURVIVED,
-    Code::LOSS_CAUSES_OUTAGE,
+    rehearse::codes::UPGRADE_SERVICE_SILENT,
+    rehearse::codes::UPGRADE_DATA_LOST,
+    report::codes::LOSS_NOT_SURVIVED,
+    trial::codes::LOSS_CAUSES_OUTAGE,
 ];
 
 /// The options that do not depend on the job.

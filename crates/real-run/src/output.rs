@@ -126,16 +126,16 @@ impl Confirmation {
         let violations = self.violations().map(|(property, violation)| {
             let Violation { object, observed, allowed, .. } = violation;
             finding(
-                Code::PROPERTY_VIOLATED,
+                explore::codes::PROPERTY_VIOLATED,
                 property,
                 format!("property {property} was violated: {object}: {observed} (allowed: {allowed})"),
             )
         });
         let failures = self.findings().filter_map(|found| {
             let code = match found.kind {
-                FindingKind::ProgramFailed => Code::PROGRAM_FAILED,
-                FindingKind::BrokenOff => Code::RUN_BROKEN_OFF,
-                FindingKind::StepFailed => Code::STEP_FAILED,
+                FindingKind::ProgramFailed => explore::codes::PROGRAM_FAILED,
+                FindingKind::BrokenOff => explore::codes::RUN_BROKEN_OFF,
+                FindingKind::StepFailed => report::codes::STEP_FAILED,
                 _ => return None,
             };
             Some(finding(code, &found.subject, found.message.clone()))

@@ -28,6 +28,7 @@
 //! - A lookalike that does not look broken is an error of the chapter, because it proves nothing. So is a
 //!   route on which the check and the simulated data plane disagree.
 
+pub mod codes;
 mod demo;
 mod fixes;
 mod losses;

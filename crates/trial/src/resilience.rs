@@ -9,8 +9,8 @@ use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
 use rehearse::Bystanders;
 use report::{
-    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Gap, GapKind, Goal, Impact, ObjectRef,
-    Outcome, Standing, Table, plural,
+    Chapter, Chart, ChartKind, Evidence, Figure, Finding, Gap, GapKind, Goal, Impact, ObjectRef, Outcome,
+    Standing, Table, plural,
 };
 use rules::property::Outcome as PropertyOutcome;
 use scenario::simulation::{self, ControllerManagerLookup, RealControllerManager, SimulationError};
@@ -133,7 +133,10 @@ pub fn test_resilience(
         blame_version(&mut chapter, view);
 
         test_losses(&mut chapter, &state, bystanders, parameters, LossSelection::WithinBudget, seed);
-        if chapter.findings.iter().any(|finding| finding.counts() && finding.code == Code::REPLICASET_RUNAWAY)
+        if chapter
+            .findings
+            .iter()
+            .any(|finding| finding.counts() && finding.code == report::codes::REPLICASET_RUNAWAY)
         {
             chapter.headline += "; this version has a known bug";
         }
@@ -398,7 +401,7 @@ fn runaway(subject: &ScaleTarget<'_>, run: &RunResult, gate: bool, origin: Clust
         title = format!("a stalled watch multiplies pods; fixed in {FIXED_IN}");
     }
     let set = ObjectRef::of(subject.set);
-    let mut finding = Finding::new(Code::REPLICASET_RUNAWAY, outcome, set, title)
+    let mut finding = Finding::new(report::codes::REPLICASET_RUNAWAY, outcome, set, title)
         .about([subject.scaled.kind.as_str(), &subject.scaled.namespace, &subject.scaled.name, "gate", state])
         .owned_by(subject.scaled.clone())
         .because(

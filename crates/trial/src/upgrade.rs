@@ -6,7 +6,7 @@ use rehearse::{
     CONTROL_PLANE_UPGRADE, NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, upgrade_headline,
 };
 use report::runbook::Runbook;
-use report::{Chapter, Code, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Standing, Table, plural};
+use report::{Chapter, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Standing, Table, plural};
 use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::{ControllerManagerLookup, STAND_INS, affected_objects};
@@ -138,7 +138,7 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
     for finding in chapters
         .iter()
         .flat_map(Chapter::unranked_findings)
-        .filter(|finding| finding.code == Code::BUDGETS_OVERLAP)
+        .filter(|finding| finding.code == rules::codes::BUDGETS_OVERLAP)
     {
         overlaps.extend(
             workloads_of(&finding.object).into_iter().map(|workload| (workload, finding.identity.clone())),
@@ -149,13 +149,13 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
     for finding in chapters
         .iter_mut()
         .flat_map(|chapter| &mut chapter.findings)
-        .filter(|finding| finding.code == Code::UPGRADE_DRAIN_BLOCKED)
+        .filter(|finding| finding.code == rehearse::codes::UPGRADE_DRAIN_BLOCKED)
     {
         finding.caused_by = overlaps.get(&finding.object).cloned();
         blocking.insert(finding.object.clone());
     }
     let is_repeated = |finding: &Finding| {
-        finding.code == Code::BUDGET_BLOCKS_DRAIN
+        finding.code == rules::codes::BUDGET_BLOCKS_DRAIN
             && workloads_of(&finding.object).iter().any(|workload| blocking.contains(workload))
     };
 

@@ -1,9 +1,10 @@
 //! Chapter 1: runs the checks. For the demo cluster, also compares their findings with the injected faults.
 
+use crate::codes;
 use crate::demo::run::{DemoCluster, RouteResponse};
 use crate::demo::{Defect, Lookalike, names};
 use controlplane::dataplane::RouteStatus;
-use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table, plural};
+use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Standing, Table, plural};
 use rules::Parameters;
 use view::View;
 
@@ -75,7 +76,7 @@ fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
                     defect.name, expected.code
                 );
                 missed.push(
-                    Finding::new(Code::PLANTED_DEFECT_MISSED, Outcome::Fail, object, title)
+                    Finding::new(codes::PLANTED_DEFECT_MISSED, Outcome::Fail, object, title)
                         .about([defect.name, expected.code.as_str()])
                         .because(format!(
                             "Seaworthy would also miss this problem in a real cluster: {}",
@@ -100,7 +101,7 @@ fn flags(chapter: &Chapter, object: &ObjectRef) -> Vec<String> {
 
 fn wrongly_flagged(lookalike: &Lookalike, codes: &[String]) -> Finding {
     let title = format!("false positive: this healthy object was reported as {}", codes.join(", "));
-    Finding::new(Code::LOOKALIKE_FLAGGED, Outcome::Fail, lookalike.object.clone(), title)
+    Finding::new(codes::LOOKALIKE_FLAGGED, Outcome::Fail, lookalike.object.clone(), title)
         .about([lookalike.name])
         .because(format!(
             "Seaworthy would also report such an object in a real cluster, although {}",

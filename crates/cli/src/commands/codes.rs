@@ -23,7 +23,7 @@ pub(crate) struct CodesArgs {
 }
 
 pub(crate) fn run(args: &CodesArgs) -> Result<CommandOutput, Failure> {
-    let rows = Code::ALL
+    let rows = Code::all()
         .iter()
         .map(|code| (code.as_str(), code.outcome().to_string(), code.family().commands(), code.meaning()));
     Ok(CommandOutput::Text(match args.format {

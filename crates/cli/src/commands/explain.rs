@@ -5,6 +5,7 @@ use crate::flags::ConfigArgs;
 use crate::outcome::CommandOutput;
 use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
+use report::write::sentence;
 use report::{Code, Outcome, Rule};
 use rules::{Check, FileRule, Grace, Parameter, RuleSet};
 use serde_json::json;
@@ -141,31 +142,28 @@ struct Page {
     code: Code,
     /// The check of `seaworthy check` that reports the code.
     check: Option<&'static Check>,
-    rule: Option<&'static Rule>,
+    rule: &'static Rule,
 }
 
 impl Page {
     fn of(code: Code) -> Self {
-        let found = rules::find_rule(code.as_str());
-        let mut others =
-            active_checks::CHECKS.iter().flat_map(|check| check.rules).chain(probe::RULES.iter());
-        let rule = found.map(|(_, rule)| rule).or_else(|| others.find(|rule| rule.code == code));
-        Self { code, check: found.map(|(check, _)| check), rule }
+        let check = rules::find_rule(code.as_str()).map(|(check, _)| check);
+        Self { code, check, rule: code.rule() }
     }
 
     fn why(&self) -> Option<String> {
-        self.rule.filter(|rule| !rule.why.is_empty()).map(|rule| sentence(rule.why))
+        (!self.rule.why.is_empty()).then(|| sentence(self.rule.why))
     }
 
     fn link(&self) -> Option<String> {
-        Some(self.check?.source_of(self.rule?))
+        Some(self.check?.source_of(self.rule))
     }
 
     /// Returns the parameters that affect the code, each with its name for `--param`.
     fn parameters(&self) -> Vec<(String, &'static Parameter)> {
         let Some(check) = self.check else { return Vec::new() };
-        let names = &self.code.explanation().parameters;
-        let own = check.parameters.iter().filter(|parameter| names.iter().any(|name| name == parameter.name));
+        let names = self.rule.parameters;
+        let own = check.parameters.iter().filter(|parameter| names.contains(&parameter.name));
         own.map(|parameter| (format!("{}.{}", check.name, parameter.name), parameter)).collect()
     }
 
@@ -182,7 +180,7 @@ impl Page {
         if !operators.is_empty() {
             facts.push(("Built-in rule files", format!("`{}`", operators.join("`, `"))));
         }
-        let reasons = &self.code.explanation().reasons;
+        let reasons = self.rule.reasons;
         if !reasons.is_empty() {
             facts.push(("Kubernetes reasons", format!("`{}`", reasons.join("`, `"))));
         }
@@ -191,14 +189,13 @@ impl Page {
 
     /// Returns the sections that are lists and have items.
     fn lists(&self) -> Vec<(&'static str, Vec<String>)> {
-        let explanation = self.code.explanation();
         let parameter = |(name, parameter): (String, &Parameter)| {
             let default = if parameter.default.is_empty() { "none" } else { parameter.default };
             format!("`--param {name}=VALUE` (default: {default}): {}", parameter.meaning)
         };
         let mut lists = vec![
-            ("Usual causes", explanation.causes.clone()),
-            ("How to fix", explanation.fix.clone()),
+            ("Usual causes", self.rule.causes.iter().map(ToString::to_string).collect()),
+            ("How to fix", self.rule.how_to_fix()),
             ("Parameters", self.parameters().into_iter().map(parameter).collect()),
         ];
         lists.retain(|(_, items)| !items.is_empty());
@@ -206,12 +203,11 @@ impl Page {
     }
 
     fn text(&self) -> String {
-        let explanation = self.code.explanation();
-        let mut blocks = vec![wrapped("", &format!("{}: {}", self.code, explanation.meaning))];
+        let mut blocks = vec![wrapped("", &format!("{}: {}", self.code, self.rule.meaning))];
         let fact = |(label, value): (&str, String)| wrapped(&format!("  {label}: "), &value.replace('`', ""));
         blocks.push(self.facts().into_iter().map(fact).collect());
         blocks.extend(self.why().map(|why| format!("Why it matters:\n{}", wrapped("  ", &why))));
-        blocks.push(format!("Example:\n{}", wrapped("  ", &explanation.example)));
+        blocks.push(format!("Example:\n{}", wrapped("  ", self.rule.example)));
         for (heading, items) in self.lists() {
             let items: String = items.iter().map(|item| wrapped("  - ", item)).collect();
             blocks.push(format!("{heading}:\n{items}"));
@@ -221,11 +217,10 @@ impl Page {
     }
 
     fn markdown(&self) -> String {
-        let explanation = self.code.explanation();
-        let mut blocks = vec![format!("# {}\n", self.code), sentence(&explanation.meaning) + "\n"];
+        let mut blocks = vec![format!("# {}\n", self.code), sentence(self.rule.meaning) + "\n"];
         blocks.push(self.facts().iter().map(|(label, value)| format!("- {label}: {value}\n")).collect());
         blocks.extend(self.why().map(|why| format!("## Why it matters\n\n{why}\n")));
-        blocks.push(format!("## Example\n\n```text\n{}```\n", wrapped("", &explanation.example)));
+        blocks.push(format!("## Example\n\n```text\n{}```\n", wrapped("", self.rule.example)));
         for (heading, items) in self.lists() {
             let items: String = items.iter().map(|item| format!("- {item}\n")).collect();
             blocks.push(format!("## {heading}\n\n{items}"));
@@ -235,19 +230,18 @@ impl Page {
     }
 
     fn json(&self) -> serde_json::Value {
-        let explanation = self.code.explanation();
         let parameter = |(name, parameter): (String, &Parameter)| json!({"name": name, "default": parameter.default, "description": parameter.meaning});
         json!({
             "name": self.code.as_str(),
             "outcome": self.code.outcome().as_str(),
             "commands": self.code.family().commands(),
             "check": self.check.map(|check| check.name),
-            "meaning": explanation.meaning,
-            "reasons": explanation.reasons,
+            "meaning": self.rule.meaning,
+            "reasons": self.rule.reasons,
             "why": self.why(),
-            "example": explanation.example,
-            "causes": explanation.causes,
-            "fix": explanation.fix,
+            "example": self.rule.example,
+            "causes": self.rule.causes,
+            "fix": self.rule.how_to_fix(),
             "parameters": self.parameters().into_iter().map(parameter).collect::<Vec<_>>(),
             "source": self.link(),
         })
@@ -263,14 +257,4 @@ fn wrapped(lead: &str, text: &str) -> String {
         .break_words(false)
         .word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::fill(text, options) + "\n"
-}
-
-/// Turns a fragment into a sentence. A first word such as `failurePolicy` or `cert-manager` keeps its case.
-fn sentence(fragment: &str) -> String {
-    let mut sentence = format!("{}.", fragment.trim_end_matches('.'));
-    let first_word = fragment.split(' ').next().unwrap_or_default();
-    if !first_word.is_empty() && first_word.bytes().all(|letter| letter.is_ascii_lowercase()) {
-        sentence[..1].make_ascii_uppercase();
-    }
-    sentence
 }

@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 use document::DocumentError;
 use object::Value;
 use pipeline::failure::Failure;
-use report::{Chapter, Code, Draft, Finding, Headline, Outcome, Source, Table, plural};
+use report::{Chapter, Draft, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::run::agent;
 use workflow::{Library, LookupError, Manifest, Plan, PlanError, workflow_ref};
@@ -264,8 +264,13 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
         .passed(format!("No errors in {}", counts(&library)))
         .failed(format!("Found {} in the workflow files", plural(errors, "error")));
     chapter.findings.extend(problems.into_iter().map(|(outcome, location, message)| {
-        Finding::new(Code::WORKFLOW_INVALID, outcome, workflow_ref(&location), message.replace('\n', " "))
-            .shown_as(location)
+        Finding::new(
+            workflow::codes::WORKFLOW_INVALID,
+            outcome,
+            workflow_ref(&location),
+            message.replace('\n', " "),
+        )
+        .shown_as(location)
     }));
     draft.chapters.push(chapter);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))

@@ -4,26 +4,46 @@ use crate::common::cli;
 use crate::support::json;
 use report::{Code, Family};
 use std::collections::BTreeSet;
+// The registry has the codes of the crates that are linked.
+use {copy as _, drift as _, explore as _, pipeline as _};
 
 #[test]
 fn every_code_is_listed() {
     assert!(cli().run(["codes", "--format", "markdown"]).exits(0).contains("| `POD_CRASH_LOOP` | fail |"));
     let listed = json(cli().run(["codes", "--format", "json"]).exits(0));
-    assert_eq!(listed["codes"].as_array().unwrap().len(), Code::ALL.len());
+    assert_eq!(listed["codes"].as_array().unwrap().len(), Code::all().len());
     cli().run(["codes", "--format", "sarif"]).exits(2);
+}
+
+#[test]
+fn every_code_has_a_complete_explanation() {
+    for code in Code::all() {
+        let rule = code.rule();
+        assert!(!rule.causes.is_empty() && !rule.how_to_fix().is_empty(), "{code} needs causes and a fix");
+
+        let texts =
+            [&[rule.meaning, rule.example], rule.reasons, rule.causes, rule.remedy, rule.advice].concat();
+        assert!(!texts.contains(&""), "{code} has an empty text");
+    }
+}
+
+#[test]
+fn reasons_and_misspellings_lead_to_codes() {
+    assert!(Code::for_reason("crashloopbackoff").contains(&rules::codes::POD_CRASH_LOOP));
+    assert_eq!(Code::for_reason("NoSuchReason"), []);
+    assert_eq!(Code::similar("POD_CRASHLOOP")[0], rules::codes::POD_CRASH_LOOP);
+    assert!(Code::similar("OOMKiled").contains(&rules::codes::POD_OOM_KILLED));
+    assert_eq!(Code::similar("zzzzzzzz"), []);
+    assert_eq!(Code::similar(""), []);
 }
 
 #[test]
 fn the_rule_tables_match_the_registry() {
     let of_checks = rules::ALL.iter().flat_map(|check| check.rules).collect::<Vec<_>>();
     let of_active_checks = active_checks::CHECKS.iter().flat_map(|check| check.rules).collect();
-    for (family, rules) in [
-        (Family::Check, of_checks),
-        (Family::ActiveCheck, of_active_checks),
-        (Family::Probe, probe::RULES.iter().collect()),
-    ] {
+    for (family, rules) in [(Family::Check, of_checks), (Family::ActiveCheck, of_active_checks)] {
         let registered: BTreeSet<Code> =
-            Code::ALL.iter().copied().filter(|code| code.family() == family).collect();
+            Code::all().iter().copied().filter(|code| code.family() == family).collect();
         assert_eq!(rules.iter().map(|rule| rule.code).collect::<BTreeSet<_>>(), registered, "{family:?}");
     }
 }

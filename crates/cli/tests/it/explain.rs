@@ -22,7 +22,7 @@ fn the_manual_has_a_page_for_every_code() {
          codes of `check`. To accept a finding, see [Ignore findings](../../guides/ignore-findings.md).\n"
     );
     let mut contents = String::new();
-    for family in Code::ALL.chunk_by(|one, other| one.family() == other.family()) {
+    for family in Code::all().chunk_by(|one, other| one.family() == other.family()) {
         let commands = family[0].family().commands();
         write!(index, "\n## `{commands}`\n\n| Code | Meaning |\n|---|---|\n").unwrap();
         for code in family.iter().collect::<BTreeSet<_>>() {
@@ -34,7 +34,7 @@ fn the_manual_has_a_page_for_every_code() {
     }
     testkit::expect_file(&format!("{PAGES}/README.md"), &index);
     let pages = std::fs::read_dir(format!("{MANIFEST_DIR}/{PAGES}")).unwrap().count();
-    assert_eq!(pages, Code::ALL.len() + 1, "{PAGES} has a page of a code that does not exist");
+    assert_eq!(pages, Code::all().len() + 1, "{PAGES} has a page of a code that does not exist");
 
     let summary = std::fs::read_to_string(format!("{MANIFEST_DIR}/../../docs/SUMMARY.md")).unwrap();
     let others =
@@ -46,9 +46,9 @@ fn the_manual_has_a_page_for_every_code() {
 
 #[test]
 fn a_page_names_only_parameters_that_exist() {
-    for code in Code::ALL {
+    for code in Code::all() {
         let known = rules::find_rule(code.as_str()).map_or(&[][..], |(check, _)| check.parameters);
-        for name in &code.explanation().parameters {
+        for &name in code.rule().parameters {
             assert!(known.iter().any(|parameter| parameter.name == name), "{code}: {name}");
         }
     }

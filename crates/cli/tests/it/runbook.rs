@@ -3,9 +3,10 @@
 use crate::common::cli;
 use crate::support::json;
 use object::{Time, Value, value};
+use rehearse::codes;
 use rehearse::{ClusterPart, DurationRange, Forecast, Plan, StepForecast};
 use report::runbook::{Runbook, Step};
-use report::{Basis, Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source};
+use report::{Basis, Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source};
 use std::time::Duration;
 use testkit::{Cli, RunOutput};
 use view::View;
@@ -313,13 +314,13 @@ fn the_decision_is_go_only_if_everything_was_rehearsed() {
 #[test]
 fn each_finding_has_the_basis_of_its_origin() {
     let finding = |code, kind| Finding::new(code, Outcome::Warn, ObjectRef::new("", kind, "", "x"), "title");
-    let restart = || finding(Code::UPGRADE_RESTARTS_PODS, "StatefulSet");
+    let restart = || finding(codes::UPGRADE_RESTARTS_PODS, "StatefulSet");
     for (id, finding, basis) in [
         ("rehearse-1.34", restart(), Basis::Simulated),
-        ("rehearse-1.34", finding(Code::UPGRADE_DRAIN_BLOCKED, "Deployment"), Basis::Simulated),
-        ("rehearse-1.34", finding(Code::UPGRADE_DRAIN_BLOCKED, "Volume"), Basis::LookedUp),
-        ("rehearse-1.34", finding(Code::UPGRADE_POD_LOST, "Pod"), Basis::LookedUp),
-        ("upgrade", finding(Code::UPGRADE_POD_LOST, "Pod"), Basis::LiveCluster),
+        ("rehearse-1.34", finding(codes::UPGRADE_DRAIN_BLOCKED, "Deployment"), Basis::Simulated),
+        ("rehearse-1.34", finding(codes::UPGRADE_DRAIN_BLOCKED, "Volume"), Basis::LookedUp),
+        ("rehearse-1.34", finding(codes::UPGRADE_POD_LOST, "Pod"), Basis::LookedUp),
+        ("upgrade", finding(codes::UPGRADE_POD_LOST, "Pod"), Basis::LiveCluster),
         ("real-control-plane-1.34", restart(), Basis::RealBinaries),
     ] {
         let mut chapters = [Chapter::new(id, "")];

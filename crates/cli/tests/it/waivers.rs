@@ -151,7 +151,7 @@ fn a_waived_finding_is_not_part_of_a_baseline() {
 #[test]
 fn the_list_describes_a_selected_code() {
     let listed = cli().run(["check", "--list", "--only", "CLAIM_UNUSED"]);
-    let meaning = report::Code::CLAIM_UNUSED.meaning();
+    let meaning = rules::codes::CLAIM_UNUSED.meaning();
     shows(&listed, 0, &[meaning, "volume-attachment.unused-fail=7d", "seaworthy explain CLAIM_UNUSED"]);
     for other in ["CLAIM_LOST", "attach-grace", "advice"] {
         assert!(!listed.stdout.contains(other), "{}", listed.stdout);

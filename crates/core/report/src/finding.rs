@@ -6,6 +6,7 @@ use std::fmt;
 use object::{ObjectExt, Value};
 use serde::{Deserialize, Serialize};
 
+use crate::codes;
 use crate::{Code, Observation, Outcome};
 
 /// A reference to a Kubernetes object.
@@ -410,7 +411,7 @@ impl Finding {
     /// Returns whether every cluster of a Kubernetes version has this warning. Its object is only the one that was
     /// used to demonstrate it.
     pub fn follows_from_version(&self) -> bool {
-        self.code == Code::REPLICASET_RUNAWAY && self.outcome == Outcome::Warn
+        self.code == codes::REPLICASET_RUNAWAY && self.outcome == Outcome::Warn
     }
 
     /// Returns the sort key: the most urgent first, then by object.

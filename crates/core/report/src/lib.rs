@@ -5,10 +5,15 @@
 //! [`Finding`] describes one root cause.
 //!
 //! ```
-//! use report::{Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source, Verdict};
+//! use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source, Verdict};
+//!
+//! report::define_codes! {
+//!     family: Check;
+//!     POD_CRASH_LOOP { outcome: Fail, meaning: "a container keeps crashing", }
+//! }
 //!
 //! let pod = ObjectRef::new("v1", "Pod", "shop", "cart-5d4f-x2x");
-//! let finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "container is in CrashLoopBackOff")
+//! let finding = Finding::new(POD_CRASH_LOOP, Outcome::Fail, pod, "container is in CrashLoopBackOff")
 //!     .about(["Deployment", "shop", "cart", "app"])
 //!     .because("the Deployment has fewer ready replicas than desired")
 //!     .remedy("kubectl logs --previous -n shop cart-5d4f-x2x -c app");
@@ -32,6 +37,7 @@
 pub mod change;
 mod chapter;
 mod code;
+pub mod codes;
 mod coverage;
 mod decision;
 pub mod duration;
@@ -52,17 +58,19 @@ mod verdict;
 pub mod write;
 
 pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount};
-pub use code::{Code, Explanation, Family};
+pub use code::{Code, Family, RuleModule};
 pub use coverage::{Coverage, Gap, GapKind};
 pub use decision::Decision;
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
 pub use finding::{Basis, Evidence, Finding, Impact, Location, MissingRule, ObjectRef, Standing};
 pub use fixes::{FindingRef, Fixes, Patch, RemainingDowntime, Unfixed, UnfixedStatus};
 pub use headline::Headline;
+#[doc(hidden)]
+pub use inventory;
 pub use model::{Draft, Report, SCHEMA_VERSION, Source, Tool, Unread};
 pub use note::{Note, NoteKind};
 pub use observation::{Observation, ObservationKind};
 pub use outcome::Outcome;
 pub use phrase::{abbreviate, count_of, first_items, plural};
-pub use rule::Rule;
+pub use rule::{Effect, Rule};
 pub use verdict::{Counts, Judgement, Problem, ProblemKind, Verdict};

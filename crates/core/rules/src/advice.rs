@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef, Rule};
+use report::{Code, Evidence, ObjectRef};
 use view::View;
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{agreeing, kubectl, listed, quoted_names};
 use crate::settings::BINDINGS;
@@ -28,70 +29,7 @@ pub(crate) const CHECK: Check = Check {
         "clusterrolebindings.rbac.authorization.k8s.io",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::BINDING_FOR_NOBODY).see("reference/access-authn-authz/rbac").drift().matters(
-            "anyone who can create a ServiceAccount with this name gains the role's permissions",
-            &["correct the ServiceAccount names in the binding's subjects, or delete the binding:"],
-        ),
-        Rule::new(Code::CONTAINER_MAY_BE_ROOT).see("concepts/security/pod-security-standards").matters(
-            "an attacker who escapes from a root container is root on the node",
-            &["set securityContext.runAsNonRoot: true"],
-        ),
-        Rule::new(Code::CONTAINER_NO_LIMIT)
-            .see("concepts/configuration/manage-resources-containers")
-            .matters(
-                "a memory leak in the container can use up the node's memory and get other pods evicted",
-                &["set resources.limits.memory above the container's peak memory use"],
-            ),
-        Rule::new(Code::CONTAINER_NO_READINESS).see("concepts/workloads/pods/probes").matters(
-            "during every rollout, the pod receives traffic before it can serve requests",
-            &["add a readinessProbe to the container"],
-        ),
-        Rule::new(Code::CONTAINER_NO_REQUESTS)
-            .see("concepts/configuration/manage-resources-containers")
-            .matters(
-                "the scheduler may place the pod on an overloaded node, and the pod is among the first \
-                 to be evicted",
-                &["set resources.requests.cpu and resources.requests.memory"],
-            ),
-        Rule::new(Code::CONTAINER_PRIVILEGED).see("concepts/security/pod-security-standards").matters(
-            "an attacker who compromises a privileged container has full control of the node",
-            &["remove securityContext.privileged, and list what the container needs in \
-             securityContext.capabilities.add"],
-        ),
-        Rule::new(Code::IMAGE_MAY_CHANGE).see("concepts/containers/images").matters(
-            "pods of the same workload may run different builds, and a rollback does not restore \
-             the previous image",
-            &["pin image to a version tag or a digest"],
-        ),
-        Rule::new(Code::POD_DEFAULT_ACCOUNT).see("concepts/security/service-accounts").matters(
-            "every pod that uses the default ServiceAccount gets all permissions that are granted \
-             to it",
-            &["set serviceAccountName to a dedicated ServiceAccount, or set \
-             automountServiceAccountToken: false"],
-        ),
-        Rule::new(Code::POD_SHARES_HOST).see("concepts/security/pod-security-standards").matters(
-            "the pods can access the node's network, processes or shared memory, and \
-             NetworkPolicies usually do not apply with hostNetwork",
-            &["remove hostNetwork, hostPID and hostIPC from the pod template"],
-        ),
-        Rule::new(Code::PROBES_ALIKE).see("concepts/workloads/pods/probes").matters(
-            "an overloaded container is restarted instead of only being removed from its Service, \
-             which overloads the other pods",
-            &["remove the livenessProbe, or change it to fail only when the container needs a restart"],
-        ),
-        Rule::new(Code::WORKLOAD_NO_BUDGET).see("concepts/workloads/pods/disruptions").matters(
-            "a drain of several nodes may evict all pods of the workload at once",
-            &["create a PodDisruptionBudget with maxUnavailable: 1 and the workload's selector"],
-        ),
-        Rule::new(Code::WORKLOAD_ON_ONE_NODE)
-            .see("concepts/scheduling-eviction/topology-spread-constraints")
-            .matters(
-                "if this node fails, all replicas go down together",
-                &["add topologySpreadConstraints with topologyKey: kubernetes.io/hostname, or a \
-                 podAntiAffinity"],
-            ),
-    ],
+    rules: codes::advice::RULES,
     evaluate,
 };
 
@@ -101,43 +39,43 @@ type Predicate = fn(container: &Value, pod: &Value) -> bool;
 /// Per-container advice: the code, the field, the condition and the start of the title.
 const OF_CONTAINERS: &[(Code, &str, Predicate, &str)] = &[
     (
-        Code::CONTAINER_MAY_BE_ROOT,
+        codes::CONTAINER_MAY_BE_ROOT,
         "securityContext/runAsNonRoot",
         may_be_root,
         "runAsNonRoot is not set to true for",
     ),
     (
-        Code::CONTAINER_NO_LIMIT,
+        codes::CONTAINER_NO_LIMIT,
         "resources/limits/memory",
         |c, _| c["resources"]["limits"]["memory"].is_null(),
         "no memory limit is set for",
     ),
     (
-        Code::CONTAINER_NO_READINESS,
+        codes::CONTAINER_NO_READINESS,
         "readinessProbe",
         |c, _| c["readinessProbe"].is_null(),
         "no readinessProbe is set for",
     ),
     (
-        Code::CONTAINER_NO_REQUESTS,
+        codes::CONTAINER_NO_REQUESTS,
         "resources/requests",
         lacks_requests,
         "a CPU or memory request is missing for",
     ),
     (
-        Code::CONTAINER_PRIVILEGED,
+        codes::CONTAINER_PRIVILEGED,
         "securityContext/privileged",
         |c, _| c["securityContext"]["privileged"].bool(),
         "privileged mode is enabled for",
     ),
     (
-        Code::IMAGE_MAY_CHANGE,
+        codes::IMAGE_MAY_CHANGE,
         "image",
         |c, _| may_change(c["image"].str()),
         "an unpinned image (no tag, or :latest) is used by",
     ),
     (
-        Code::PROBES_ALIKE,
+        codes::PROBES_ALIKE,
         "livenessProbe",
         has_identical_probes,
         "livenessProbe and readinessProbe run the same test in",
@@ -201,7 +139,7 @@ fn containers(context: &mut CheckContext<'_>, template: &Template<'_>) {
     let containers = template.spec["containers"].items();
     let is_batch = matches!(template.workload.kind(), "CronJob" | "Job");
     for (code, place, concerns, title_start) in OF_CONTAINERS {
-        if is_batch && *code == Code::CONTAINER_NO_READINESS {
+        if is_batch && *code == codes::CONTAINER_NO_READINESS {
             continue;
         }
         let concerned =
@@ -228,14 +166,14 @@ fn pods(context: &mut CheckContext<'_>, template: &Template<'_>) {
         let evidence =
             Evidence::new(format!("{}/spec/{first}", template.pointer()), "true").expected("absent");
         let title = format!("pods use a host namespace: {}", listed(&shared));
-        context.report(context.finding(Code::POD_SHARES_HOST, template.workload, title).evidence(evidence));
+        context.report(context.finding(codes::POD_SHARES_HOST, template.workload, title).evidence(evidence));
     }
     let is_default = matches!(spec["serviceAccountName"].str(), "" | "default");
     if is_default && spec["automountServiceAccountToken"].as_bool() != Some(false) {
         let evidence = Evidence::new(format!("{}/spec/serviceAccountName", template.pointer()), "default");
         let title = "pods mount the token of the default ServiceAccount";
         context
-            .report(context.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
+            .report(context.finding(codes::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
     }
 }
 
@@ -260,7 +198,7 @@ fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget:
     if context.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
         let title = format!("workload has {replicas} replicas but no PodDisruptionBudget (PDB)");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
-        context.report(context.finding(Code::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
+        context.report(context.finding(codes::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
     }
     let selector = Selector::from_label_selector(&workload["spec"]["selector"]);
     let Ok(selector) = selector else { return };
@@ -271,7 +209,7 @@ fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget:
     if !is_alone && view.count("nodes") > 1 {
         let title = format!("all {} pods run on the same node, {node}", pods.len());
         let evidence = Evidence::new("/spec/nodeName", node).on(ObjectRef::of(pods[0]));
-        context.report(context.finding(Code::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
+        context.report(context.finding(codes::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
     }
 }
 
@@ -297,6 +235,6 @@ fn binding(context: &mut CheckContext<'_>, binding: &Value) {
         agreeing(names.len(), "does", "do")
     );
     let evidence = Evidence::new("/subjects", listed(&names)).expected("an existing ServiceAccount");
-    let finding = context.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence);
+    let finding = context.finding(codes::BINDING_FOR_NOBODY, binding, title).evidence(evidence);
     context.report(finding.remedy(kubectl("delete", &ObjectRef::of(binding))));
 }

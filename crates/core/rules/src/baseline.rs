@@ -269,7 +269,7 @@ mod tests {
         let check = || CheckResult::new("pod-health", "compute", "");
         let pod = ObjectRef::new("v1", "Pod", "shop", "web");
         let crashes = Finding::new(
-            report::Code::POD_CRASH_LOOP,
+            crate::codes::POD_CRASH_LOOP,
             Outcome::Fail,
             pod,
             "container is in CrashLoopBackOff",

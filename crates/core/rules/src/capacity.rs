@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Code, Evidence, ObjectRef, Rule, count_of};
+use report::{Evidence, ObjectRef, count_of};
 use view::View;
 use view::node_autoscalers::NodeAutoscaler;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
@@ -37,53 +38,9 @@ pub(crate) const CHECK: Check = Check {
         "servicecidrs.networking.k8s.io",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::NODE_ADDRESSES_LOW)
-            .see("concepts/cluster-administration/networking")
-            .drift()
-            .matters(
-                "when the node runs out of pod IP addresses, new pods on it get stuck in \
-                 ContainerCreating",
-                &["lower the kubelet's maxPods, or give new nodes more pod IP addresses \
-                   (kube-controller-manager flag --node-cidr-mask-size)"],
-            ),
-        Rule::new(Code::NODE_LOSS_NO_ROOM)
-            .matters("if the node fails or is drained, some of its pods stay Pending", ADD),
-        Rule::new(Code::NODE_VOLUMES_FULL).see("concepts/storage/storage-limits").matters(
-            "at the attach limit, pods with these volumes cannot be scheduled on the node, even if \
-             it has free CPU and memory",
-            &[
-                "add a node, or use an instance type with a higher volume attach limit",
-                "kubectl describe csinode {name}",
-            ],
-        ),
-        Rule::new(Code::QUOTA_NEARLY_FULL).see("concepts/policy/resource-quotas").drift().matters(
-            "the next rollout or scale-up may fail with \"exceeded quota\", which kubectl get pods \
-             does not show",
-            &[
-                "raise spec.hard in the ResourceQuota, or scale down a workload in the namespace",
-                "kubectl -n {namespace} describe quota {name}",
-            ],
-        ),
-        Rule::new(Code::ROLLOUT_NO_ROOM).see("concepts/workloads/controllers/deployment").matters(
-            "a rolling update starts a new pod before it stops an old one, and the new pod would \
-             stay Pending",
-            &["add a node, or set spec.strategy.rollingUpdate.maxUnavailable: 1 so that an old pod \
-             stops first"],
-        ),
-        Rule::new(Code::SERVICE_ADDRESSES_LOW).see("tasks/network/extend-service-ip-ranges").drift().matters(
-            "when the range is full, no Service that needs a ClusterIP can be created",
-            &["create another ServiceCIDR with a new range in spec.cidrs", "kubectl get servicecidrs"],
-        ),
-        Rule::new(Code::ZONE_LOSS_NO_ROOM)
-            .see("setup/best-practices/multiple-zones")
-            .matters("if the zone fails, some of its pods stay Pending", ADD),
-    ],
+    rules: codes::capacity::RULES,
     evaluate,
 };
-
-const ADD: &[&str] =
-    &["add a node, or lower the resource requests of oversized pods", "kubectl describe nodes"];
 
 const NEARLY: Parameter = Parameter {
     name: "nearly",
@@ -186,7 +143,7 @@ fn losses(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) {
     if let Some((worst, what)) = worst_loss(capacities, &by_node) {
         let title = format!("not enough spare capacity if this node fails: {what}");
         let evidence = Evidence::new("/status/allocatable", "not enough on the other nodes");
-        let finding = context.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
+        let finding = context.finding(codes::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
         return context.report(finding.evidence(evidence));
     }
     let by_zone: Vec<Vec<&NodeCapacity<'_>>> = zones.into_values().collect();
@@ -197,7 +154,7 @@ fn losses(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) {
             count_of(worst.len() as u64, "node")
         );
         let finding = context
-            .finding(Code::ZONE_LOSS_NO_ROOM, worst[0].node, title)
+            .finding(codes::ZONE_LOSS_NO_ROOM, worst[0].node, title)
             .about(["zones"])
             .shown_as(format!("Zone {zone}"))
             .affecting(worst.iter().map(|room| ObjectRef::of(room.node)))
@@ -299,7 +256,7 @@ fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> 
     );
 
     let finding = context
-        .finding(Code::ROLLOUT_NO_ROOM, largest, title)
+        .finding(codes::ROLLOUT_NO_ROOM, largest, title)
         .about(["roll-outs"])
         .affecting(stuck.iter().map(|(_, deployment)| ObjectRef::of(deployment)))
         .evidence(Evidence::new("/spec/strategy/rollingUpdate/maxUnavailable", "rounds down to 0"));
@@ -340,7 +297,7 @@ fn quota(context: &mut CheckContext<'_>, quota: &Value) {
     }
     let finding = context
         .finding(
-            Code::QUOTA_NEARLY_FULL,
+            codes::QUOTA_NEARLY_FULL,
             quota,
             format!("ResourceQuota is almost used up: {}", listed(&full)),
         )
@@ -373,7 +330,7 @@ fn addresses(context: &mut CheckContext<'_>, node: &Value) {
     }
     let title = format!("node uses {used}/{usable} pod IP addresses in {cidr}");
     let finding = context
-        .finding(Code::NODE_ADDRESSES_LOW, node, title)
+        .finding(codes::NODE_ADDRESSES_LOW, node, title)
         .evidence(Evidence::new("/spec/podCIDR", cidr).expected("a larger range"));
     context.report(finding);
 }
@@ -394,7 +351,7 @@ fn service_addresses(context: &mut CheckContext<'_>) {
     }
     let title = format!("Services use {used}/{size} ClusterIP addresses");
     let finding = context
-        .finding(Code::SERVICE_ADDRESSES_LOW, last, title)
+        .finding(codes::SERVICE_ADDRESSES_LOW, last, title)
         .evidence(Evidence::new("/spec/cidrs", size.to_string()).expected("a larger range"));
     context.report(finding);
 }
@@ -418,7 +375,7 @@ fn volumes(context: &mut CheckContext<'_>) {
             let title = format!("node uses {held}/{most} volume attachments of CSI driver {name}");
             let evidence = Evidence::new(format!("/spec/drivers/{at}/allocatable/count"), most.to_string());
             let finding = context
-                .finding_on(Code::NODE_VOLUMES_FULL, on, title)
+                .finding_on(codes::NODE_VOLUMES_FULL, on, title)
                 .about(["Node", node.name(), name])
                 .evidence(evidence.on(ObjectRef::of(node)));
             context.report(finding);

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use object::{Key, ObjectExt, Quantity, Value};
-use report::{Code, Evidence, ObjectRef, Rule, count_of};
+use report::{Evidence, ObjectRef, count_of};
 use view::placement::{matches_node, requests};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::parameters::Parameter;
@@ -27,71 +28,7 @@ pub(crate) const CHECK: Check = Check {
         "clusterpolicies.nvidia.com",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::DEVICES_LOST).matters(
-            "pods that request these devices may stay Pending while the hardware is unused",
-            &[
-                "kubectl describe node {name}",
-                "read the device plugin's log on the node, and check the driver (for NVIDIA GPUs, with \
-                 nvidia-smi)",
-            ],
-        ),
-        Rule::new(Code::DEVICES_NOT_ADVERTISED).see("tasks/manage-gpus/scheduling-gpus").matters(
-            "pods that request these devices may stay Pending while the hardware is unused",
-            &["kubectl describe node {name}", "check that the NVIDIA device plugin is running on the node"],
-        ),
-        Rule::new(Code::DEVICES_SCATTERED)
-            .matters(
-                "the pod stays Pending although the cluster has enough free devices in total",
-                &[
-                    "move pods that use few devices onto the same nodes, so that one node has enough free \
-                     devices",
-                    "kubectl -n {namespace} describe pod {name}",
-                ],
-            )
-            .explains(&[Code::POD_UNSCHEDULABLE]),
-        Rule::new(Code::DEVICE_DRIVERS_DIFFER).see("tasks/manage-gpus/scheduling-gpus").drift().matters(
-            "a job that runs on several of these nodes may fail or run slowly",
-            &[
-                "kubectl get nodes -L nvidia.com/cuda.driver-version.full",
-                "upgrade the remaining nodes to the same driver version",
-            ],
-        ),
-        Rule::new(Code::DEVICE_LAYOUT_FAILED)
-            .see("https://docs.nvidia.com/datacenter/cloud-native/gpu-operator/latest/gpu-operator-mig.html")
-            .matters(
-                "the node's GPUs are not partitioned as configured, so pods that request MIG devices \
-                 may stay Pending",
-                &[
-                    "kubectl describe node {name}",
-                    "read the log of the nvidia-mig-manager pod on the node, and check the label \
-                     nvidia.com/mig.config",
-                ],
-            ),
-        Rule::new(Code::DEVICE_OPERATOR_NOT_READY).see("tasks/manage-gpus/scheduling-gpus").matters(
-            "GPUs on some nodes cannot be used",
-            &["kubectl describe clusterpolicies.nvidia.com {name}"],
-        ),
-        Rule::new(Code::DEVICE_POOL_INCOMPLETE)
-            .see("concepts/scheduling-eviction/dynamic-resource-allocation")
-            .matters(
-                "the scheduler allocates no devices from an incomplete pool to ResourceClaims",
-                &["read the log of the DRA driver that publishes the pool", "kubectl get resourceslices"],
-            ),
-        Rule::new(Code::DEVICE_UNHEALTHY).matters(
-            "the container may hang or compute wrong results",
-            &[
-                "kubectl -n {namespace} describe pod {name}",
-                "move the pod to another node, then reset or replace the device",
-            ],
-        ),
-        Rule::new(Code::RESOURCE_CLAIM_WAITING)
-            .see("concepts/scheduling-eviction/dynamic-resource-allocation")
-            .matters(
-                "the pod stays Pending until its ResourceClaim is allocated",
-                &["kubectl -n {namespace} describe resourceclaim {name}", "kubectl get resourceslices"],
-            ),
-    ],
+    rules: codes::devices::RULES,
     evaluate,
 };
 
@@ -143,7 +80,7 @@ fn gpu_operator(context: &mut CheckContext<'_>, policy: &Value) {
     if state == "notReady" && !context.age(policy).is_within(context.duration(&GRACE)) {
         let title = "the NVIDIA GPU Operator reports state notReady";
         let evidence = Evidence::new("/status/state", state).expected("ready");
-        context.report(context.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, title).evidence(evidence));
+        context.report(context.finding(codes::DEVICE_OPERATOR_NOT_READY, policy, title).evidence(evidence));
     }
 }
 
@@ -178,7 +115,7 @@ fn lost(context: &mut CheckContext<'_>, node: &Value) {
             );
             let pointer = format!("/status/allocatable/{}", name.replace('/', "~1"));
             let finding = context
-                .finding(Code::DEVICES_LOST, node, title)
+                .finding(codes::DEVICES_LOST, node, title)
                 .about(["Node", node.name(), name])
                 .evidence(Evidence::new(pointer, usable.to_string()).expected(there.to_string()));
             context.report(finding);
@@ -206,7 +143,7 @@ fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
         );
         let evidence =
             Evidence::new(format!("/metadata/labels/{}", label.replace('/', "~1")), found.to_string());
-        context.report(context.finding(Code::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
+        context.report(context.finding(codes::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
     }
 }
 
@@ -216,7 +153,7 @@ fn layout(context: &mut CheckContext<'_>, node: &Value) {
         let evidence =
             Evidence::new("/metadata/labels/nvidia.com~1mig.config.state", "failed").expected("success");
         let title = format!("MIG configuration {wanted:?} could not be applied to the GPUs");
-        context.report(context.finding(Code::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
+        context.report(context.finding(codes::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
     }
 }
 
@@ -237,7 +174,7 @@ fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             .collect();
         let title = format!("nodes with {product} GPUs run different driver versions: {}", listed(&versions));
         let finding = context
-            .finding(Code::DEVICE_DRIVERS_DIFFER, fewest[0], title)
+            .finding(codes::DEVICE_DRIVERS_DIFFER, fewest[0], title)
             .about(["nodes with", product])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)));
         context.report(finding);
@@ -259,7 +196,7 @@ fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
             );
             let evidence =
                 Evidence::new("/status/containerStatuses", "health: Unhealthy").expected("Healthy");
-            context.report(context.finding(Code::DEVICE_UNHEALTHY, pod, title).evidence(evidence));
+            context.report(context.finding(codes::DEVICE_UNHEALTHY, pod, title).evidence(evidence));
         }
     }
 }
@@ -303,7 +240,7 @@ fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
                  single node has more than {most}"
             );
             let finding = context
-                .finding(Code::DEVICES_SCATTERED, pod, title)
+                .finding(codes::DEVICES_SCATTERED, pod, title)
                 .owned_by(workload::of_pod(view, pod))
                 .evidence(Evidence::new("/spec/containers", format!("{wanted} {name}")));
             context.report(finding);
@@ -322,7 +259,7 @@ fn waiting(context: &mut CheckContext<'_>, claim: &Value) {
     }
     let finding = context
         .finding(
-            Code::RESOURCE_CLAIM_WAITING,
+            codes::RESOURCE_CLAIM_WAITING,
             claim,
             format!("ResourceClaim has been pending (no devices allocated) {}", waited.lasted()),
         )
@@ -351,7 +288,7 @@ fn pools(context: &mut CheckContext<'_>) {
         );
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
         let finding =
-            context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
+            context.finding(codes::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
         context.report(finding.evidence(evidence));
     }
 }

@@ -1,9 +1,10 @@
 //! Gateway health: every Gateway is programmed, and every route leads to a Service with the right port.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome, Rule};
+use report::{Evidence, ObjectRef, Outcome};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{kubectl, listed};
 use crate::{Parameter, condition};
@@ -28,49 +29,7 @@ pub(crate) const CHECK: Check = Check {
         "namespaces",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::GATEWAY_CLASS_MISSING).matters(
-            "no controller manages this Gateway, so it serves no traffic",
-            &[
-                "kubectl get gatewayclasses",
-                "set the Gateway's spec.gatewayClassName to an existing GatewayClass",
-            ],
-        ),
-        Rule::new(Code::GATEWAY_CLASS_REFUSED)
-            .matters(
-                "Gateways that use this GatewayClass are not programmed",
-                &["kubectl describe gatewayclass {name}"],
-            )
-            .explains(&[Code::GATEWAY_NOT_PROGRAMMED]),
-        Rule::new(Code::GATEWAY_GRANT_MISSING).matters(
-            "requests to this backend fail",
-            &["create a ReferenceGrant in the Service's namespace that allows routes from namespace \
-               {namespace}"],
-        ),
-        Rule::new(Code::GATEWAY_LISTENER_BROKEN).matters(
-            "the listener may not serve traffic on its port",
-            &["kubectl -n {namespace} describe gateway {name}"],
-        ),
-        Rule::new(Code::GATEWAY_NOT_PROGRAMMED)
-            .matters("the Gateway serves no traffic", &["kubectl -n {namespace} describe gateway {name}"]),
-        Rule::new(Code::GATEWAY_PARENT_MISSING).matters(
-            "the route receives no traffic from a Gateway that does not exist",
-            &["kubectl get gateways -A", "set the route's spec.parentRefs to an existing Gateway"],
-        ),
-        Rule::new(Code::GATEWAY_PORT_MISSING).matters(
-            "requests to this backend fail",
-            &["correct the port in backendRefs, or add the port to spec.ports of the Service"],
-        ),
-        Rule::new(Code::GATEWAY_ROUTE_REFUSED).matters(
-            "the Gateway does not serve this route, or returns errors for it",
-            &["read status.parents of the route, and fix the problem that it reports"],
-        ),
-        Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
-            "every request to this backend fails",
-            &["correct the Service name in the route's backendRefs, recreate the Service, or remove the \
-               route's rule"],
-        ),
-    ],
+    rules: codes::gateways::RULES,
     evaluate,
 };
 
@@ -101,7 +60,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     for class in classes {
         if let Some((what, evidence)) = failed_condition(context, class, class, &["Accepted"], "/status") {
-            let mut finding = context.finding(Code::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence);
+            let mut finding = context.finding(codes::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence);
             if is_unused {
                 finding.outcome = Outcome::Warn;
             }
@@ -161,13 +120,13 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
         let evidence = Evidence::new("/spec/gatewayClassName", class).expected("an existing GatewayClass");
         let title = format!("GatewayClass {class:?} not found");
         return context
-            .report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
+            .report(context.finding(codes::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
     if let Some((what, evidence)) =
         failed_condition(context, gateway, gateway, &["Accepted", "Programmed"], "/status")
     {
         let class = ObjectRef::new("gateway.networking.k8s.io/v1", "GatewayClass", "", class);
-        let finding = context.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
+        let finding = context.finding(codes::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
         return context.report(finding.evidence(evidence));
     }
     let mut is_explained = false;
@@ -178,7 +137,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
         {
             let name = listener["name"].str();
             let finding = context
-                .finding(Code::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name:?}: {what}"))
+                .finding(codes::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name:?}: {what}"))
                 .about(["Gateway", gateway.namespace(), gateway.name(), name])
                 .evidence(evidence);
             context.report(finding);
@@ -188,7 +147,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
     // This condition sums up the listeners, and also covers the Gateway's own references.
     let unresolved = failed_condition(context, gateway, gateway, &["ResolvedRefs"], "/status");
     if let Some((what, evidence)) = unresolved.filter(|_| !is_explained) {
-        context.report(context.finding(Code::GATEWAY_LISTENER_BROKEN, gateway, what).evidence(evidence));
+        context.report(context.finding(codes::GATEWAY_LISTENER_BROKEN, gateway, what).evidence(evidence));
     }
 }
 
@@ -212,7 +171,7 @@ fn route(context: &mut CheckContext<'_>, route: &Value) {
             let gateway = parent["parentRef"]["name"].str();
             let mut finding = context
                 .finding(
-                    Code::GATEWAY_ROUTE_REFUSED,
+                    codes::GATEWAY_ROUTE_REFUSED,
                     route,
                     format!("Gateway {gateway:?} reports a problem with this route: {what}"),
                 )
@@ -233,7 +192,7 @@ fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) 
     }
     let title = format!("parent Gateway {namespace}/{name} not found");
     let evidence = Evidence::new("/spec/parentRefs", name).expected("an existing Gateway");
-    context.report(context.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
+    context.report(context.finding(codes::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
 }
 
 /// Checks one backend and returns whether it is healthy.
@@ -253,7 +212,7 @@ fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value,
     let (code, title, expected) = match context.get("services", namespace, name, consequence) {
         Lookup::Unknown => return true,
         Lookup::Absent => (
-            Code::GATEWAY_SERVICE_MISSING,
+            codes::GATEWAY_SERVICE_MISSING,
             format!("backend Service {name:?} not found"),
             "an existing Service".to_owned(),
         ),
@@ -265,7 +224,7 @@ fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value,
                     "backend Service {name:?} has no port {port} (available ports: {})",
                     if has.is_empty() { "none".to_owned() } else { listed(&has) }
                 );
-                (Code::GATEWAY_PORT_MISSING, title, format!("one of {}", has.join(", ")))
+                (codes::GATEWAY_PORT_MISSING, title, format!("one of {}", has.join(", ")))
             } else if namespace != route.namespace()
                 && knows_all(context, GRANTS)
                 && !is_granted(context, route, &service)
@@ -273,7 +232,7 @@ fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value,
                 let title = format!(
                     "no ReferenceGrant in namespace {namespace} allows this route to use Service {name:?}"
                 );
-                (Code::GATEWAY_GRANT_MISSING, title, "a ReferenceGrant".to_owned())
+                (codes::GATEWAY_GRANT_MISSING, title, "a ReferenceGrant".to_owned())
             } else {
                 return true;
             }

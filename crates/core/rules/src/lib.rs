@@ -47,6 +47,7 @@ mod call_health;
 pub mod calls;
 mod capacity;
 mod check;
+pub mod codes;
 mod condition;
 mod container;
 mod context;

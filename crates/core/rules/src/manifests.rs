@@ -4,8 +4,7 @@
 //! the caller that has both evaluates it: see `trial::validate_manifests`.
 
 use crate::check::{Check, Layer, Stage};
-use report::Code;
-use report::Rule;
+use crate::codes;
 
 /// The check of manifests. [`run_all`](crate::run_all) can only skip it.
 pub const CHECK: Check = Check {
@@ -17,9 +16,6 @@ pub const CHECK: Check = Check {
     parameters: &[],
     reads: &["customresourcedefinitions.apiextensions.k8s.io"],
     explains: &[],
-    rules: &[Rule::new(Code::MANIFEST_INVALID).matters(
-        "kubectl apply fails for this object, so other objects that depend on it may not work",
-        &[],
-    )],
+    rules: codes::manifests::RULES,
     evaluate: |context| context.skip("the input has no manifests"),
 };

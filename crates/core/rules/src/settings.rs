@@ -6,9 +6,10 @@ mod variables;
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Rule};
+use report::{Code, Evidence};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::format::listed;
 use crate::parameters::Parameter;
@@ -38,80 +39,7 @@ pub(crate) const CHECK: Check = Check {
         "*.*",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::ACCOUNT_MISSING).see("concepts/security/service-accounts").matters(
-            NO_NEW_PODS,
-            &["create the ServiceAccount, or correct serviceAccountName in the pod template"],
-        ),
-        Rule::new(Code::BINDING_ROLE_MISSING).see("reference/access-authn-authz/rbac").drift().matters(
-            "the subjects of the binding lack the intended RBAC permissions, and will get those of any role \
-             that is later created with this name",
-            &["create the missing Role or ClusterRole (see the binding's roleRef), or delete the binding"],
-        ),
-        Rule::new(Code::CONFIG_EDITED)
-            .see("tasks/manage-kubernetes-objects/declarative-config")
-            .drift()
-            .matters(
-                "the change is not in the applied manifest, so the next kubectl apply or deployment may \
-                 silently revert it",
-                &[
-                    "kubectl -n {namespace} get configmap {name} -o yaml",
-                    "copy the ConfigMap's manual change into its manifest, or apply the manifest again to \
-                     undo the change",
-                ],
-            ),
-        Rule::new(Code::CONFIG_MAP_MISSING).matters(
-            NEXT,
-            &[
-                "kubectl -n {namespace} get configmaps",
-                "create the ConfigMap, or correct its name in the pod template",
-            ],
-        ),
-        Rule::new(Code::LABEL_GONE).see("reference/labels-annotations-taints").drift().matters(
-            "no node has this label, so the selector matches no nodes",
-            &["replace the deprecated label with its successor"],
-        ),
-        Rule::new(Code::OBJECT_STUCK_DELETING).see("concepts/overview/working-with-objects/finalizers").matters(
-            "the object cannot be recreated, and its namespace cannot be deleted",
-            &["check that the controller that owns the finalizer is running and may update the object, and read \
-               its log"],
-        ),
-        Rule::new(Code::PRIORITY_CLASS_MISSING)
-            .see("concepts/scheduling-eviction/pod-priority-preemption")
-            .matters(
-                NO_NEW_PODS,
-                &["create the PriorityClass, or correct priorityClassName in the pod template"],
-            ),
-        Rule::new(Code::PULL_SECRET_MISSING).see("concepts/containers/images").matters(
-            "private images that need this Secret cannot be pulled, so new pods may end up in \
-             ImagePullBackOff",
-            &["create the Secret, or remove it from imagePullSecrets in the pod template"],
-        ),
-        Rule::new(Code::RUNTIME_CLASS_MISSING).see("concepts/containers/runtime-class").matters(
-            NO_NEW_PODS,
-            &["create the RuntimeClass, or correct runtimeClassName in the pod template"],
-        ),
-        Rule::new(Code::SECRET_MISSING).see("concepts/configuration/secret").matters(
-            NEXT,
-            &[
-                "kubectl -n {namespace} get secrets",
-                "create the Secret, or correct its name in the pod template",
-            ],
-        ),
-        Rule::new(Code::STATEFULSET_SERVICE_MISSING)
-            .see("concepts/workloads/controllers/statefulset")
-            .matters(
-                "the pods of the StatefulSet have no stable DNS names, so they cannot find each other",
-                &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's \
-                   spec.serviceName"],
-            ),
-        Rule::new(Code::VARIABLE_DEFINED_TWICE)
-            .see("tasks/inject-data-application/define-environment-variable-container")
-            .matters(
-                "only the last value takes effect, and a later patch may remove both entries",
-                &["remove the entry of env that is not meant"],
-            ),
-    ],
+    rules: codes::settings::RULES,
     evaluate,
 };
 
@@ -121,29 +49,26 @@ const DELETION_GRACE: Parameter = Parameter::duration(
     "how long a deleted built-in object may wait for its finalizers before it is reported",
 );
 
-const NEXT: &str = "running pods are not affected, but new or restarted pods will fail to start";
-const NO_NEW_PODS: &str = "the API server rejects new pods of this workload";
-
 /// References in a pod spec: the path, the resource, whether it is namespaced, and the code.
 ///
 /// `*` matches each item of a list. A reference with `optional: true` may be missing.
 const NAMES: &[(&str, &str, bool, Code)] = &[
-    ("serviceAccountName", "serviceaccounts", true, Code::ACCOUNT_MISSING),
-    ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, Code::PRIORITY_CLASS_MISSING),
-    ("runtimeClassName", "runtimeclasses.node.k8s.io", false, Code::RUNTIME_CLASS_MISSING),
-    ("imagePullSecrets.*.name", "secrets", true, Code::PULL_SECRET_MISSING),
-    ("volumes.*.configMap.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("volumes.*.projected.sources.*.configMap.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("containers.*.envFrom.*.configMapRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("containers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("initContainers.*.envFrom.*.configMapRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("initContainers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, Code::CONFIG_MAP_MISSING),
-    ("volumes.*.secret.secretName", "secrets", true, Code::SECRET_MISSING),
-    ("volumes.*.projected.sources.*.secret.name", "secrets", true, Code::SECRET_MISSING),
-    ("containers.*.envFrom.*.secretRef.name", "secrets", true, Code::SECRET_MISSING),
-    ("containers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, Code::SECRET_MISSING),
-    ("initContainers.*.envFrom.*.secretRef.name", "secrets", true, Code::SECRET_MISSING),
-    ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, Code::SECRET_MISSING),
+    ("serviceAccountName", "serviceaccounts", true, codes::ACCOUNT_MISSING),
+    ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, codes::PRIORITY_CLASS_MISSING),
+    ("runtimeClassName", "runtimeclasses.node.k8s.io", false, codes::RUNTIME_CLASS_MISSING),
+    ("imagePullSecrets.*.name", "secrets", true, codes::PULL_SECRET_MISSING),
+    ("volumes.*.configMap.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("volumes.*.projected.sources.*.configMap.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("containers.*.envFrom.*.configMapRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("containers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("initContainers.*.envFrom.*.configMapRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("initContainers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
+    ("volumes.*.secret.secretName", "secrets", true, codes::SECRET_MISSING),
+    ("volumes.*.projected.sources.*.secret.name", "secrets", true, codes::SECRET_MISSING),
+    ("containers.*.envFrom.*.secretRef.name", "secrets", true, codes::SECRET_MISSING),
+    ("containers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, codes::SECRET_MISSING),
+    ("initContainers.*.envFrom.*.secretRef.name", "secrets", true, codes::SECRET_MISSING),
+    ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, codes::SECRET_MISSING),
 ];
 
 /// Removed node labels and their replacements (kubernetes.io, Well-Known Labels; KEP-2067).
@@ -245,7 +170,7 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
         let consequence =
             || format!("cannot check that the Service of StatefulSet {} exists", workload.full_name());
         if matches!(context.get("services", workload.namespace(), service, consequence), Lookup::Absent) {
-            missing.insert((Code::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
+            missing.insert((codes::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
         }
     }
 
@@ -261,12 +186,12 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
 /// Returns how titles name the missing object of a code.
 fn referenced_kind(code: Code) -> &'static str {
     match code {
-        Code::ACCOUNT_MISSING => "ServiceAccount",
-        Code::PRIORITY_CLASS_MISSING => "PriorityClass",
-        Code::RUNTIME_CLASS_MISSING => "RuntimeClass",
-        Code::PULL_SECRET_MISSING => "image pull Secret",
-        Code::CONFIG_MAP_MISSING => "ConfigMap",
-        Code::STATEFULSET_SERVICE_MISSING => "headless Service",
+        codes::ACCOUNT_MISSING => "ServiceAccount",
+        codes::PRIORITY_CLASS_MISSING => "PriorityClass",
+        codes::RUNTIME_CLASS_MISSING => "RuntimeClass",
+        codes::PULL_SECRET_MISSING => "image pull Secret",
+        codes::CONFIG_MAP_MISSING => "ConfigMap",
+        codes::STATEFULSET_SERVICE_MISSING => "headless Service",
         _ => "Secret",
     }
 }
@@ -292,7 +217,7 @@ fn edited(context: &mut CheckContext<'_>, config: &Value) {
     let differ = if fields.len() == 1 { "differs" } else { "differ" };
     let finding = context
         .finding(
-            Code::CONFIG_EDITED,
+            codes::CONFIG_EDITED,
             config,
             format!("{} {differ} from the last applied configuration", listed(&fields)),
         )
@@ -315,7 +240,7 @@ fn role(context: &mut CheckContext<'_>, binding: &Value) {
     let consequence = || format!("cannot check that {kind} {name} (used by a binding) exists");
     if matches!(context.get(resource, namespace, name, consequence), Lookup::Absent) {
         let finding = context
-            .finding(Code::BINDING_ROLE_MISSING, binding, format!("{kind} {name:?} in roleRef not found"))
+            .finding(codes::BINDING_ROLE_MISSING, binding, format!("{kind} {name:?} in roleRef not found"))
             .evidence(Evidence::new("/roleRef/name", name).expected(format!("an existing {kind}")));
         context.report(finding);
     }
@@ -348,7 +273,7 @@ fn labels(context: &mut CheckContext<'_>) {
             }
             let finding = context
                 .finding(
-                    Code::LABEL_GONE,
+                    codes::LABEL_GONE,
                     object,
                     format!("selects nodes by the deprecated label {label}, which no node has; use {today}"),
                 )

@@ -1,10 +1,11 @@
 //! Waivers: findings that a team has accepted, with a reason, an owner and an expiry date.
 
+use crate::codes;
 use crate::format::{cause, listed};
 use crate::glob::matches;
 use document::{Document, DocumentError, Node};
 use object::{ObjectExt, Time};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Standing};
+use report::{Chapter, Finding, ObjectRef, Outcome, Standing};
 use std::collections::BTreeSet;
 use view::View;
 
@@ -155,7 +156,7 @@ impl Waiver {
         let waiver = ObjectRef::new("", "Waiver", "", &format!("{code} of {object}"));
         let title =
             format!("the waiver expired on {until}, but the finding is still present (reason: {reason})");
-        Finding::new(Code::WAIVER_EXPIRED, Outcome::Warn, waiver, title)
+        Finding::new(codes::WAIVER_EXPIRED, Outcome::Warn, waiver, title)
             .because("the findings that this waiver covered count toward the exit code again")
             .remedy(format!("ask {owner} to fix the finding, or set a later until date in the waivers file"))
     }

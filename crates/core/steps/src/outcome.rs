@@ -1,7 +1,7 @@
 //! The results of running a file of steps, and their report.
 
 use crate::{BoxError, Step, StepError};
-use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, plural};
+use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, plural};
 use std::time::Duration;
 
 /// The result of one step.
@@ -48,7 +48,7 @@ fn check_result(outcome: &StepOutcome, file: &str) -> CheckResult {
         Some(StepFailure::Failed(error)) => {
             let object = ObjectRef::new(document::API_VERSION, "Steps", "", file);
             let title = format!("step {:?} failed: {error}", outcome.name);
-            check.with_findings([Finding::new(Code::STEP_FAILED, Outcome::Fail, object, title)])
+            check.with_findings([Finding::new(report::codes::STEP_FAILED, Outcome::Fail, object, title)])
         }
         Some(error) => check.with_errors([error.to_string()]),
     }

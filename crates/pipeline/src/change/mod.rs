@@ -12,7 +12,7 @@ use crate::input::Input;
 use crate::stages::{Cluster, Needs};
 use chart::Chart;
 use object::{ObjectExt, Value};
-use report::{Code, Draft, Gap, GapKind};
+use report::{Draft, Gap, GapKind};
 use std::path::{Path, PathBuf};
 use trial::HelmRelease;
 use view::View;
@@ -168,7 +168,8 @@ pub(crate) fn test(change: &trial::Change, cluster: &Cluster<'_>, draft: &mut Dr
 
     let mut gap =
         Gap::new(GapKind::NotSimulated, "the upgrade with the new manifests", "it was tested without them");
-    gap.prevents_go = chapter.unranked_findings().any(|finding| finding.code == Code::BUDGET_BLOCKS_DRAIN);
+    gap.prevents_go =
+        chapter.unranked_findings().any(|finding| finding.code == rules::codes::BUDGET_BLOCKS_DRAIN);
     draft.gaps.push(gap);
     draft.chapters.push(chapter);
 }

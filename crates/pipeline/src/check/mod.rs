@@ -11,7 +11,7 @@ use crate::load::namespaces;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use active_checks::dependencies::{self, Reach};
 use object::Time;
-use report::{Chapter, Code, Draft, Gap, GapKind, Problem, ProblemKind, Table};
+use report::{Chapter, Draft, Gap, GapKind, Problem, ProblemKind, Table};
 use rules::baseline::{Baseline, FindingChange};
 use rules::calls::CallGraph;
 use rules::manifests::CHECK as MANIFESTS;
@@ -181,7 +181,7 @@ impl Job for Checks<'_> {
             finds_edits: self
                 .names
                 .iter()
-                .any(|name| ["setting-health", Code::CONFIG_EDITED.as_str()].contains(name)),
+                .any(|name| ["setting-health", rules::codes::CONFIG_EDITED.as_str()].contains(name)),
             releases: self.names.iter().any(|name| rules::needs_releases(name)),
             logs: self.reads_logs(),
             diagnoses_pods: self.built_in.iter().any(|check| check.name == "pod-health"),

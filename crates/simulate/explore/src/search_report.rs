@@ -1,13 +1,13 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
+use crate::codes;
 use crate::search::{
     BUGS_MAX, Bug, Search, SearchState, Severity, describe_doubt, describe_symptom, is_restart,
 };
 use object::ObjectExt;
 use report::{
-    Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
-    plural,
+    Chapter, CheckResult, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table, plural,
 };
 use std::path::{Path, PathBuf};
 
@@ -202,7 +202,7 @@ fn bug_finding(at: usize, bug: &Bug) -> Finding {
     let rating = bug.severity.map_or(String::new(), |it| format!(" ({})", it.with_cause(&bug.cause)));
     let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_bug(bug));
 
-    Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title).about([bug.scenario.name(), &subject])
+    Finding::new(codes::BUG_FOUND, Outcome::Fail, object, &title).about([bug.scenario.name(), &subject])
 }
 
 fn quoted(path: &Path) -> String {

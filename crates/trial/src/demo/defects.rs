@@ -7,6 +7,7 @@ use controlplane::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitB
 use controlplane::{NodeConfig, kinds};
 use object::{Value, value};
 use report::Code;
+use rules::codes;
 use std::time::Duration;
 
 /// An injected fault with the findings that it must cause.
@@ -69,7 +70,7 @@ fn memory_leak(shop: &Shop) -> Defect {
             "{name} 1.1.0 leaks memory: its container is OOMKilled every few minutes and is Running in \
              between"
         ),
-        expected: vec![ExpectedFinding::of_deployment(Code::POD_OOM_KILLED, shop, name)],
+        expected: vec![ExpectedFinding::of_deployment(codes::POD_OOM_KILLED, shop, name)],
         actions: vec![
             ScheduledAction::at(Duration::ZERO, behave(of_image(name, "1.1.0"), leaks)),
             ScheduledAction::at(RELEASES, release(shop.namespace, name, container(name, "1.1.0"))),
@@ -88,7 +89,7 @@ fn node_replaced(shop: &Shop) -> Defect {
             "the node of {pod} was replaced, and PVC {claim} is on the disk of the old node"
         ),
         expected: vec![ExpectedFinding {
-            code: Code::VOLUME_NODE_GONE,
+            code: codes::VOLUME_NODE_GONE,
             kind: "PersistentVolumeClaim",
             namespace: shop.namespace.to_owned(),
             name: claim,
@@ -113,8 +114,8 @@ fn readiness_lost(shop: &Shop) -> Defect {
             "{controller} was upgraded to 2.0.0 and restarted {name}, whose pods have not been ready since"
         ),
         expected: vec![
-            ExpectedFinding::of_deployment(Code::POD_NOT_READY, shop, name),
-            ExpectedFinding::of_service(Code::ROUTE_NO_ENDPOINTS, shop, name),
+            ExpectedFinding::of_deployment(codes::POD_NOT_READY, shop, name),
+            ExpectedFinding::of_service(codes::ROUTE_NO_ENDPOINTS, shop, name),
         ],
         actions: vec![
             ScheduledAction::at(
@@ -137,7 +138,7 @@ fn image_misspelt(shop: &Shop) -> Defect {
     Defect {
         name: "image-misspelt",
         description: format!("the image tag of {name} is {version}, with the letter O instead of a zero"),
-        expected: vec![ExpectedFinding::of_deployment(Code::POD_IMAGE_PULL, shop, name)],
+        expected: vec![ExpectedFinding::of_deployment(codes::POD_IMAGE_PULL, shop, name)],
         actions: vec![
             ScheduledAction::at(Duration::ZERO, behave(of_image(name, version), missing)),
             ScheduledAction::at(
@@ -155,7 +156,7 @@ fn crash_loop(shop: &Shop) -> Defect {
     Defect {
         name: "crash-loop",
         description: format!("{name} 1.1.0 crashes seconds after it starts"),
-        expected: vec![ExpectedFinding::of_deployment(Code::POD_CRASH_LOOP, shop, name)],
+        expected: vec![ExpectedFinding::of_deployment(codes::POD_CRASH_LOOP, shop, name)],
         actions: vec![
             ScheduledAction::at(Duration::ZERO, behave(of_image(name, "1.1.0"), crashes)),
             ScheduledAction::at(
@@ -172,7 +173,7 @@ fn request_too_large(shop: &Shop) -> Defect {
     Defect {
         name: "request-too-large",
         description: format!("{name} 1.1.0 requests 64 CPUs, which no node has"),
-        expected: vec![ExpectedFinding::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
+        expected: vec![ExpectedFinding::of_deployment(codes::POD_UNSCHEDULABLE, shop, name)],
         actions: vec![ScheduledAction::at(RELEASES + minutes(6), release(shop.namespace, name, oversized))],
     }
 }
@@ -183,7 +184,7 @@ fn driver_removed(shop: &Shop) -> Defect {
         name: "driver-removed",
         description: format!("CSI driver {driver} was removed before PVC {} was created", shop.exporter),
         expected: vec![ExpectedFinding {
-            code: Code::CLAIM_DRIVER_MISSING,
+            code: codes::CLAIM_DRIVER_MISSING,
             kind: "StorageClass",
             namespace: String::new(),
             name: objects::ARCHIVE_CLASS.to_owned(),
@@ -200,7 +201,7 @@ fn service_deleted(shop: &Shop) -> Defect {
     Defect {
         name: "service-deleted",
         description: format!("Service {name} was deleted, but the Ingress still routes to it"),
-        expected: vec![ExpectedFinding::of_service(Code::ROUTE_SERVICE_MISSING, shop, name)],
+        expected: vec![ExpectedFinding::of_service(codes::ROUTE_SERVICE_MISSING, shop, name)],
         actions: vec![ScheduledAction::at(
             RELEASES + minutes(7),
             PlannedAction::delete(&kinds::SERVICES, shop.namespace, name),
@@ -216,7 +217,7 @@ fn port_renamed(shop: &Shop) -> Defect {
         description: format!(
             "the port of Service {name} was renamed to web, but the Ingress still uses http"
         ),
-        expected: vec![ExpectedFinding::of_service(Code::ROUTE_PORT_MISSING, shop, name)],
+        expected: vec![ExpectedFinding::of_service(codes::ROUTE_PORT_MISSING, shop, name)],
         actions: vec![ScheduledAction::at(
             RELEASES + minutes(8),
             PlannedAction::patch(&kinds::SERVICES, shop.namespace, name, ports),
@@ -231,7 +232,7 @@ fn node_lost(shop: &Shop) -> Defect {
     Defect {
         name: "node-lost",
         description: format!("the machine of node {node} failed and was not replaced"),
-        expected: vec![of_node(Code::NODE_SILENT), of_node(Code::POD_NODE_LOST)],
+        expected: vec![of_node(codes::NODE_SILENT), of_node(codes::POD_NODE_LOST)],
         actions: vec![ScheduledAction::at(minutes(14), PlannedAction::LoseMachine { node })],
     }
 }
@@ -246,7 +247,7 @@ fn job_fails(shop: &Shop) -> Defect {
         name: "job-fails",
         description: format!("the input of Job {name} is missing, so the Job reached its backoffLimit"),
         expected: vec![ExpectedFinding {
-            code: Code::POD_JOB_FAILED,
+            code: codes::POD_JOB_FAILED,
             kind: "Job",
             namespace: shop.namespace.to_owned(),
             name: name.to_owned(),
@@ -270,7 +271,7 @@ fn target_renamed(shop: &Shop) -> Defect {
     Defect {
         name: "target-renamed",
         description: format!("Deployment {name} was renamed, but its HPA still targets the old name"),
-        expected: expected(Code::AUTOSCALER_TARGET_MISSING, "HorizontalPodAutoscaler", shop, name),
+        expected: expected(codes::AUTOSCALER_TARGET_MISSING, "HorizontalPodAutoscaler", shop, name),
         actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(vec![autoscaler]))],
     }
 }
@@ -285,7 +286,7 @@ fn class_missing(shop: &Shop) -> Defect {
     Defect {
         name: "class-missing",
         description: format!("PVC {name} requests StorageClass fast, which does not exist"),
-        expected: expected(Code::CLAIM_CLASS_MISSING, "PersistentVolumeClaim", shop, name),
+        expected: expected(codes::CLAIM_CLASS_MISSING, "PersistentVolumeClaim", shop, name),
         actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(made))],
     }
 }
@@ -299,7 +300,7 @@ fn selector_misspelt(shop: &Shop) -> Defect {
     Defect {
         name: "selector-misspelt",
         description: format!("Service {name} selects app={name}s, but the pods have app={name}"),
-        expected: expected(Code::SERVICE_SELECTS_NOTHING, "Service", shop, name),
+        expected: expected(codes::SERVICE_SELECTS_NOTHING, "Service", shop, name),
         actions: vec![ScheduledAction::at(minutes(23), PlannedAction::Create(made))],
     }
 }
@@ -319,7 +320,7 @@ fn webhook_left(_: &Shop) -> Defect {
         name: "webhook-left",
         description: format!("{name} was uninstalled but its webhook remains, so no Secret can be created"),
         expected: vec![ExpectedFinding {
-            code: Code::WEBHOOK_DOWN,
+            code: codes::WEBHOOK_DOWN,
             kind: "ValidatingWebhookConfiguration",
             namespace: String::new(),
             name: name.to_owned(),
@@ -339,7 +340,7 @@ fn plugin_missing(_: &Shop) -> Defect {
         name: "plugin-missing",
         description: format!("node {node} has a GPU, but no device plugin advertises it"),
         expected: vec![ExpectedFinding {
-            code: Code::DEVICES_NOT_ADVERTISED,
+            code: codes::DEVICES_NOT_ADVERTISED,
             kind: "Node",
             namespace: String::new(),
             name: node.to_owned(),

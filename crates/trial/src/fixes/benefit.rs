@@ -3,7 +3,7 @@
 use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise, is_open};
 use super::prove::Attempt;
 use report::runbook::Runbook;
-use report::{Chapter, Code, Decision, Draft, RemainingDowntime, Standing, plural};
+use report::{Chapter, Decision, Draft, RemainingDowntime, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most Services that the summary names.
@@ -82,7 +82,8 @@ pub(super) fn summary(
     let are = if resolved.len() == 1 { "is" } else { "are" };
     let gone = format!("{} {are} gone", plural(resolved.len(), "problem"));
 
-    let silent = resolved.values().filter(|problem| problem.finding.code == Code::UPGRADE_SERVICE_SILENT);
+    let silent =
+        resolved.values().filter(|problem| problem.finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT);
     let services: BTreeSet<String> = silent.map(|problem| problem.object.full_name()).collect();
     let downtime = match &Vec::from_iter(&services)[..] {
         [] => String::new(),

@@ -1,14 +1,15 @@
 //! Findings in the form in which two trials are compared.
 
+use crate::codes;
 use report::{Chapter, Code, Finding, FindingRef, ObjectRef, Outcome, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One finding with such a code covers several workloads or Services, or names a node that changes when pods move.
 const COLLECTIVE: [Code; 4] = [
-    Code::LOSS_CAUSES_OUTAGE,
-    Code::LOSS_NOT_SURVIVED,
-    Code::UPGRADE_DATA_LOST,
-    Code::UPGRADE_SERVICE_SILENT,
+    codes::LOSS_CAUSES_OUTAGE,
+    report::codes::LOSS_NOT_SURVIVED,
+    rehearse::codes::UPGRADE_DATA_LOST,
+    rehearse::codes::UPGRADE_SERVICE_SILENT,
 ];
 
 /// A finding, or the part of a collective finding that is about one object.
@@ -90,8 +91,8 @@ impl Problems {
 
         // A workload that recovers late is better off than one that never did.
         is_known
-            || problem.finding.code == Code::LOSS_CAUSES_OUTAGE
-                && self.contains(&(Code::LOSS_NOT_SURVIVED.as_str().to_owned(), key.1))
+            || problem.finding.code == codes::LOSS_CAUSES_OUTAGE
+                && self.contains(&(report::codes::LOSS_NOT_SURVIVED.as_str().to_owned(), key.1))
     }
 }
 
@@ -103,7 +104,7 @@ pub(super) fn is_open(finding: &Finding) -> bool {
 /// Returns whether a finding can differ between two simulations without a difference between the clusters.
 pub(super) fn is_noise(finding: &Finding) -> bool {
     // The first names whichever ReplicaSet is the largest. The second comes from how simulated kubelets choose addresses.
-    finding.code == Code::REPLICASET_RUNAWAY || finding.code == Code::POD_IP_DUPLICATE
+    finding.code == report::codes::REPLICASET_RUNAWAY || finding.code == rules::codes::POD_IP_DUPLICATE
 }
 
 pub(super) fn findings_of(chapters: &[Chapter]) -> impl Iterator<Item = &Finding> {

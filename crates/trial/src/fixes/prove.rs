@@ -8,8 +8,9 @@ use super::edit::{Edit, Patch};
 use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise};
 use super::propose::Alternatives;
 use super::{FixSearch, TrialRun};
+use crate::codes;
 use object::ObjectExt;
-use report::{Chapter, Code, FindingRef, ObjectRef, Outcome, Unfixed, UnfixedStatus, plural};
+use report::{Chapter, FindingRef, ObjectRef, Outcome, Unfixed, UnfixedStatus, plural};
 use scenario::InitialState;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -247,14 +248,14 @@ fn excuses(edit: &Edit, problem: &Problem<'_>) -> bool {
     let Problem { finding, object } = *problem;
 
     // A Service that had no endpoints at all is better off with a short outage.
-    let is_short_outage = finding.code == Code::LOSS_CAUSES_OUTAGE
-        || finding.code == Code::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn;
+    let is_short_outage = finding.code == codes::LOSS_CAUSES_OUTAGE
+        || finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn;
     if is_short_outage {
         return edit.restores_traffic && edit.objects().any(|restored| restored == *object);
     }
 
     // An HPA loses its stand-in when its spec changes, and the simulator has no metrics for it.
-    finding.code == Code::AUTOSCALER_NO_METRICS
+    finding.code == rules::codes::AUTOSCALER_NO_METRICS
         && edit.object.kind() == "HorizontalPodAutoscaler"
         && edit.target().full_name() == object.full_name()
 }

@@ -6,9 +6,10 @@ use super::loss::{Kind, Loss};
 use super::roles::Role;
 use super::search::{Basis, LossResult};
 use super::workloads::{Workload, WorkloadId};
+use crate::codes;
 use object::Value;
 use report::duration::minutes_and_seconds;
-use report::{Code, Evidence, Finding, Impact, Observation, ObservationKind, Outcome, abbreviate, plural};
+use report::{Evidence, Finding, Impact, Observation, ObservationKind, Outcome, abbreviate, plural};
 use rules::calls::CallGraph;
 use std::cell::OnceCell;
 use std::cmp::Reverse;
@@ -192,9 +193,10 @@ impl<'a> Findings<'a> {
 
     fn not_survived(&self, result: &LossResult<'_>, harms: &[Harm<'_>]) -> Finding {
         let loss = &result.loss;
-        let mut finding = Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), "")
-            .because("Kubernetes cannot repair this, so it lasts until an operator intervenes")
-            .affecting(harms.iter().map(|harm| harm.workload.name.clone()));
+        let mut finding =
+            Finding::new(report::codes::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), "")
+                .because("Kubernetes cannot repair this, so it lasts until an operator intervenes")
+                .affecting(harms.iter().map(|harm| harm.workload.name.clone()));
         finding.impact = Some(Impact::AtRisk);
         finding.shown_as = (loss.kind == Kind::Zone).then(|| format!("Zone {}", loss.name));
 
@@ -273,7 +275,7 @@ impl<'a> Findings<'a> {
         let state = harm.state();
         let title = format!("{} {} if {loss} is lost", state.trim_start_matches("is "), harm.duration());
 
-        let mut finding = Finding::new(Code::LOSS_CAUSES_OUTAGE, Outcome::Warn, name.clone(), title)
+        let mut finding = Finding::new(codes::LOSS_CAUSES_OUTAGE, Outcome::Warn, name.clone(), title)
             .about([name.to_string().as_str(), loss.kind.noun()])
             .affecting([name.clone()])
             .because(why_late(loss))

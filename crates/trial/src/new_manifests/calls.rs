@@ -7,7 +7,7 @@ use super::limitations::is_custom_version;
 use super::plan::Plan;
 use super::results::Results;
 use object::ObjectExt;
-use report::{Code, Finding, Gap, GapKind, ObjectRef, Outcome};
+use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::calls::{Call, CallGraph, IGNORE_CALLS, Origin, Server};
 use std::collections::BTreeMap;
 
@@ -51,7 +51,8 @@ fn is_reported(call: &Call<'_>, results: &Results) -> bool {
     let objects = [call.caller.workload.clone(), call.service().unwrap_or_default()];
 
     results.findings.iter().any(|finding| {
-        finding.code == Code::CALL_SERVICE_MISSING && objects.iter().all(|it| finding.affected.contains(it))
+        finding.code == rules::codes::CALL_SERVICE_MISSING
+            && objects.iter().all(|it| finding.affected.contains(it))
     })
 }
 
@@ -72,7 +73,7 @@ fn redirected(old: &Call<'_>, new: &Call<'_>) -> Finding {
     let service = new.service().unwrap_or_default();
     let title = format!("would call {service}, which does not exist, instead of {}", old.server_name());
 
-    Finding::new(Code::CALL_SERVICE_MISSING, Outcome::Fail, caller.clone(), title)
+    Finding::new(rules::codes::CALL_SERVICE_MISSING, Outcome::Fail, caller.clone(), title)
         .about([&*caller.to_string(), &service.to_string()])
         .affecting([caller.clone(), service])
         .because("the address led to a Service before the change")

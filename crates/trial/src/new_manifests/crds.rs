@@ -4,9 +4,10 @@ use super::apply::Comparison;
 use super::plan::Plan;
 use super::requests::{CRD, Item, essence};
 use super::results::{Doubt, Results};
+use crate::codes;
 use crate::manifests::rejections;
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome, plural};
+use report::{Finding, ObjectRef, Outcome, plural};
 
 pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Results) {
     for item in plan.sent().filter(|item| item.object.kind() == CRD) {
@@ -49,7 +50,7 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
                 "would be deleted with {}, because the release no longer has it",
                 plural(lost.len(), "existing object")
             );
-            let finding = Finding::new(Code::ARRIVAL_BREAKS_RESOURCES, Outcome::Fail, item.name(), title)
+            let finding = Finding::new(codes::ARRIVAL_BREAKS_RESOURCES, Outcome::Fail, item.name(), title)
                 .because("deleting a CRD deletes all of its custom resources")
                 .remedy("annotate the CRD with helm.sh/resource-policy=keep before the upgrade");
             results.findings.push(finding.affecting(lost));
@@ -61,11 +62,11 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
 pub(super) fn is_reported(finding: &Finding, results: &Results) -> bool {
     let is_rejected = |object: &ObjectRef| {
         let mut rejections =
-            results.findings.iter().filter(|known| known.code == Code::ARRIVAL_BREAKS_RESOURCES);
+            results.findings.iter().filter(|known| known.code == codes::ARRIVAL_BREAKS_RESOURCES);
         rejections.any(|known| known.affected.contains(object))
     };
 
-    finding.code == Code::UPGRADE_API_REMOVED
+    finding.code == rules::codes::UPGRADE_API_REMOVED
         && finding.affected.iter().chain([&finding.object]).all(is_rejected)
 }
 
@@ -107,7 +108,7 @@ fn finding(crd: ObjectRef, rejected: Vec<(ObjectRef, String)>) -> Option<Finding
     let title =
         format!("would reject {}, first {first}: {message}", plural(rejected.len(), "existing object"));
 
-    let finding = Finding::new(Code::ARRIVAL_BREAKS_RESOURCES, Outcome::Fail, crd, title)
+    let finding = Finding::new(codes::ARRIVAL_BREAKS_RESOURCES, Outcome::Fail, crd, title)
         .because("the objects could no longer be applied or restored, and would lose the fields that the schema drops")
         .remedy("correct these objects first, or put the new schema in a new version and keep serving the old one");
     Some(finding.affecting(rejected.into_iter().map(|(object, _)| object)))

@@ -7,10 +7,11 @@ use super::requests::{Item, essence};
 use super::results::{Doubt, Results};
 use super::rollouts::Rollout;
 use super::{helm, limitations};
+use crate::codes;
 use object::{ObjectExt, Value};
 use rehearse::{DurationRange, ServiceDowntime, WorkloadTimes};
 use report::duration::rounded_up;
-use report::{Chapter, Code, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
@@ -98,7 +99,7 @@ pub fn describe_passed_change(chapter: &Chapter) -> String {
         restarts = format!("it deletes {}, {restarts}", report::count_of(count, "object"));
     }
 
-    let has_outage = chapter.findings.iter().any(|finding| finding.code == Code::ARRIVAL_DOWNTIME);
+    let has_outage = chapter.findings.iter().any(|finding| finding.code == codes::ARRIVAL_DOWNTIME);
     let downtime = match figure(DOWNTIME) {
         0 => has_outage.then(|| "leaves a Service without pods".to_owned()),
         seconds => Some(format!("causes up to {} of downtime", rounded_up(Duration::from_secs(seconds)))),
@@ -341,7 +342,7 @@ fn report_outage(
         ),
     };
 
-    let mut finding = Finding::new(Code::ARRIVAL_DOWNTIME, outcome, service.clone(), title)
+    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, service.clone(), title)
         .because("requests to a Service fail while it has no Ready pod");
     finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
     results.findings.push(finding.remedy(remedy));

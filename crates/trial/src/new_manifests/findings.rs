@@ -8,13 +8,14 @@ use super::{effects, hooks, limitations};
 use object::{ObjectExt, Time, Value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome};
 use rules::Parameters;
+use rules::codes;
 use scenario::simulation::{self, RuleComparison, affected_objects};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 /// Findings about a Service, route or webhook whose pods are not Ready.
 const NOT_SERVING: [Code; 4] =
-    [Code::ROUTE_NO_ENDPOINTS, Code::SERVICE_NO_ENDPOINTS, Code::SERVICE_UNAVAILABLE, Code::WEBHOOK_DOWN];
+    [codes::ROUTE_NO_ENDPOINTS, codes::SERVICE_NO_ENDPOINTS, codes::SERVICE_UNAVAILABLE, codes::WEBHOOK_DOWN];
 
 pub(super) fn judge(
     plan: &Plan<'_>,
@@ -138,7 +139,7 @@ fn breaks_call(finding: &Finding, comparison: &Comparison) -> bool {
         before.list_in("pods", &caller.namespace).any(|pod| rules::workload_of(before, pod) == *caller)
     };
 
-    if finding.code == Code::POLICY_BLOCKS_NAMES {
+    if finding.code == codes::POLICY_BLOCKS_NAMES {
         return rules::callers_without_dns(&comparison.after, &finding.object).iter().any(has_pods);
     }
     finding.code.starts_with("CALL_") && affected_objects(&comparison.after, finding).iter().any(has_pods)
@@ -146,7 +147,7 @@ fn breaks_call(finding: &Finding, comparison: &Comparison) -> bool {
 
 /// Returns whether a finding only says that pods are missing, and not why.
 fn is_symptom(finding: &Finding) -> bool {
-    finding.caused_by.is_some() || finding.code == Code::WORKLOAD_ROLLOUT_STUCK
+    finding.caused_by.is_some() || finding.code == codes::WORKLOAD_ROLLOUT_STUCK
 }
 
 /// Returns whether a finding may only result from a pod that the simulation could not place.
@@ -173,7 +174,7 @@ fn follows_from_rejection(finding: &Finding, results: &Results) -> bool {
         })
     };
     let lacks_pods = limitations::PODS_MISSING.iter().any(|code| finding.code == *code)
-        || finding.code == Code::WEBHOOK_DOWN;
+        || finding.code == codes::WEBHOOK_DOWN;
 
     results.rejected().any(|rejected| {
         let places = [rejected.namespace.as_str(), finding.object.namespace.as_str()];
@@ -191,7 +192,7 @@ fn adjust_outcome(finding: &mut Finding, manifests: &[Value]) {
             0,
             format!("no action is needed if a controller or Job creates the Secret, which {role} allows"),
         );
-    } else if finding.code == Code::ACCOUNT_MISSING {
+    } else if finding.code == codes::ACCOUNT_MISSING {
         // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one
         // does not.
         finding.outcome = Outcome::Fail;

@@ -6,8 +6,9 @@ use super::helm::{HOOK, install_order};
 use super::limitations;
 use super::plan::Plan;
 use super::requests::{CRD, Item};
+use crate::codes;
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use steps::Condition;
 use view::View;
 
@@ -46,7 +47,7 @@ pub(super) fn failure(hook: &Item, phase: &str, cause: Option<&str>) -> Finding 
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
     let title = format!("the {phase} hook would not complete{cause}");
 
-    Finding::new(Code::ARRIVAL_HOOK_FAILED, Outcome::Fail, hook.name(), title)
+    Finding::new(codes::ARRIVAL_HOOK_FAILED, Outcome::Fail, hook.name(), title)
         .because("Helm waits for each hook, so it would fail here and not apply what comes after the hook")
 }
 

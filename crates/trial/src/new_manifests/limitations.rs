@@ -3,32 +3,33 @@
 use super::requests::CRD;
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef};
+use rules::codes;
 
 /// Findings about a missing object that a controller or Job may create, such as a certificate.
 const OBJECT_MISSING: [Code; 5] = [
-    Code::CONFIG_MAP_MISSING,
-    Code::POD_CONFIG_MISSING,
-    Code::PULL_SECRET_MISSING,
-    Code::ROUTE_TLS_SECRET_MISSING,
-    Code::SECRET_MISSING,
+    codes::CONFIG_MAP_MISSING,
+    codes::POD_CONFIG_MISSING,
+    codes::PULL_SECRET_MISSING,
+    codes::ROUTE_TLS_SECRET_MISSING,
+    codes::SECRET_MISSING,
 ];
 /// Findings about missing pods.
 pub(super) const PODS_MISSING: [Code; 4] = [
-    Code::POLICY_SELECTS_NOTHING,
-    Code::ROUTE_NO_ENDPOINTS,
-    Code::SERVICE_SELECTS_NOTHING,
-    Code::WEBHOOK_IDLE,
+    codes::POLICY_SELECTS_NOTHING,
+    codes::ROUTE_NO_ENDPOINTS,
+    codes::SERVICE_SELECTS_NOTHING,
+    codes::WEBHOOK_IDLE,
 ];
 /// Findings about a missing status that only a third-party controller writes.
 const STATUS_MISSING: [Code; 8] = [
-    Code::CUSTOM_RESOURCE_NOT_RECONCILED,
-    Code::GATEWAY_CLASS_REFUSED,
-    Code::GATEWAY_LISTENER_BROKEN,
-    Code::GATEWAY_NOT_PROGRAMMED,
-    Code::GATEWAY_ROUTE_REFUSED,
-    Code::RESOURCE_CLAIM_WAITING,
-    Code::ROUTE_NO_ADDRESS,
-    Code::SERVICE_NO_ADDRESS,
+    codes::CUSTOM_RESOURCE_NOT_RECONCILED,
+    codes::GATEWAY_CLASS_REFUSED,
+    codes::GATEWAY_LISTENER_BROKEN,
+    codes::GATEWAY_NOT_PROGRAMMED,
+    codes::GATEWAY_ROUTE_REFUSED,
+    codes::RESOURCE_CLAIM_WAITING,
+    codes::ROUTE_NO_ADDRESS,
+    codes::SERVICE_NO_ADDRESS,
 ];
 
 pub(super) const NO_CONTROLLER: &str = "its controller does not run in the simulation";
@@ -63,24 +64,26 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
         {
             "an operator may create the selected pods"
         }
-        Code::POLICY_SELECTS_NOTHING | Code::SERVICE_SELECTS_NOTHING
+        codes::POLICY_SELECTS_NOTHING | codes::SERVICE_SELECTS_NOTHING
             if has_operator && selects_unknown_label(finding, manifests) =>
         {
             "an operator may create or label the selected pods"
         }
-        Code::STATEFULSET_SERVICE_MISSING if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 => {
+        codes::STATEFULSET_SERVICE_MISSING
+            if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 =>
+        {
             "its headless Service is missing, but a single replica has no peers that need it"
         }
-        Code::CLASS_DRIVER_MISSING | Code::CLAIM_DRIVER_MISSING if has_operator => {
+        codes::CLASS_DRIVER_MISSING | codes::CLAIM_DRIVER_MISSING if has_operator => {
             "an operator may register the CSI driver"
         }
-        Code::AUTOSCALER_STUCK if manifests.iter().any(|object| is_custom(&object)) => {
+        codes::AUTOSCALER_STUCK if manifests.iter().any(|object| is_custom(&object)) => {
             "its target may be a custom resource"
         }
-        Code::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
+        codes::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
             "its metrics are not simulated"
         }
-        Code::POD_UNSCHEDULABLE | Code::NODE_FULL | Code::ROLLOUT_NO_ROOM if !has_real_nodes => {
+        codes::POD_UNSCHEDULABLE | codes::NODE_FULL | codes::ROLLOUT_NO_ROOM if !has_real_nodes => {
             "the input has no Nodes"
         }
         _ => return None,
@@ -97,7 +100,7 @@ pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]
     let allows = |rule: &Value| has(rule, "verbs", &["create"]) && has(rule, "resources", &["secrets"]);
     let mut referenced = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
     let is_secret =
-        finding.code != Code::CONFIG_MAP_MISSING && !referenced.any(|object| object.kind == "ConfigMap");
+        finding.code != codes::CONFIG_MAP_MISSING && !referenced.any(|object| object.kind == "ConfigMap");
     let applies = |role: &Value| {
         role.kind() == "ClusterRole" || role.kind() == "Role" && role.namespace() == finding.object.namespace
     };
@@ -108,7 +111,7 @@ pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]
 
 /// Returns whether a finding is about a Secret, ConfigMap or ServiceAccount that does not exist.
 pub(super) fn misses_object(finding: &Finding) -> bool {
-    OBJECT_MISSING.iter().any(|code| finding.code == *code) || finding.code == Code::ACCOUNT_MISSING
+    OBJECT_MISSING.iter().any(|code| finding.code == *code) || finding.code == codes::ACCOUNT_MISSING
 }
 
 /// Returns whether the manifests show that a Secret or ConfigMap is created at run time.

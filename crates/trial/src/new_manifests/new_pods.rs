@@ -5,9 +5,10 @@ use super::apply::Comparison;
 use super::plan::Plan;
 use super::requests::CRD;
 use super::results::{Doubt, Results};
+use crate::codes;
 use apiserver::Request;
 use object::{GroupVersionResource, ObjectExt, Quantity, Value, value};
-use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use report::{Finding, Impact, ObjectRef, Outcome};
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,7 +49,7 @@ pub(super) fn check_kubelets(plan: &Plan<'_>, comparison: &Comparison, results: 
         match refusal(plan, after, pod) {
             Some(Ok(reason)) if results.explained.insert(workload.clone()) => {
                 let finding = Finding::new(
-                    Code::ARRIVAL_NOT_READY,
+                    codes::ARRIVAL_NOT_READY,
                     Outcome::Fail,
                     workload,
                     format!("its pods would not start: {reason}"),
@@ -176,7 +177,7 @@ pub(super) fn check_admission(
     for group in by_rule.into_values() {
         let (first, message) = group[0];
         let title = format!("its pods keep running, but could not be created again: {message}");
-        let mut finding = Finding::new(Code::ARRIVAL_REFUSED, Outcome::Fail, first.clone(), title)
+        let mut finding = Finding::new(codes::ARRIVAL_REFUSED, Outcome::Fail, first.clone(), title)
             .about([first.to_string().as_str(), "pods"])
             .affecting(group.iter().map(|(workload, _)| (*workload).clone()))
             .because("admission applies only to new pods, so the next rollout, drain or lost node would take the workload down")

@@ -5,8 +5,9 @@ use super::kinds::{Disposition, Kinds, rank};
 use super::requests::{CRD, CRDS, Item};
 use super::results::{Doubt, Results};
 use super::{Change, hooks};
+use crate::codes;
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{Code, Finding, Gap, GapKind, ObjectRef, Outcome, plural};
+use report::{Finding, Gap, GapKind, ObjectRef, Outcome, plural};
 use scenario::simulation::abbreviate;
 use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};
@@ -290,7 +291,7 @@ fn missing_namespace(namespace: &Value, users: usize, is_chart: bool) -> Finding
         format!("the namespace does not exist, but the manifests create {} in it", plural(users, "object"));
     let outcome = if is_chart { Outcome::Warn } else { Outcome::Fail };
 
-    let finding = Finding::new(Code::ARRIVAL_REFUSED, outcome, ObjectRef::of(namespace), title)
+    let finding = Finding::new(codes::ARRIVAL_REFUSED, outcome, ObjectRef::of(namespace), title)
         .because(
             "the API server rejects objects in a namespace that does not exist; the simulation created the \
              namespace to test them",

@@ -4,9 +4,10 @@ use super::apply::Comparison;
 use super::effects::replaced_pods;
 use super::plan::Plan;
 use super::results::{Doubt, Results};
+use crate::codes;
 use object::{ObjectExt, Selector, Value};
 use rehearse::LossyEviction;
-use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use report::{Finding, Impact, ObjectRef, Outcome};
 use rules::calls::{Call, CallGraph};
 use scenario::simulation::abbreviate;
 use std::cell::LazyCell;
@@ -66,7 +67,7 @@ fn of_service(service: &Value, after: &View, graphs: &[CallGraph<'_>; 2]) -> Opt
         return None;
     };
 
-    let mut finding = Finding::new(Code::ARRIVAL_DOWNTIME, outcome, name, title)
+    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, name, title)
         .because("Helm deletes the objects that a release no longer has, and their names then stop resolving")
         .remedy("keep the Service in the chart until its clients use another");
     finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
@@ -91,7 +92,7 @@ fn of_claim(claim: &Value, before: &View) -> Option<Finding> {
     };
     let title = format!("would be deleted, and PersistentVolume {name} {fate}");
 
-    let finding = Finding::new(Code::ARRIVAL_DATA_LOST, outcome, ObjectRef::of(claim), title)
+    let finding = Finding::new(codes::ARRIVAL_DATA_LOST, outcome, ObjectRef::of(claim), title)
         .because("Helm deletes the objects that a release no longer has")
         .remedy("annotate the PVC with helm.sh/resource-policy=keep before the upgrade");
     Some(finding)
@@ -127,7 +128,7 @@ fn of_empty_dirs(comparison: &Comparison) -> Vec<Finding> {
         let (workload, _) = restarted.remove_entry(&rules::workload_of(before, pod))?;
 
         let title = format!("would restart and lose the files in its emptyDir volume {volume}");
-        let mut finding = Finding::new(Code::ARRIVAL_DATA_LOST, Outcome::Warn, workload, title)
+        let mut finding = Finding::new(codes::ARRIVAL_DATA_LOST, Outcome::Warn, workload, title)
             .because("an emptyDir volume is deleted with its pod")
             .remedy("back the data up first, or move it to a PVC");
         finding.impact = Some(Impact::AtRisk);

@@ -1,7 +1,8 @@
 //! What the test of a change has found, and what it could not verify.
 
+use crate::codes;
 use rehearse::ServiceDowntime;
-use report::{Chapter, Code, Finding, Gap, GapKind, ObjectRef, Outcome, Table};
+use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome, Table};
 use scenario::simulation::abbreviate;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,7 +60,7 @@ impl Results {
 
         for ((message, remedy), objects) in self.rejected {
             let title = format!("would be rejected: {message}");
-            let finding = Finding::new(Code::ARRIVAL_REFUSED, Outcome::Fail, objects[0].clone(), title)
+            let finding = Finding::new(codes::ARRIVAL_REFUSED, Outcome::Fail, objects[0].clone(), title)
                 .because("kubectl apply or Helm would fail at this object and leave the change incomplete")
                 .remedy(remedy);
             chapter.findings.push(if objects.len() > 1 { finding.affecting(objects) } else { finding });

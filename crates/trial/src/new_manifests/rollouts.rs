@@ -4,9 +4,10 @@ use super::apply::Comparison;
 use super::plan::Plan;
 use super::requests::Item;
 use super::results::Results;
+use crate::codes;
 use object::{ObjectExt, Selector, Value};
 use rehearse::WorkloadTimes;
-use report::{Chapter, Code, Finding, Observation, ObservationKind, Outcome, Table, plural};
+use report::{Chapter, Finding, Observation, ObservationKind, Outcome, Table, plural};
 use std::time::Duration;
 use view::View;
 
@@ -117,7 +118,7 @@ pub(super) fn judge(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
             false => (Outcome::Fail, format!("would have {}", rollout.describe())),
         };
 
-        let mut finding = Finding::new(Code::ARRIVAL_NOT_READY, outcome, name.clone(), title)
+        let mut finding = Finding::new(codes::ARRIVAL_NOT_READY, outcome, name.clone(), title)
             .because("its rollout does not complete, so kubectl rollout status and helm --wait would time out")
             .remedy(
                 "to inspect the pods with kubectl, serve a dump of the cluster with `seaworthy up -f DUMP` and \

@@ -1,7 +1,7 @@
 //! Tests which patches are proposed and proven.
 
 use object::{ObjectExt, Time, Value};
-use report::{Chapter, Code, Decision, Draft, Finding, Fixes, ObjectRef, Outcome, Source, UnfixedStatus};
+use report::{Chapter, Decision, Draft, Finding, Fixes, ObjectRef, Outcome, Source, UnfixedStatus};
 use rules::Parameters;
 use scenario::{InitialState, simulation};
 use std::time::Duration;
@@ -334,7 +334,7 @@ fn a_patch_that_breaks_an_unrelated_object_is_found_within_the_limit_or_not_writ
         if view.get("services", "shop", "c").is_some_and(|it| it["spec"]["ports"][0]["targetPort"] == "http")
         {
             let node = ObjectRef::new("v1", "Node", "", "b0");
-            chapter.findings.push(Finding::new(Code::NODE_SILENT, Outcome::Warn, node, "is silent"));
+            chapter.findings.push(Finding::new(rules::codes::NODE_SILENT, Outcome::Warn, node, "is silent"));
         }
 
         let mut run = health(view, copy);

@@ -4,7 +4,7 @@ use crate::losses::groups::Random;
 use crate::losses::{HOST, ZONE, deployment, node, one_per_node, service, start, with_volume};
 use object::{ObjectExt, Value, value};
 use rehearse::Plan;
-use report::{Chapter, Code, Finding};
+use report::{Chapter, Finding};
 use std::collections::BTreeSet;
 use view::View;
 
@@ -58,7 +58,8 @@ fn running(objects: Vec<Value>, change: impl Fn(&Value) -> Option<Value>) -> Vie
 fn findings(chapters: &[Chapter]) -> BTreeSet<String> {
     let describe = |finding: &Finding| -> Vec<String> {
         let own = [finding.owner.clone().unwrap_or(finding.object.clone())];
-        let is_list = finding.code == Code::UPGRADE_SERVICE_SILENT || finding.code.starts_with("LOSS_");
+        let is_list =
+            finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT || finding.code.starts_with("LOSS_");
         let objects = if is_list && !finding.affected.is_empty() { &finding.affected[..] } else { &own };
         objects.iter().map(|object| format!("{} {} {object}", finding.outcome, finding.code)).collect()
     };

@@ -1,9 +1,10 @@
 //! Compares two clusters, and explains what a rehearsal on one does not show about the other.
 
+use crate::codes;
 use crate::workloads::{is_ready, ready_and_desired};
 use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -145,7 +146,7 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
         let title = differences([(one.0, &here), (other.0, &there)]);
         let consequence = format!("a rehearsal on {} does not test {}", other.0, aspect.not_covered);
         let object = ObjectRef::new("", aspect.name, "", "");
-        let finding = Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title);
+        let finding = Finding::new(codes::COPY_DIFFERS, Outcome::Warn, object, title);
         chapter.findings.push(finding.shown_as(aspect.label()).because(consequence));
         differing.push(aspect.label());
     }

@@ -19,6 +19,7 @@
 mod anonymise;
 mod archive;
 mod attachments;
+pub mod codes;
 mod diff;
 mod encoding;
 mod load;

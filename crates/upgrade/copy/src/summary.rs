@@ -1,7 +1,8 @@
 //! The report chapters of the `copy` commands, except the one of [`crate::compare`].
 
+use crate::codes;
 use crate::{Anonymised, LeftoverName, LoadResult, NameMap, Readiness, Renamed, Stop, WrittenArchive};
-use report::{Chapter, Code, Finding, Table, plural};
+use report::{Chapter, Finding, Table, plural};
 use source::{Loaded, Record};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -142,7 +143,7 @@ impl LoadResult {
             let count = plural(self.redacted_secrets.len(), "Secret");
             let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
             let finding =
-                Finding::new(Code::COPY_SECRETS_REDACTED, report::Outcome::Warn, first.clone(), title)
+                Finding::new(codes::COPY_SECRETS_REDACTED, report::Outcome::Warn, first.clone(), title)
                     .affecting(self.redacted_secrets.iter().cloned())
                     .because("logins, image pulls and TLS that use these Secrets fail")
                     .remedy("set the values in the target cluster, or take the copy with --secrets");

@@ -1,5 +1,6 @@
 //! Says how each finding of an upgrade test was established.
 
+use crate::codes;
 use report::{Basis, Chapter, Code, Finding};
 
 /// The start of the IDs of the chapters about a real control plane.
@@ -7,7 +8,8 @@ const REAL_CONTROL_PLANE: &str = "real-control-plane";
 /// The ID of the chapter about the upgrade of a live cluster.
 const LIVE_UPGRADE: &str = "upgrade";
 /// The findings that a simulated upgrade takes from the input, because they do not depend on how the simulation goes.
-const LOOKED_UP: [Code; 3] = [Code::UPGRADE_POD_LOST, Code::UPGRADE_DATA_LOST, Code::UPGRADE_JOB_INTERRUPTED];
+const LOOKED_UP: [Code; 3] =
+    [codes::UPGRADE_POD_LOST, codes::UPGRADE_DATA_LOST, codes::UPGRADE_JOB_INTERRUPTED];
 
 /// Sets the basis of each finding that has none.
 pub fn set_basis(chapters: &mut [Chapter]) {
@@ -18,7 +20,7 @@ pub fn set_basis(chapters: &mut [Chapter]) {
             finding.basis.get_or_insert(of_checks);
         }
         for finding in &mut chapter.findings {
-            let is_about_waiver = finding.code == Code::WAIVER_EXPIRED;
+            let is_about_waiver = finding.code == rules::codes::WAIVER_EXPIRED;
             let basis = if is_about_waiver || of_chapter == Basis::Simulated && is_looked_up(finding) {
                 Basis::LookedUp
             } else {
@@ -46,6 +48,6 @@ fn basis_of(chapter: &Chapter) -> Basis {
 
 fn is_looked_up(finding: &Finding) -> bool {
     let is_last_longhorn_replica =
-        finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.object.kind == "Volume";
+        finding.code == codes::UPGRADE_DRAIN_BLOCKED && finding.object.kind == "Volume";
     LOOKED_UP.iter().any(|code| finding.code == *code) || is_last_longhorn_replica
 }

@@ -2,10 +2,11 @@
 
 pub(crate) mod crash_loops;
 
+use crate::codes;
 use crate::simulated::runner::drain_of;
 use object::{ObjectExt, Value, int_or_percent};
 use redact::shell_word;
-use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use report::{Finding, Impact, ObjectRef, Outcome};
 use scenario::Run;
 use std::collections::BTreeMap;
 use steps::DrainBlocker;
@@ -100,7 +101,7 @@ fn blocked(subject: ObjectRef, failure: &str, Blockage { nodes, budgets }: Block
         let advice = "check the finalizers and terminationGracePeriodSeconds of the pods, or raise drainTimeout in the plan";
         vec![advice.to_owned()]
     };
-    let mut finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Fail, subject, title)
+    let mut finding = Finding::new(codes::UPGRADE_DRAIN_BLOCKED, Outcome::Fail, subject, title)
         .because("a node must be drained before it is upgraded, so the upgrade hangs at this node or removes the pods by force")
         .affecting(nodes);
     finding.remedy = remedy;

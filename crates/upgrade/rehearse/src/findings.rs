@@ -1,5 +1,6 @@
 //! Builds the findings of simulated and live upgrades.
 
+use crate::codes;
 use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
 use object::{ObjectExt, Selector, Value};
@@ -93,7 +94,7 @@ pub(crate) fn program_failed(
     let named: Vec<String> = culprits.iter().map(ToString::to_string).collect();
     let by = if named.is_empty() { String::new() } else { format!(" because of {}", named.join(" and ")) };
     let title = format!("crashes in Kubernetes {release}{by}: {}", exit_reason(failure));
-    let mut finding = Finding::new(Code::UPGRADE_PROGRAM_FAILS, Outcome::Fail, component, title)
+    let mut finding = Finding::new(codes::UPGRADE_PROGRAM_FAILS, Outcome::Fail, component, title)
         .affecting(culprits)
         .because("the component crashed on a copy of this cluster; while it is down, no workload is scaled, rolled out or repaired")
         .remedy(format!("upgrade to a patch version other than {release} that fixes the crash"));
@@ -136,7 +137,7 @@ pub(crate) fn restarted_by_rollback(lost: &Violation, release: Release) -> Findi
     let object = ObjectRef::new("apps/v1", kind, namespace, name);
     let subject = object.to_string();
     let title = format!("a rollback from {release} restarts the pods, although the spec is unchanged");
-    let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Warn, object, title)
+    let mut finding = Finding::new(codes::UPGRADE_RESTARTS_PODS, Outcome::Warn, object, title)
         .about([&*subject, "rollback"])
         .because("the pods restart as soon as the old controllers run again")
         .remedy("upgrade to a patch version that does not restart the pods, instead of rolling back");
@@ -151,7 +152,7 @@ fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, w
         gone.len(),
         plural(of, "pod")
     );
-    let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Fail, object, title)
+    let mut finding = Finding::new(codes::UPGRADE_RESTARTS_PODS, Outcome::Fail, object, title)
         .affecting(gone)
         .because("the pods restart as soon as the control plane is upgraded, without a rollout or a drain that you started")
         .remedy(format!("upgrade to a patch version other than {release} that does not restart the pods"))
@@ -196,7 +197,7 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
         "property {property} is violated in step \"{step}\": {} (allowed: {})",
         of.observed, of.allowed
     );
-    let mut finding = Finding::new(Code::UPGRADE_BREAKS_RULE, Outcome::Fail, object, title)
+    let mut finding = Finding::new(codes::UPGRADE_BREAKS_RULE, Outcome::Fail, object, title)
         .about([property, kind, namespace, name])
         .because("two pods that use one volume or one StatefulSet identity at the same time can corrupt data")
         .remedy("make sure that a node is shut down before its Node object or its pods are force-deleted");
@@ -216,7 +217,7 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     let volumes: Vec<ObjectRef> = volumes.map(ObjectRef::of).collect();
     let first = volumes.first().filter(|_| blocks)?.clone();
     let title = "has one replica, so Longhorn can block the drain of the node that stores it";
-    let mut finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Warn, first, title)
+    let mut finding = Finding::new(codes::UPGRADE_DRAIN_BLOCKED, Outcome::Warn, first, title)
         .because("Longhorn's node-drain-policy is block-if-contains-last-replica; this was not simulated")
         .remedy("set numberOfReplicas to 2 or more, or change node-drain-policy");
     finding.impact = Some(Impact::AtRisk);
@@ -263,7 +264,7 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>, view: &Vi
         });
         let named = report::first_items(named, NAMED_MAX);
         let mut finding = Finding::new(
-            Code::UPGRADE_SERVICE_SILENT,
+            codes::UPGRADE_SERVICE_SILENT,
             outcome,
             first,
             format!("{words}: {}", named.join(", ")),
@@ -317,13 +318,13 @@ fn add_callers(finding: &mut Finding, downtimes: &[ServiceDowntime], graph: &Cal
 pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let title = format!("{} cannot be read after the upgrade: {}", plural(left.count, "object"), left.why);
-        Finding::new(Code::UPGRADE_OBJECTS_LOST, Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
+        Finding::new(rules::codes::UPGRADE_OBJECTS_LOST, Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
             .about([left.api_version.as_str(), left.kind.as_str()])
             .because("the new API server cannot read, update or delete these objects")
             .remedy("before the upgrade, delete the objects or migrate them to an API version that the new version serves")
     });
     let fields = unread.fields.iter().map(|lost| {
-        of_field(lost, Code::UPGRADE_OBJECTS_LOST, "the new version drops")
+        of_field(lost, rules::codes::UPGRADE_OBJECTS_LOST, "the new version drops")
             .because("the setting in this field has no effect after the upgrade")
             .remedy(format!(
                 "before the upgrade, replace {} as the release notes of the new version describe",
@@ -338,10 +339,10 @@ pub(crate) fn rollback_losses(unread: &Unreadable, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let count = plural(left.count, "object");
         let title = format!("a rollback after step \"{step}\" loses {count}: {}", left.why);
-        Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
+        Finding::new(codes::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
     });
     let dropped = format!("a rollback after step \"{step}\" drops");
-    let fields = unread.fields.iter().map(|lost| of_field(lost, Code::UPGRADE_NO_WAY_BACK, &dropped));
+    let fields = unread.fields.iter().map(|lost| of_field(lost, codes::UPGRADE_NO_WAY_BACK, &dropped));
     let explain = |finding: Finding| {
         finding
             .because(
@@ -373,7 +374,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, message: &str) ->
     };
     let mut lines = message.lines();
     let title = format!("upgrade to {} failed: {}", step.to, lines.next().unwrap_or_default());
-    let mut finding = Finding::new(Code::UPGRADE_STEP_FAILED, Outcome::Fail, object, title)
+    let mut finding = Finding::new(codes::UPGRADE_STEP_FAILED, Outcome::Fail, object, title)
         .because("the cluster stays partly upgraded until this step succeeds or is rolled back")
         .remedy("fix the cause of the error, then run this step again");
     for line in lines.take(LINES_MAX) {
@@ -386,7 +387,7 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, message: &str) ->
 pub(crate) fn undo_failed(addon: &PlanStep, step: &str, message: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.name());
     let title = format!("rollback of the add-ons after step \"{step}\" failed: {message}");
-    Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
+    Finding::new(codes::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("after a rollback, the new add-ons would keep running on the old Kubernetes version")
         .remedy("correct the `back` steps of the addOns step in the plan, then rehearse again")
 }

@@ -13,6 +13,7 @@
 mod addons;
 mod basis;
 mod blocked_drains;
+pub mod codes;
 mod findings;
 mod forecast;
 mod format;

@@ -7,7 +7,7 @@ mod tests;
 use crate::{ClusterPart, Direction, Plan, PlanStep};
 use empty_dir::{Contents, EmptyDir};
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
+use report::{Chapter, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_per_node_pod;
@@ -87,17 +87,18 @@ impl LossyEviction {
             "was not evicted, because the plan has `{setting}: stop`; after an eviction, {}",
             self.loss()
         );
-        let finding = Finding::new(Code::UPGRADE_EVICTION_REFUSED, Outcome::Fail, self.reference(), title)
-            .because("the node of this pod cannot be drained, so the upgrade cannot continue");
+        let finding =
+            Finding::new(crate::codes::UPGRADE_EVICTION_REFUSED, Outcome::Fail, self.reference(), title)
+                .because("the node of this pod cannot be drained, so the upgrade cannot continue");
         Some(finding.remedy(format!("move or delete the pod yourself, or change {setting} in the plan")))
     }
 
     /// Returns the finding that the pod was evicted.
     pub(crate) fn lost(&self) -> Finding {
         let (code, remedy) = if self.is_unmanaged() {
-            (Code::UPGRADE_POD_LOST, "recreate the pod from its manifest, preferably as a Deployment")
+            (crate::codes::UPGRADE_POD_LOST, "recreate the pod from its manifest, preferably as a Deployment")
         } else {
-            (Code::UPGRADE_DATA_LOST, "use a PVC for data that must survive a drain")
+            (crate::codes::UPGRADE_DATA_LOST, "use a PVC for data that must survive a drain")
         };
         let title = format!("was evicted from node {}: {}", self.pod.node_name(), self.loss());
         let mut finding = Finding::new(code, Outcome::Warn, self.reference(), title)
@@ -154,7 +155,7 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
             objects.any(|pod| !matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure"));
 
         let mut finding = Finding::new(
-            Code::UPGRADE_POD_LOST,
+            crate::codes::UPGRADE_POD_LOST,
             Outcome::Warn,
             workload,
             "has no controller, so it is not recreated after a drain",
@@ -170,10 +171,12 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
     let jobs: BTreeSet<ObjectRef> =
         drained_pods(view, steps).filter_map(|pod| job_without_retry(view, pod)).collect();
     // Whether such a Job is still running at the drain is unknown, so its simulated failure proves nothing.
-    chapter.findings.retain(|finding| finding.code != Code::JOB_FAILED || !jobs.contains(&finding.object));
+    chapter
+        .findings
+        .retain(|finding| finding.code != rules::codes::JOB_FAILED || !jobs.contains(&finding.object));
     chapter.findings.extend(jobs.into_iter().map(|job| {
         let title = "is running and has no retry left, so it fails if a drain evicts its pod";
-        Finding::new(Code::UPGRADE_JOB_INTERRUPTED, Outcome::Warn, job, title)
+        Finding::new(crate::codes::UPGRADE_JOB_INTERRUPTED, Outcome::Warn, job, title)
             .because("an evicted pod counts towards the Job's backoffLimit")
             .remedy("wait until the Job has finished, or give future Jobs a podFailurePolicy that ignores DisruptionTarget")
     }));
@@ -194,7 +197,7 @@ fn data_lost(workloads: BTreeMap<ObjectRef, BTreeSet<EmptyDir>>) -> Option<Findi
     };
     let title = format!("the drains delete the {contents} in its emptyDir volumes ({named}){others}");
 
-    let mut finding = Finding::new(Code::UPGRADE_DATA_LOST, Outcome::Warn, first.clone(), title)
+    let mut finding = Finding::new(crate::codes::UPGRADE_DATA_LOST, Outcome::Warn, first.clone(), title)
         .about(["emptyDir"])
         .remedy("use a PVC for data that must survive a drain");
     finding.impact = is_at_risk.then_some(Impact::AtRisk);

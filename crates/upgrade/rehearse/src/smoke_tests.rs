@@ -8,9 +8,10 @@ mod kind;
 pub(crate) use generated::{CLAIM_PREFIX, tests};
 pub use kind::{LoadTest, NotHttp, SmokeTest, TestKind, VolumeTest};
 
+use crate::codes;
 use crate::simulated::runner::Simulation;
 use object::{Value, value};
-use report::{Chapter, Code, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, Table};
+use report::{Chapter, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, Table};
 use scenario::simulation::SimulationError;
 use std::time::Duration;
 
@@ -54,14 +55,14 @@ fn reference(test: &SmokeTest) -> ObjectRef {
 /// Returns the finding for a test that passed before the upgrade.
 pub(crate) fn regression(test: &SmokeTest, message: &str) -> Finding {
     let title = format!("smoke test passed before the upgrade and fails after it: {message}");
-    Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, reference(test), title)
+    Finding::new(codes::UPGRADE_TEST_FAILED, Outcome::Fail, reference(test), title)
         .because("an operation that works today does not work on the upgraded cluster")
         .remedy("fix the other findings of this upgrade first, because they usually cause this one; then rehearse again")
 }
 
 /// Returns the finding for a test, or a part of one, that says nothing about the upgrade.
 pub(crate) fn inconclusive(test: &SmokeTest, title: String) -> Finding {
-    Finding::new(Code::UPGRADE_TEST_INCONCLUSIVE, Outcome::Warn, reference(test), title)
+    Finding::new(codes::UPGRADE_TEST_INCONCLUSIVE, Outcome::Warn, reference(test), title)
         .because("a test that never passes cannot show whether the upgrade breaks anything")
         .remedy("correct the test in the plan, or fix what keeps it from passing today")
 }

@@ -17,6 +17,7 @@
 
 pub mod canary;
 pub mod checks;
+pub mod codes;
 pub mod dependencies;
 mod error;
 mod pod;

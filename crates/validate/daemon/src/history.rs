@@ -1,9 +1,10 @@
 //! The history of findings across runs. A finding is resolved only when a run has checked for it.
 
+use crate::codes;
 use crate::queue::Run;
 use crate::store::{DbResult, Store, row};
 use crate::trigger::digest;
-use report::{Chapter, CheckResult, Code, Finding, Impact, ObjectRef, Outcome, Report, Standing};
+use report::{Chapter, CheckResult, Finding, Impact, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the pseudo-check for problems of a whole run.
@@ -109,8 +110,12 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     }
 
     for check in checks.values_mut().filter(|check| !check.errors.is_empty()) {
-        let finding =
-            Finding::new(Code::COULD_NOT_LOOK, Outcome::Error, ObjectRef::default(), check.errors.join("; "));
+        let finding = Finding::new(
+            codes::COULD_NOT_LOOK,
+            Outcome::Error,
+            ObjectRef::default(),
+            check.errors.join("; "),
+        );
         let hints = report.problems.iter().filter_map(|problem| problem.hint.clone());
         check.findings.push(hints.fold(finding.about([check.name.as_str()]), Finding::remedy));
     }

@@ -5,7 +5,8 @@ use report::Finding;
 use view::View;
 use view::managers::creator;
 
-use crate::compare::{OBJECT_NEW, RIGHTS_WIDENED, finding};
+use crate::codes;
+use crate::compare::finding;
 use crate::machines::is_provisioned;
 use crate::rbac;
 
@@ -56,8 +57,10 @@ pub fn added_since(earlier: &View, running: &View) -> Vec<Finding> {
         let by = creator(object).map_or(String::new(), |by| format!(" (created by {by})"));
         let right = rbac::widened(&Value::Null, object).filter(|_| rbac::KINDS.contains(&object.kind()));
         found.push(match right {
-            Some(right) => finding(&RIGHTS_WIDENED, object, format!("new object: {right}{by}")),
-            None => finding(&OBJECT_NEW, object, format!("the object is not in the earlier snapshot{by}")),
+            Some(right) => finding(codes::RIGHTS_WIDENED, object, format!("new object: {right}{by}")),
+            None => {
+                finding(codes::OBJECT_NEW, object, format!("the object is not in the earlier snapshot{by}"))
+            }
         });
     }
     found

@@ -3,42 +3,16 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{CheckResult, Code, Finding, ObjectRef, ResourceCount, Rule};
+use report::{CheckResult, Code, Finding, ObjectRef, ResourceCount};
 use view::View;
 
+use crate::codes;
 use crate::declared::{desired_state, in_namespace};
 use crate::fields::{Difference, differences};
 use crate::normalizer::{NormalizeError, Normalizer, ResourceInfo, resource_of};
 use crate::{Declaration, machines, policies, rbac};
 
 // The rules, most severe first. docs/guides/drift.md describes them.
-pub(crate) const RIGHTS_WIDENED: Rule = Rule::new(Code::RIGHTS_WIDENED).matters(
-    "RBAC permissions that are granted outside the manifests skip review and are easily forgotten",
-    &["remove the extra permissions, or add them to the source manifest"],
-);
-const POLICY_WEAKENED: Rule = Rule::new(Code::POLICY_WEAKENED).matters(
-    "requests or traffic that this policy blocked may now be allowed, and no error shows it",
-    &["apply the source manifest again, or update it if the change is intended"],
-);
-const DEFAULT_CHANGED: Rule = Rule::new(Code::DEFAULT_CHANGED).matters(
-    "new objects that do not name a class get a different default",
-    &["apply the source manifest again, or update it with the new default"],
-);
-const OBJECT_GONE: Rule = Rule::new(Code::OBJECT_GONE).matters(
-    "workloads that depend on this object fail the next time they need it",
-    &[
-        "apply the source manifest again, or remove the object from it",
-        "to find out who deleted the object, search the audit log",
-    ],
-);
-const OBJECT_CHANGED: Rule = Rule::new(Code::OBJECT_CHANGED).matters(
-    "the cluster runs a configuration that is not in the manifests, and the next deployment may revert it",
-    &["add the change to the source manifest, or apply the manifest again to revert it"],
-);
-pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW).matters(
-    "an object without a manifest is lost when the cluster is rebuilt",
-    &["add the object to your manifests, or delete it"],
-);
 
 /// The maximum number of fields in a title.
 const NAMED_MAX: usize = 3;
@@ -130,8 +104,8 @@ fn stored(
 }
 
 /// Creates a finding of the drift stage.
-pub(crate) fn finding(rule: &Rule, object: &Value, title: String) -> Finding {
-    let mut finding = rule.finding(ObjectRef::of(object), title);
+pub(crate) fn finding(code: Code, object: &Value, title: String) -> Finding {
+    let mut finding = code.finding(ObjectRef::of(object), title);
     finding.stages = vec!["drift".to_owned()];
     finding
 }
@@ -141,10 +115,10 @@ fn gone(declaration: &Declaration, object: &Value) -> Option<Finding> {
     if object.kind() == "Job" && !object["spec"]["ttlSecondsAfterFinished"].is_null() {
         return None;
     }
-    let rule = if policies::is_guard(object.kind()) { &POLICY_WEAKENED } else { &OBJECT_GONE };
+    let code = if policies::is_guard(object.kind()) { codes::POLICY_WEAKENED } else { codes::OBJECT_GONE };
     let verb = if declaration.is_snapshot { "exists in" } else { "is declared in" };
     let title = format!("not found in the cluster, but {verb} {}", declaration.location);
-    Some(finding(rule, object, title))
+    Some(finding(code, object, title))
 }
 
 fn changed(
@@ -159,11 +133,11 @@ fn changed(
     let kind = running.kind();
     let right = rbac::widened(stored, running);
     let is_any = |applies: fn(&str, &Difference) -> bool| differences.iter().any(|of| applies(kind, of));
-    let rule = match &right {
-        Some(_) => &RIGHTS_WIDENED,
-        None if is_any(policies::is_weaker) => &POLICY_WEAKENED,
-        None if is_any(policies::is_default) => &DEFAULT_CHANGED,
-        None => &OBJECT_CHANGED,
+    let code = match &right {
+        Some(_) => codes::RIGHTS_WIDENED,
+        None if is_any(policies::is_weaker) => codes::POLICY_WEAKENED,
+        None if is_any(policies::is_default) => codes::DEFAULT_CHANGED,
+        None => codes::OBJECT_CHANGED,
     };
     let mut parts: Vec<String> =
         differences.iter().take(NAMED_MAX).map(|of| of.sentence(declaration.is_snapshot)).collect();
@@ -178,6 +152,6 @@ fn changed(
     if !writers.is_empty() {
         title.push_str(&format!("; changed by {}", writers.join(", ")));
     }
-    let found = finding(rule, running, title).remedy(format!("compare with {}", declaration.location));
+    let found = finding(code, running, title).remedy(format!("compare with {}", declaration.location));
     Some(differences.iter().fold(found, |found, of| found.evidence(of.evidence.clone())))
 }

@@ -28,6 +28,7 @@
 
 mod added;
 mod admission;
+pub mod codes;
 mod compare;
 mod declared;
 mod fields;

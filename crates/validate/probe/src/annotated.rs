@@ -1,9 +1,9 @@
 //! The probes that Services ask for in their annotations.
 
 use crate::chapter::LAYER;
-use crate::rules;
+use crate::codes;
 use crate::spec::{ProbeSpec, SecretResolver};
-use report::{Chapter, CheckResult, Code, Finding, ObjectRef, plural};
+use report::{Chapter, CheckResult, Finding, ObjectRef, plural};
 use view::View;
 
 /// The Services with probe annotations. Different teams write them, so an invalid one does not affect the others.
@@ -25,7 +25,7 @@ impl AnnotatedServices {
                 Ok(spec) => found.specs.push(spec),
                 Err(error) => {
                     let title = redact::text(&format!("was not probed: {error}"));
-                    let rule = rules::find(Code::PROBE_ANNOTATION_INVALID);
+                    let rule = codes::PROBE_ANNOTATION_INVALID.rule();
                     found.invalid.push(rule.finding(ObjectRef::of(service), title));
                 }
             }

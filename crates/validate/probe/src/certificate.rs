@@ -1,10 +1,11 @@
 //! Checks the expiry of a server's certificates, whether or not TLS verified them.
 
+use crate::codes;
 use crate::result::ProbeResult;
 use host::tls::Trust;
 use object::Time;
+use report::Outcome;
 use report::duration::largest_unit;
-use report::{Code, Outcome};
 use rustls::pki_types::CertificateDer;
 use std::time::Duration;
 use x509_cert::Certificate;
@@ -82,7 +83,7 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, trust: &Trust, re
     match first.problem(now) {
         Some((outcome, title)) => {
             let outcome = if trust.insecure_skip_verify { Outcome::Warn } else { outcome };
-            result.add_finding_as(Code::SERVER_CERTIFICATE_EXPIRES, outcome, title);
+            result.add_finding_as(codes::SERVER_CERTIFICATE_EXPIRES, outcome, title);
         }
         None => result.add_fact(format!("certificates valid for {}", largest_unit(first.until.since(now)))),
     }

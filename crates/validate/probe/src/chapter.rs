@@ -2,7 +2,6 @@
 
 use crate::format::short;
 use crate::result::{Phase, ProbeFinding, ProbeResult};
-use crate::rules;
 use crate::target::Target;
 use report::duration::milliseconds;
 use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
@@ -64,7 +63,7 @@ pub(crate) fn finding(target: &Target, found: &ProbeFinding) -> Finding {
 }
 
 pub(crate) fn finding_on(object: ObjectRef, found: &ProbeFinding) -> Finding {
-    let mut finding = rules::find(found.code).finding(object, found.title.clone());
+    let mut finding = found.code.finding(object, found.title.clone());
     finding.outcome = found.outcome;
     finding
 }

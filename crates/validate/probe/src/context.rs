@@ -1,11 +1,11 @@
 //! The state of one probe: its timed phases, its deadline and its result.
 
 use crate::certificate;
+use crate::codes;
 use crate::connection::{self, Connection};
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{HostPort, Target, TlsMode};
-use report::Code;
 use rustls::pki_types::{CertificateDer, ServerName};
 use std::sync::Arc;
 use std::time::Duration;
@@ -85,7 +85,7 @@ impl ProbeContext {
                 Ok(connection) => {
                     if let Some((error, _)) = last_error {
                         let title = format!("one of the hosts in the URL is unreachable: {error}");
-                        self.result.add_finding(Code::SERVER_ADDRESS_DEAD, title);
+                        self.result.add_finding(codes::SERVER_ADDRESS_DEAD, title);
                     }
                     return Ok(connection);
                 }
@@ -148,7 +148,7 @@ impl ProbeContext {
             if let Some((address, reason)) = dead.first() {
                 let count = format!("{} of {} addresses", dead.len(), addresses.len());
                 self.result.add_finding(
-                    Code::SERVER_ADDRESS_DEAD,
+                    codes::SERVER_ADDRESS_DEAD,
                     format!("cannot connect to {count} of the host, such as {address}: {reason}"),
                 );
             }

@@ -1,5 +1,6 @@
 //! Errors that end a probe, and the finding code of each.
 
+use crate::codes;
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::protocols::{
     AmqpError, DnsError, GrpcError, HttpError, KafkaError, MySqlError, NatsError, OpenApiError,
@@ -111,14 +112,14 @@ impl ProbeError {
     pub(crate) fn code(&self) -> Option<Code> {
         match self {
             Self::InPhase { phase, source } => source.code().or(Some(phase.code())),
-            Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some(Code::SERVER_SILENT),
+            Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some(codes::SERVER_SILENT),
             Self::Server { code, .. } => *code,
             Self::Postgres(error) => error.code(),
-            Self::TlsNotOffered => Some(Code::SERVER_TLS),
-            Self::InvalidCertificate(_) => Some(Code::SERVER_CERTIFICATE),
-            Self::WrongProtocol { .. } => Some(Code::SERVER_ANSWER),
+            Self::TlsNotOffered => Some(codes::SERVER_TLS),
+            Self::InvalidCertificate(_) => Some(codes::SERVER_CERTIFICATE),
+            Self::WrongProtocol { .. } => Some(codes::SERVER_ANSWER),
             Self::Http(HttpError::Elsewhere { source, .. }) => source.code(),
-            Self::Http(HttpError::Unauthorized { .. }) => Some(Code::SERVER_LOGIN),
+            Self::Http(HttpError::Unauthorized { .. }) => Some(codes::SERVER_LOGIN),
             Self::Amqp(error) => Some(error.code()),
             Self::Dns(error) => error.code(),
             Self::MySql(error) => error.code(),
@@ -148,10 +149,10 @@ mod tests {
     fn the_innermost_code_wins() {
         let within = |phase, error| ProbeError::InPhase { phase, source: Box::new(error) };
         assert_eq!(ProbeError::Truncated.code(), None);
-        assert_eq!(within(Phase::Login, ProbeError::TlsNotOffered).code(), Some(Code::SERVER_TLS));
+        assert_eq!(within(Phase::Login, ProbeError::TlsNotOffered).code(), Some(codes::SERVER_TLS));
         // An HTTP session reconnects in the middle of a query.
         let reconnect = within(Phase::Query, within(Phase::Connect, ProbeError::ConnectionClosed));
-        assert_eq!(reconnect.code(), Some(Code::SERVER_UNREACHABLE));
+        assert_eq!(reconnect.code(), Some(codes::SERVER_UNREACHABLE));
         assert_eq!(reconnect.to_string(), ProbeError::ConnectionClosed.to_string());
     }
 }

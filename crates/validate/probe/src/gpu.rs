@@ -7,10 +7,11 @@
 mod driver;
 
 use crate::chapter::{FACTS_TABLE, finding_on};
+use crate::codes;
 use crate::format::bytes;
 use crate::result::{ProbeFinding, ProbeResult};
 use driver::{Driver, DriverError};
-use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table, count_of};
+use report::{Chapter, CheckResult, Figure, ObjectRef, Outcome, Table, count_of};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -58,7 +59,7 @@ impl Device {
     /// Returns a placeholder for devices that cannot be probed.
     fn missing(reason: String) -> Self {
         let mut result = ProbeResult::default();
-        result.add_finding(Code::DEVICE_UNUSABLE, reason);
+        result.add_finding(codes::DEVICE_UNUSABLE, reason);
         Self { name: "missing".to_owned(), result, time: None }
     }
 }
@@ -146,7 +147,7 @@ fn probe_device(
             if wrong > 0 {
                 let all = u64::from(THREADS) * ROUNDS as u64;
                 device.result.add_finding(
-                    Code::DEVICE_WRONG,
+                    codes::DEVICE_WRONG,
                     format!("the GPU computed {wrong} of {all} test results incorrectly"),
                 );
             } else {
@@ -156,9 +157,9 @@ fn probe_device(
                 ));
             }
         }
-        Some(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
+        Some(Err(error)) => device.result.add_finding(codes::DEVICE_UNUSABLE, error.to_string()),
         None => device.result.add_finding(
-            Code::DEVICE_UNUSABLE,
+            codes::DEVICE_UNUSABLE,
             format!("the GPU test timed out after {}s", limit.as_secs_f64()),
         ),
     }
@@ -199,7 +200,7 @@ fn compare(devices: &mut [Device]) {
         if time.as_secs_f64() > middle.as_secs_f64() * SLOWER {
             let share = (time.as_secs_f64() / middle.as_secs_f64() - 1.0) * 100.0;
             device.result.add_finding_as(
-                Code::DEVICE_SLOW,
+                codes::DEVICE_SLOW,
                 Outcome::Warn,
                 format!("the GPU test took {share:.0}% longer than the median of this GPU model"),
             );

@@ -3,7 +3,7 @@
 //!
 //! A [`Target`] is a parsed connection URL. [`probe_all`] connects to each target in its own protocol and
 //! records the last [`Phase`] it reached, the duration of each phase, and what the server reports about its
-//! health. [`chapter()`] turns the results into a report chapter, and [`RULES`] lists the possible findings.
+//! health. [`chapter()`] turns the results into a report chapter, and [`codes`] lists the possible findings.
 //! [`Routes`] and [`AnnotatedServices`] find probes in a cluster's objects.
 //! [`run_load`] sends requests at a fixed rate, and [`Measurement`] compares the latencies of two runs.
 //!
@@ -29,6 +29,7 @@ mod annotated;
 pub mod caller;
 mod certificate;
 mod chapter;
+pub mod codes;
 mod compare;
 mod connection;
 mod context;
@@ -42,7 +43,6 @@ mod memory;
 mod protocols;
 mod result;
 mod routes;
-mod rules;
 mod spec;
 mod target;
 mod writes;
@@ -56,7 +56,6 @@ pub use memory::Memory;
 pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
 pub use routes::{LoadTargetError, RouteAddress, RouteProbe, Routes, UnverifiedRoute};
-pub use rules::RULES;
 pub use spec::{EXPORT_FILE, HttpSpec, HttpSpecError, ProbeSpec, ResolveError, SecretRef, SpecError};
 pub use target::options::{COMMON_OPTIONS, UrlOption};
 pub use target::{Target, TargetError};
@@ -65,7 +64,6 @@ pub use writes::check_writes;
 use context::ProbeContext;
 use error::ProbeError;
 use futures_util::{StreamExt, stream};
-use report::Code;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,7 +110,7 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
             let expected = target.expected.as_ref();
             if let Some(expected) = expected.filter(|expected| !session.meets(&answer, expected)) {
                 context.result.add_finding(
-                    Code::SERVER_ANSWER,
+                    codes::SERVER_ANSWER,
                     format!("the response is {:?}, expected {expected}", format::short(&answer)),
                 );
                 context.result.failed = Some(Phase::Query);

@@ -1,11 +1,12 @@
 //! Writes a load measurement as a report chapter, and reads it back from an earlier report.
 
 use crate::chapter::finding;
+use crate::codes;
 use crate::compare::{MetricComparison, Verdict, compare};
 use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
 use crate::result::ProbeFinding;
 use crate::target::Target;
-use report::{Chapter, Chart, ChartKind, Code, Figure, Outcome, Report, Table, count_of};
+use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table, count_of};
 
 /// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";
@@ -80,7 +81,7 @@ impl Measurement {
             let title = format!("{failed} of {requests} failed; first error: {reason}");
             chapter.findings.push(finding(
                 target,
-                &ProbeFinding { code: Code::SERVER_ANSWER, outcome: Outcome::Fail, title },
+                &ProbeFinding { code: codes::SERVER_ANSWER, outcome: Outcome::Fail, title },
             ));
         }
         if let Some(before) = before {
@@ -136,7 +137,7 @@ impl Measurement {
             Verdict::Fine => {}
             Verdict::Regressed => {
                 let title = format!("latency or error rate is higher than in the baseline ({})", named(worst));
-                chapter.findings.push(finding(target, &ProbeFinding { code: Code::SERVER_SLOWER, outcome: Outcome::Fail, title }));
+                chapter.findings.push(finding(target, &ProbeFinding { code: codes::SERVER_SLOWER, outcome: Outcome::Fail, title }));
             }
             Verdict::Inconclusive => chapter.errors.push(format!(
                 "the measurements ({}) vary too much to compare them with the baseline; increase --for, or stop other load on the client and the server",

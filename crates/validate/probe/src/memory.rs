@@ -1,7 +1,8 @@
 //! The memory of `--remember`: which targets have passed before.
 
+use crate::codes;
 use crate::{ProbeFinding, ProbeResult, Target};
-use report::{Code, Outcome};
+use report::Outcome;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -21,7 +22,7 @@ impl Memory {
                 && self.0.contains(&target.to_string())
             {
                 result.add_finding(
-                    Code::SERVER_ANSWER,
+                    codes::SERVER_ANSWER,
                     format!("query failed: the server returned HTTP {status}"),
                 );
             }
@@ -64,8 +65,10 @@ fn doubtful_status(target: &Target, result: &ProbeResult) -> Option<u16> {
 /// Returns whether no application responded, which is a failure of a route whatever its past.
 fn is_outage(found: &ProbeFinding, status: Option<u16>) -> bool {
     match found.code {
-        Code::SERVER_NAME_UNKNOWN | Code::SERVER_UNREACHABLE | Code::SERVER_TLS | Code::SERVER_SILENT => true,
-        Code::SERVER_ANSWER => matches!(status, None | Some(502..=504)),
+        codes::SERVER_NAME_UNKNOWN | codes::SERVER_UNREACHABLE | codes::SERVER_TLS | codes::SERVER_SILENT => {
+            true
+        }
+        codes::SERVER_ANSWER => matches!(status, None | Some(502..=504)),
         _ => false,
     }
 }

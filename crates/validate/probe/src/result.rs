@@ -1,5 +1,6 @@
 //! The result of probing one server.
 
+use crate::codes;
 use report::{Code, Outcome, count_of};
 use std::fmt;
 use std::time::Duration;
@@ -47,11 +48,11 @@ impl Phase {
     /// Returns the finding code for a failure in this phase.
     pub(crate) const fn code(self) -> Code {
         match self {
-            Self::Resolve => Code::SERVER_NAME_UNKNOWN,
-            Self::Connect => Code::SERVER_UNREACHABLE,
-            Self::Tls => Code::SERVER_TLS,
-            Self::Login => Code::SERVER_LOGIN,
-            Self::Query => Code::SERVER_ANSWER,
+            Self::Resolve => codes::SERVER_NAME_UNKNOWN,
+            Self::Connect => codes::SERVER_UNREACHABLE,
+            Self::Tls => codes::SERVER_TLS,
+            Self::Login => codes::SERVER_LOGIN,
+            Self::Query => codes::SERVER_ANSWER,
         }
     }
 }
@@ -134,8 +135,8 @@ impl ProbeResult {
         let left = limit.saturating_sub(used);
         let text = format!("{left} of {} available{whose}", count_of(limit, "connection"));
         match left * 100 {
-            few if few < limit * 5 => self.add_finding(Code::SERVER_CONNECTIONS, text),
-            few if few < limit * 20 => self.add_finding_as(Code::SERVER_CONNECTIONS, Outcome::Warn, text),
+            few if few < limit * 5 => self.add_finding(codes::SERVER_CONNECTIONS, text),
+            few if few < limit * 20 => self.add_finding_as(codes::SERVER_CONNECTIONS, Outcome::Warn, text),
             _ => self.add_fact(text),
         }
     }

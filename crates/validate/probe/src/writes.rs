@@ -1,13 +1,14 @@
 //! Tests that write: one value that is read back, or many rows during a failover.
 
 use crate::chapter::{LAYER, finding};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::protocols::{Session, TEST_VALUE, random_suffix};
 use crate::result::ProbeFinding;
 use crate::target::Target;
 use report::duration::largest_unit;
-use report::{Chapter, CheckResult, Code, Figure, Outcome, count_of};
+use report::{Chapter, CheckResult, Figure, Outcome, count_of};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -46,9 +47,9 @@ pub(crate) async fn check_one_write(session: &mut dyn Session, context: &mut Pro
             context.result.add_fact("test value written and read back");
             return;
         }
-        Ok(Ok(_)) => (Code::SERVER_ANSWER, "the server did not return the written value".to_owned()),
-        Ok(Err(error)) => (error.code().unwrap_or(Code::SERVER_ANSWER), error.to_string()),
-        Err(_) => (Code::SERVER_SILENT, format!("timed out while writing {name}")),
+        Ok(Ok(_)) => (codes::SERVER_ANSWER, "the server did not return the written value".to_owned()),
+        Ok(Err(error)) => (error.code().unwrap_or(codes::SERVER_ANSWER), error.to_string()),
+        Err(_) => (codes::SERVER_SILENT, format!("timed out while writing {name}")),
     };
     context.result.add_finding(code, format!("the test write failed: {problem}"));
 }
@@ -73,7 +74,7 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
                     ledger.missing,
                     count_of(ledger.taken, "acknowledged write")
                 );
-                found(Code::SERVER_WRITES_LOST, title)
+                found(codes::SERVER_WRITES_LOST, title)
             });
             let late = (ledger.longest_pause > pause_max).then(|| {
                 let title = format!(
@@ -81,7 +82,7 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
                     largest_unit(ledger.longest_pause),
                     largest_unit(pause_max)
                 );
-                found(Code::SERVER_WRITES_PAUSED, title)
+                found(codes::SERVER_WRITES_PAUSED, title)
             });
             check = check.with_findings(lost.into_iter().chain(late).map(|found| finding(&target, &found)));
             let mut chapter = Chapter::of_checks("writes", "Writes", vec![check]);

@@ -35,6 +35,7 @@
 //! - This crate does not depend on the simulator, and does not implement features of Testkube's commercial edition.
 
 pub mod catalog;
+pub mod codes;
 
 mod color;
 mod error;

@@ -61,10 +61,9 @@ fn text(checks: &[&Check]) -> String {
 
 fn code_text(check: &Check, rule: &Rule) -> String {
     let code = rule.code;
-    let explanation = rule.code.explanation();
     let mut text =
-        format!("{code} ({} at worst, check {})\n  {}\n", code.outcome(), check.name, explanation.meaning);
-    let applies = |parameter: &&Parameter| explanation.parameters.iter().any(|name| name == parameter.name);
+        format!("{code} ({} at worst, check {})\n  {}\n", code.outcome(), check.name, rule.meaning);
+    let applies = |parameter: &&Parameter| rule.parameters.contains(&parameter.name);
     text.extend(check.parameters.iter().filter(applies).map(|parameter| parameter_text(check, parameter)));
     text + "\n"
 }
@@ -98,10 +97,10 @@ fn entry(check: &Check) -> Value {
     let stages =
         |rule: &Rule| -> Vec<&str> { check.stages_of(rule).iter().map(|stage| stage.as_str()).collect() };
     let code = |rule: &Rule| {
-        let outcome = rule.code.outcome().to_string();
+        let outcome = rule.outcome.to_string();
         let explains: Vec<&str> = rule.explains.iter().map(|code| code.as_str()).collect();
         json!({
-            "name": rule.code.as_str(), "meaning": rule.code.meaning(), "outcome": outcome, "stages": stages(rule), "why": rule.why,
+            "name": rule.code.as_str(), "meaning": rule.meaning, "outcome": outcome, "stages": stages(rule), "why": rule.why,
             "remedy": rule.remedy, "explains": explains, "source": check.source_of(rule),
         })
     };

@@ -37,7 +37,7 @@ pub use text::{Frame, TextOptions, compact, summary, text};
 pub const STYLE: &str = include_str!("../../templates/style.css");
 
 /// Returns whether a remedy step is a command. Commands are not wrapped, so that they can be copied.
-fn is_command(step: &str) -> bool {
+pub(crate) fn is_command(step: &str) -> bool {
     ["kubectl ", "seaworthy ", "helm "].iter().any(|program| step.starts_with(program))
         && !step.ends_with('.')
 }
@@ -107,8 +107,8 @@ fn decisive_gaps(report: &Report) -> Vec<String> {
 }
 
 /// Makes a sentence of a lowercase phrase. A first word such as `maxReplicas` keeps its spelling.
-fn sentence(phrase: &str) -> String {
-    let mut sentence = format!("{phrase}.");
+pub fn sentence(phrase: &str) -> String {
+    let mut sentence = format!("{}.", phrase.strip_suffix('.').unwrap_or(phrase));
     let first = phrase.split([' ', ':']).next().unwrap_or_default();
     if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
         sentence[..1].make_ascii_uppercase();

@@ -1,7 +1,8 @@
 //! The ranked findings of a report, as the writers present them.
 
+use crate::codes;
 use crate::rank::{Ranked, rank};
-use crate::{Code, Finding, Impact, ObjectRef, Outcome, Report, Standing, plural};
+use crate::{Finding, Impact, ObjectRef, Outcome, Report, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the "Fix first" list.
@@ -72,7 +73,7 @@ impl<'a> Outline<'a> {
                 (Outcome::Fail, Some(Impact::AtRisk)) => Some(&entry.finding.title),
                 (Outcome::Fail, _) => Some(&entry.finding.identity),
                 // Each single point of failure that takes something else down for good needs its own fix.
-                _ if entry.finding.code == Code::LOSS_NOT_SURVIVED => entry.finding.consequences.first(),
+                _ if entry.finding.code == codes::LOSS_NOT_SURVIVED => entry.finding.consequences.first(),
                 _ => None,
             };
 

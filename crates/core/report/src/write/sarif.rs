@@ -75,15 +75,15 @@ fn rule(finding: &Finding) -> Value {
             "defaultConfiguration": {"level": level(finding.outcome)},
         });
     };
-    let explanation = code.explanation();
-    let meaning = sentence(&explanation.meaning);
-    let full = format!("{meaning} {}", explanation.causes.join(" "));
+    let rule = code.rule();
+    let meaning = sentence(rule.meaning);
+    let full = format!("{meaning} {}", rule.causes.join(" "));
     let list = |title: &str, items: &[String]| {
         let items: String = items.iter().map(|item| format!("- {item}\n")).collect();
         if items.is_empty() { items } else { format!("{title}:\n\n{items}\n") }
     };
-    let causes = list("Usual causes", &explanation.causes);
-    let fix = list("How to fix", &explanation.fix);
+    let causes = list("Usual causes", &rule.causes.iter().map(ToString::to_string).collect::<Vec<_>>());
+    let fix = list("How to fix", &rule.how_to_fix());
     let help = format!("{meaning}\n\n{causes}{fix}For more, run `seaworthy explain {code}`.");
     json!({
         "id": code.as_str(),

@@ -1,13 +1,11 @@
 //! The order of findings, and the short forms that depend on it.
 
 use report::write::{Frame, TextOptions, compact, html, junit, markdown, prometheus, sarif, summary, text};
-use report::{
-    Chapter, CheckResult, Code, Draft, Finding, Impact, ObjectRef, Outcome, Report, Source, Standing,
-};
+use report::{Chapter, CheckResult, Draft, Finding, Impact, ObjectRef, Outcome, Report, Source, Standing};
 
 fn failure(name: &str, impact: Option<Impact>) -> Finding {
     let object = ObjectRef::new("apps/v1", "Deployment", "shop", name);
-    let mut finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, object, "is broken");
+    let mut finding = Finding::new(crate::codes::POD_CRASH_LOOP, Outcome::Fail, object, "is broken");
     finding.impact = impact;
     finding
 }

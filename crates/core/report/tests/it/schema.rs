@@ -158,7 +158,7 @@ fn samples() -> Vec<Value> {
         chapter.charts.push(Chart::new("chart", kind, "", ""));
     }
     let scenario = report::ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", "mine");
-    let mut bug = report::Finding::new(report::Code::BUG_FOUND, Outcome::Fail, scenario, "bug 1");
+    let mut bug = report::Finding::new(crate::codes::BUG_FOUND, Outcome::Fail, scenario, "bug 1");
     bug.rank = Some(1);
     chapter.findings.push(bug);
     draft.chapters.push(chapter);

@@ -87,7 +87,7 @@ fn markdown_sarif_and_prometheus_match_the_golden_files() {
 fn hostile() -> Report {
     let pod = ObjectRef::new("v1", "Pod", "sho\"p", "x|y");
     let title = "<b>@all</b> | see #12 `x` [y](http://example.com)\nnext";
-    let finding = Finding::new(report::Code::POD_FAILED, Outcome::Fail, pod, title);
+    let finding = Finding::new(crate::codes::POD_FAILED, Outcome::Fail, pod, title);
     let check = CheckResult::new("pod-health", "compute", "every pod runs").with_findings([finding]);
     let mut draft = Draft::new("check", Source::new("context", "here"));
     draft.chapters.push(Chapter::of_checks("check", "Layer checks", [check]));
@@ -115,7 +115,7 @@ fn user_text_is_escaped_in_every_format() {
 fn findings_beyond_a_size_limit_are_counted() {
     let of = |at: usize| ObjectRef::new("v1", "Pod", &format!("shop-{at}"), "x");
     let findings =
-        (0..6_000).map(|at| Finding::new(report::Code::POD_FAILED, Outcome::Fail, of(at), "failed"));
+        (0..6_000).map(|at| Finding::new(crate::codes::POD_FAILED, Outcome::Fail, of(at), "failed"));
     let check = CheckResult::new("pod-health", "compute", "every pod runs").with_findings(findings);
     let mut draft = Draft::new("check", Source::new("context", "here"));
     draft.chapters.push(Chapter::of_checks("check", "Layer checks", [check]));
@@ -155,7 +155,7 @@ fn html_shows_failures_before_coverage_and_collapses_long_sections() {
     let message = "the volume is still attached to another node ".repeat(20);
     let pod = |at: usize| ObjectRef::new("v1", "Pod", "data", &format!("ledger-{at}"));
     let mut finding =
-        Finding::new(report::Code::VOLUME_ATTACH_FAILED, Outcome::Fail, pod(0), "waits for its volume")
+        Finding::new(crate::codes::VOLUME_ATTACH_FAILED, Outcome::Fail, pod(0), "waits for its volume")
             .affecting((0..40).map(pod))
             .evidence(Evidence::new("/status/attachError/message", message.clone()));
     finding.evidence.extend((0..20).map(|at| Evidence::new(format!("/spec/volumes/{at}"), "data")));
@@ -195,8 +195,8 @@ fn html_expands_counted_findings_and_collapses_expected_ones() {
 fn html_collapses_only_codes_with_many_findings() {
     let claim = |at: usize| ObjectRef::new("v1", "PersistentVolumeClaim", "data", &format!("claim-{at:04}"));
     let unused = (0..1_500)
-        .map(|at| Finding::new(report::Code::CLAIM_UNUSED, Outcome::Fail, claim(at), "used by nobody"));
-    let lost = Finding::new(report::Code::CLAIM_LOST, Outcome::Fail, claim(9_999), "its volume is gone");
+        .map(|at| Finding::new(crate::codes::CLAIM_UNUSED, Outcome::Fail, claim(at), "used by nobody"));
+    let lost = Finding::new(crate::codes::CLAIM_LOST, Outcome::Fail, claim(9_999), "its volume is gone");
     let check = CheckResult::new("volume-attachment", "storage", "every claim is in use")
         .with_findings(unused.chain([lost]));
     let mut draft = Draft::new("check", Source::new("manifests", "here").objects(12_345));

@@ -2,9 +2,10 @@
 
 use base64ct::{Base64, Encoding};
 use object::Value;
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::EXPIRY_WARN;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::routes::certificate;
 
@@ -20,10 +21,13 @@ pub(super) fn judge(
     let Ok(read) = certificate::read(&pem) else { return };
     let until = read.not_after;
     let (code, title) = if until < context.latest() {
-        (Code::API_CERTIFICATE_EXPIRED, format!("the CA certificate (caBundle) of {what} expired at {until}"))
+        (
+            codes::API_CERTIFICATE_EXPIRED,
+            format!("the CA certificate (caBundle) of {what} expired at {until}"),
+        )
     } else if until < context.now() + context.duration(&EXPIRY_WARN) {
         (
-            Code::API_CERTIFICATE_EXPIRES_SOON,
+            codes::API_CERTIFICATE_EXPIRES_SOON,
             format!("the CA certificate (caBundle) of {what} expires at {until}"),
         )
     } else {

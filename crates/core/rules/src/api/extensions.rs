@@ -1,10 +1,11 @@
 //! Extensions of the API: aggregated APIs and custom resources.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::webhooks::missing_backend;
 use super::{GRACE, certificate};
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 
@@ -27,7 +28,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         if let Some(reason) = missing_backend(context, definition, &webhook["service"]) {
             let title = format!("the conversion webhook is unreachable: {reason}");
             let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", reason);
-            context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
+            context.report(context.finding(codes::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
 }
@@ -54,7 +55,7 @@ fn aggregated(context: &mut CheckContext<'_>, service: &Value) {
         condition::message(condition)
     );
     let finding = context
-        .finding(Code::API_UNAVAILABLE, service, title)
+        .finding(codes::API_UNAVAILABLE, service, title)
         .affecting(namespaces.chain(autoscalers).map(ObjectRef::of))
         .evidence(condition::evidence(service, "Available", "status", "True"));
     context.report(finding);
@@ -72,7 +73,7 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
             );
             let evidence = condition::evidence(definition, kind, "status", "True");
             return context
-                .report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
+                .report(context.finding(codes::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
     let versions = definition["spec"]["versions"].items();
@@ -86,6 +87,6 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
             "/status/storedVersions",
             object::json::to_string(&definition["status"]["storedVersions"]),
         );
-        context.report(context.finding(Code::DEFINITION_VERSION_LOST, definition, title).evidence(evidence));
+        context.report(context.finding(codes::DEFINITION_VERSION_LOST, definition, title).evidence(evidence));
     }
 }

@@ -1,9 +1,10 @@
 //! Namespaces stuck in Terminating, pending CSRs, and Leases that are not renewed.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Outcome};
+use report::{Evidence, Outcome};
 
 use super::{DELETION_FAIL, DELETION_WARN};
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::nodes::LEASE_LAG_MAX;
@@ -46,7 +47,7 @@ fn namespace(context: &mut CheckContext<'_>, namespace: &Value) {
         if message.is_empty() { "" } else { ": " }
     );
     let mut finding = context
-        .finding(Code::NAMESPACE_STUCK, namespace, title)
+        .finding(codes::NAMESPACE_STUCK, namespace, title)
         .evidence(Evidence::new("/status/phase", namespace.phase()).expected("deleted"));
     if !waited.has_reached(context.duration(&DELETION_FAIL)) {
         finding.outcome = Outcome::Warn;
@@ -65,7 +66,7 @@ fn request(context: &mut CheckContext<'_>, request: &Value) {
     let title =
         format!("the CSR from {} has been Pending {}", request["spec"]["username"].str(), waited.lasted());
     let finding = context
-        .finding(Code::SIGNING_REQUEST_PENDING, request, title)
+        .finding(codes::SIGNING_REQUEST_PENDING, request, title)
         .evidence(Evidence::new("/spec/signerName", signer).expected("Approved or Denied"));
     context.report(finding);
 }
@@ -85,7 +86,7 @@ fn leader(context: &mut CheckContext<'_>, lease: &Value) {
     let title =
         format!("{} last renewed its leader election Lease {}", lease.name(), context.since(renewed).ago());
     let mut finding = context
-        .finding(Code::CONTROLLER_SILENT, lease, title)
+        .finding(codes::CONTROLLER_SILENT, lease, title)
         .evidence(Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}")));
     if is_recent {
         finding.outcome = Outcome::Warn;

@@ -1,9 +1,10 @@
 //! Admission and conversion webhooks must have a ready backend.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::{GRACE, certificate};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::routes::endpoints::{self, EndpointState};
 use crate::workloads::rejected;
@@ -70,7 +71,7 @@ fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhoo
     let client = &webhook["clientConfig"]["service"];
     // `Fail` is the default in `admissionregistration.k8s.io/v1`.
     let is_needed = webhook["failurePolicy"].as_str().unwrap_or("Fail") == "Fail";
-    let code = if is_needed { Code::WEBHOOK_DOWN } else { Code::WEBHOOK_IDLE };
+    let code = if is_needed { codes::WEBHOOK_DOWN } else { codes::WEBHOOK_IDLE };
     let service = ObjectRef::new("v1", "Service", client["namespace"].str(), client["name"].str());
     let refused = rejected::find(context).into_iter().filter(|refused| refused.message.contains(name));
     let refused: Vec<ObjectRef> = refused.map(|refused| refused.workload).collect();

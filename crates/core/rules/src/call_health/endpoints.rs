@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, ObjectRef};
+use report::ObjectRef;
 
 use super::{Edge, GRACE, Judgement, manifests};
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::{agreeing, kubectl, listed};
@@ -69,7 +70,7 @@ fn without_endpoints(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &V
             None => (format!("calls {named}, which has no ready endpoints"), kubectl("describe", &named)),
         };
 
-    edge.broken(context, Code::CALL_NO_ENDPOINTS, title, vec![step])
+    edge.broken(context, codes::CALL_NO_ENDPOINTS, title, vec![step])
 }
 
 fn on_own_node(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value) -> Judgement {
@@ -100,5 +101,5 @@ fn on_own_node(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value) 
         agreeing(nodes.len(), "node", "nodes"),
         listed(&nodes)
     );
-    edge.broken(context, Code::CALL_NO_LOCAL_ENDPOINT, title, Vec::new())
+    edge.broken(context, codes::CALL_NO_LOCAL_ENDPOINT, title, Vec::new())
 }

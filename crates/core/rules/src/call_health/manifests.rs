@@ -1,9 +1,10 @@
 //! Calls to a Service that has not been applied, so that only pod templates show what its endpoints will be.
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, ObjectRef};
+use report::ObjectRef;
 
 use super::{Edge, Judgement};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::labels;
 use crate::workload::DesiredState;
@@ -49,7 +50,7 @@ pub(super) fn judge(
             ObjectRef::of(workload)
         );
         let step = "make the Service's spec.selector match the labels of the pod template".to_owned();
-        return edge.broken(context, Code::CALL_NO_ENDPOINTS, title, vec![step]);
+        return edge.broken(context, codes::CALL_NO_ENDPOINTS, title, vec![step]);
     }
 
     let containers = || {
@@ -68,7 +69,7 @@ pub(super) fn judge(
                 port["targetPort"].str()
             );
             let step = "make the Service's targetPort match the name of a container port".to_owned();
-            edge.broken(context, Code::CALL_NO_ENDPOINTS, title, vec![step])
+            edge.broken(context, codes::CALL_NO_ENDPOINTS, title, vec![step])
         }
         _ => Judgement::Possible,
     }

@@ -7,11 +7,12 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use object::ObjectExt;
-use report::{Code, Observation, ObservationKind};
+use report::{Observation, ObservationKind};
 use view::View;
 
 use super::{Edge, GRACE, Judgement, usage};
 use crate::calls::{IGNORE_CALLS, Origin};
+use crate::codes;
 use crate::context::CheckContext;
 
 /// Shorter names differ by one letter too often.
@@ -104,7 +105,7 @@ pub(super) fn judge(
         format!("if the address is unused, list it in the annotation {IGNORE_CALLS}"),
     ];
 
-    let mut judgement = edge.broken(context, Code::CALL_SERVICE_MISSING, title, steps);
+    let mut judgement = edge.broken(context, codes::CALL_SERVICE_MISSING, title, steps);
     if let Judgement::Broken(finding) = &mut judgement {
         finding.diagnosis.extend(cause.map(|cause| Observation::new(ObservationKind::Cause, cause)));
     }

@@ -11,10 +11,11 @@ mod usage;
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Rule, plural};
+use report::{Code, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, plural};
 
 use crate::calls::{CALLS, Call, Caller, Server};
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{agreeing, listed};
 use crate::parameters::Parameter;
@@ -26,8 +27,6 @@ pub use network::callers_without_dns;
 /// The resources without which the check verifies less, and names fewer routes.
 pub const CALL_READS: [&[&str]; 2] =
     [&policies::RESOURCES, &["ingresses.networking.k8s.io", "httproutes.gateway.networking.k8s.io"]];
-
-const WHY: &str = "if the workload uses this address, its connections fail, although its pods may be Ready";
 
 pub(crate) const CHECK: Check = Check {
     name: "call-health",
@@ -47,20 +46,7 @@ pub(crate) const CHECK: Check = Check {
         "secrets",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::CALL_BLOCKED).see("concepts/services-networking/network-policies").matters(WHY, &[]),
-        Rule::new(Code::CALL_NO_ENDPOINTS)
-            .see("tasks/debug/debug-application/debug-service")
-            .matters(WHY, &[]),
-        Rule::new(Code::CALL_NO_LOCAL_ENDPOINT)
-            .see("concepts/services-networking/service-traffic-policy")
-            .matters(
-                WHY,
-                &["set the Service's internalTrafficPolicy to Cluster, or run one of its pods on every node"],
-            ),
-        Rule::new(Code::CALL_PORT_MISSING).see("concepts/services-networking/service").matters(WHY, &[]),
-        Rule::new(Code::CALL_SERVICE_MISSING).matters(WHY, &[]),
-    ],
+    rules: codes::call_health::RULES,
     evaluate,
 };
 
@@ -239,7 +225,7 @@ fn missing_port(context: &CheckContext<'_>, edge: Edge<'_, '_>, service: &Value)
     let title = format!("calls port {called} of {named}, which has only {noun} {}", listed(&ports));
     let step = format!("correct the port in {}, or add port {called} to the Service", edge.call.origin);
 
-    edge.broken(context, Code::CALL_PORT_MISSING, title, vec![step])
+    edge.broken(context, codes::CALL_PORT_MISSING, title, vec![step])
 }
 
 impl Edge<'_, '_> {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, MissingRule, ObjectRef, Outcome};
+use report::{MissingRule, ObjectRef, Outcome};
 use view::View;
 
 use super::{Edge, Judgement};
 use crate::calls::{Call, CallGraph};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::policies::{Block, Direction, Peer, Policies, Verdict};
@@ -73,7 +74,7 @@ pub(super) fn judge_lookup<'a>(
     let step = format!(
         "add this rule to spec.egress of {policy}: {{ports: [{{protocol: UDP, port: 53}}, {{protocol: TCP, port: 53}}]}}"
     );
-    match edge.broken(context, Code::CALL_BLOCKED, title, vec![step]) {
+    match edge.broken(context, codes::CALL_BLOCKED, title, vec![step]) {
         Judgement::Broken(finding) => {
             Judgement::Broken(Box::new(finding.about([&*caller.workload.to_string(), "DNS"])))
         }
@@ -187,7 +188,7 @@ fn blocked(
     let step = |block: &Block<'_>| {
         format!("add this rule to spec.{} of {}: {}", block.direction.field(), policy(block), block.rule)
     };
-    let mut judgement = edge.broken(context, Code::CALL_BLOCKED, title, blocks.iter().map(step).collect());
+    let mut judgement = edge.broken(context, codes::CALL_BLOCKED, title, blocks.iter().map(step).collect());
 
     if let Judgement::Broken(finding) = &mut judgement {
         finding.missing_rules.extend(blocks.iter().filter_map(|block| {
@@ -211,7 +212,7 @@ pub(super) fn excuse_shared(judged: &mut [(&Call<'_>, Judgement)]) {
     let allowed: BTreeSet<_> = possible.filter_map(|(call, _)| place(call)).collect();
 
     for (call, judgement) in judged {
-        let is_blocked = matches!(judgement, Judgement::Broken(finding) if finding.code == Code::CALL_BLOCKED && finding.outcome == Outcome::Warn);
+        let is_blocked = matches!(judgement, Judgement::Broken(finding) if finding.code == codes::CALL_BLOCKED && finding.outcome == Outcome::Warn);
 
         if is_blocked && place(call).is_some_and(|place| allowed.contains(&place)) {
             let reason =

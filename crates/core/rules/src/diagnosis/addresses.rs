@@ -4,11 +4,12 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Finding, ObjectRef, ObservationKind};
+use report::{Finding, ObjectRef, ObservationKind};
 
 use super::{Diagnoser, Onset, Patient, advise, config, observe, placement, rollout, selectors};
 use crate::age::created_at;
 use crate::calls::uses_cluster_dns;
+use crate::codes;
 use crate::format::{kubectl, listed};
 use crate::logs::patterns;
 use crate::routes::endpoints::slices;
@@ -24,7 +25,7 @@ pub(super) fn explain<'a>(
     Patient { pod, container }: Patient<'a>,
 ) {
     // An init container that waits for a Service has the name in its command.
-    if let Some(container) = container.filter(|_| finding.code == Code::POD_INIT_STUCK) {
+    if let Some(container) = container.filter(|_| finding.code == codes::POD_INIT_STUCK) {
         let mut words = container.spec["command"].items().iter().chain(container.spec["args"].items());
         if words
             .any(|word| word.str().contains(".svc") && missing_service(diagnoser, finding, pod, word.str()))

@@ -8,6 +8,7 @@ use view::managers::last_manager;
 
 use super::differences::{self, Shown, container_of, has_field};
 use super::{Diagnoser, Patient, advise, observe, revisions};
+use crate::codes;
 use crate::format::listed;
 
 /// The fields of a pod's spec that decide where it runs.
@@ -40,7 +41,7 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pati
     let origin = origin(view, pod, first);
 
     // A difference explains the finding only if it is in the very field that the finding is about.
-    let is_decisive = [Code::POD_OOM_KILLED, Code::POD_IMAGE_PULL].iter().any(|code| finding.code == *code)
+    let is_decisive = [codes::POD_OOM_KILLED, codes::POD_IMAGE_PULL].iter().any(|code| finding.code == *code)
         || pod.node_name().is_empty();
     let kind = if is_decisive { ObservationKind::Cause } else { ObservationKind::Change };
     observe(finding, kind, format!("the pod differs from its template: {summary}; {origin}"));
@@ -88,7 +89,7 @@ fn is_relevant(finding: &Finding, Patient { pod, container }: Patient<'_>, chang
     }
 
     let Some(changed) = container_of(change) else {
-        let is_crash = finding.code != Code::POD_OOM_KILLED && finding.code != Code::POD_IMAGE_PULL;
+        let is_crash = finding.code != codes::POD_OOM_KILLED && finding.code != codes::POD_IMAGE_PULL;
         let is_replaced = change.old.is_some() || !has_field(change, "securityContext");
         return is_crash && is_replaced && SHARED.iter().any(|field| has_field(change, field));
     };
@@ -98,8 +99,8 @@ fn is_relevant(finding: &Finding, Patient { pod, container }: Patient<'_>, chang
 
     match Code::parse(&finding.code) {
         _ if is_whole_container(change) => true,
-        Some(Code::POD_OOM_KILLED) => has_field(change, "limits") && has_field(change, "memory"),
-        Some(Code::POD_IMAGE_PULL) => has_field(change, "image"),
+        Some(codes::POD_OOM_KILLED) => has_field(change, "limits") && has_field(change, "memory"),
+        Some(codes::POD_IMAGE_PULL) => has_field(change, "image"),
         _ => {
             change.old.is_some() || ["command", "args", "limits"].iter().any(|field| has_field(change, field))
         }

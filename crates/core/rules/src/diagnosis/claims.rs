@@ -1,9 +1,10 @@
 //! Why no existing PersistentVolume satisfies a claim (kubernetes.io, "Persistent Volumes", "Binding").
 
 use object::{ObjectExt, Quantity, Selector, Value};
-use report::{Code, Finding, ObservationKind};
+use report::{Finding, ObservationKind};
 
 use super::{Diagnoser, observe};
+use crate::codes;
 use crate::format::{label_selector, labels, listed};
 
 /// How many volumes a diagnosis names.
@@ -12,7 +13,7 @@ const VOLUMES_MAX: usize = 2;
 pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding) {
     let view = diagnoser.view;
     let claim = view.get("persistentvolumeclaims", &finding.object.namespace, &finding.object.name);
-    let Some(claim) = claim.filter(|_| finding.code == Code::CLAIM_NO_VOLUME) else { return };
+    let Some(claim) = claim.filter(|_| finding.code == codes::CLAIM_NO_VOLUME) else { return };
 
     let available = view.list("persistentvolumes").filter(|volume| volume.phase() == "Available");
     let mut volumes: Vec<(&Value, Vec<String>)> =

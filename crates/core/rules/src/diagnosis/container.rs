@@ -1,10 +1,11 @@
 //! What a container itself says: its termination message and its log.
 
 use object::Value;
-use report::{CheckResult, Code, Finding, ObservationKind};
+use report::{CheckResult, Finding, ObservationKind};
 use view::logs::LogName;
 
 use super::{Diagnoser, Patient, advise, observe};
+use crate::codes;
 use crate::container::Container;
 use crate::format::{listed, quote};
 use crate::logs::{failed_run, lines};
@@ -19,7 +20,7 @@ pub(super) fn explain(
     finding: &mut Finding,
     Patient { pod, container }: Patient<'_>,
 ) {
-    let Some(container) = container.filter(|_| finding.code != Code::POD_LOGS_ERRORS) else { return };
+    let Some(container) = container.filter(|_| finding.code != codes::POD_LOGS_ERRORS) else { return };
 
     probe_port(finding, pod, &container);
 
@@ -83,7 +84,7 @@ fn log(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &Value, contai
     // A container that runs but does not become ready is explained by its current log, whatever it did before. Some dumps
     // have only one log for each container, which is that of the last run while the container waits for its restart.
     let is_about_current_run =
-        [Code::POD_NOT_READY, Code::POD_INIT_STUCK].iter().any(|code| finding.code == *code);
+        [codes::POD_NOT_READY, codes::POD_INIT_STUCK].iter().any(|code| finding.code == *code);
     let failed = failed_run(pod, container).filter(|_| !is_about_current_run);
     let current =
         (failed.is_none() || !container.is_ready()).then(|| LogName::of(pod, container.name, false));
@@ -108,7 +109,7 @@ fn reads_log(step: &str) -> bool {
 /// Suggests `--logs` in each finding whose remedy is to read the log of its pod.
 pub fn suggest_logs(results: &mut [CheckResult]) {
     for finding in results.iter_mut().flat_map(|result| &mut result.findings) {
-        let is_about_pod = finding.object.kind == "Pod" || finding.code == Code::SERVICE_UNAVAILABLE;
+        let is_about_pod = finding.object.kind == "Pod" || finding.code == codes::SERVICE_UNAVAILABLE;
         let position = finding.remedy.iter().position(|step| reads_log(step)).filter(|_| is_about_pod);
 
         if let Some(at) = position {

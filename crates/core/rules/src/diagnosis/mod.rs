@@ -25,6 +25,7 @@ use report::{CheckResult, Code, Finding, ObjectRef, Observation, ObservationKind
 use view::View;
 
 use crate::age::created_at;
+use crate::codes;
 use crate::container::{Container, containers, unready_since};
 use crate::impact::{pods_of, since, stops_pods};
 use crate::indexes::ViewIndexes;
@@ -46,11 +47,11 @@ const CRASH_INTERVAL: Duration = Duration::from_mins(10);
 
 /// Codes about a running or failed pod that do not count as keeping pods from becoming Ready.
 const OF_PODS: [Code; 5] = [
-    Code::POD_FAILED,
-    Code::POD_FAILS_REPEATEDLY,
-    Code::POD_JOB_FAILED,
-    Code::POD_LOGS_ERRORS,
-    Code::SERVICE_UNAVAILABLE,
+    codes::POD_FAILED,
+    codes::POD_FAILS_REPEATEDLY,
+    codes::POD_JOB_FAILED,
+    codes::POD_LOGS_ERRORS,
+    codes::SERVICE_UNAVAILABLE,
 ];
 
 /// What all modules know.
@@ -117,8 +118,8 @@ pub(crate) fn attach<'a>(
         let mut finding = finding.clone();
 
         match Code::parse(&finding.code) {
-            Some(Code::SERVICE_UNAVAILABLE) if finding.caused_by.is_some() => {}
-            Some(Code::SERVICE_UNAVAILABLE | Code::WORKLOAD_ROLLOUT_STUCK) => {
+            Some(codes::SERVICE_UNAVAILABLE) if finding.caused_by.is_some() => {}
+            Some(codes::SERVICE_UNAVAILABLE | codes::WORKLOAD_ROLLOUT_STUCK) => {
                 diagnoser.diagnose_by_pods(&mut finding)
             }
             _ => diagnoser.diagnose(&mut finding),
@@ -186,8 +187,8 @@ impl<'a> Diagnoser<'a, '_> {
 
             // A workload's count of ready pods only repeats the problem.
             stops_pods(cause)
-                && cause.code != Code::WORKLOAD_UNAVAILABLE
-                && cause.code != Code::WORKLOAD_ROLLOUT_STUCK
+                && cause.code != codes::WORKLOAD_UNAVAILABLE
+                && cause.code != codes::WORKLOAD_ROLLOUT_STUCK
                 && named.any(|named| objects.contains(named))
         };
 

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, ObservationKind};
+use report::{Finding, ObjectRef, ObservationKind};
 use view::logs::LogName;
 
 use super::addresses::selected_pods;
 use super::{Diagnoser, Onset, SKEW, observe, rollout};
 use crate::age::created_at;
+use crate::codes;
 use crate::format::quote;
 use crate::impact::since;
 use crate::logs::{lines, patterns};
@@ -29,7 +30,7 @@ pub(super) fn explain<'a>(diagnoser: &Diagnoser<'a, '_>, finding: &mut Finding, 
         rejected_login(diagnoser, finding, pod);
     }
 
-    if finding.code == Code::POD_LOGS_ERRORS && is_unexplained {
+    if finding.code == codes::POD_LOGS_ERRORS && is_unexplained {
         recent_rollout(diagnoser, finding, pod);
     }
 }

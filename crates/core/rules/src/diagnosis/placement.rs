@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value, value};
-use report::{Code, Finding, ObservationKind, abbreviate, plural};
+use report::{Finding, ObservationKind, abbreviate, plural};
 use view::View;
 use view::placement::{Resources, matches_selector, matches_term, requests, tolerated};
 
 use super::{Diagnoser, advise, observe};
+use crate::codes;
 use crate::format::{label_selector, requirement};
 use crate::workload::is_live;
 
@@ -55,7 +56,8 @@ struct Placement<'a, 'd> {
 }
 
 pub(super) fn explain<'a>(diagnoser: &Diagnoser<'a, '_>, finding: &mut Finding, pod: &'a Value) {
-    if finding.code != Code::POD_UNSCHEDULABLE || pod.condition("PodScheduled")["reason"] != "Unschedulable" {
+    if finding.code != codes::POD_UNSCHEDULABLE || pod.condition("PodScheduled")["reason"] != "Unschedulable"
+    {
         return;
     }
 

@@ -4,6 +4,7 @@ use object::{ObjectExt, Selector, Value};
 use report::{Code, Finding, Impact, ObservationKind};
 
 use super::{Diagnoser, advise, config, observe};
+use crate::codes;
 use crate::format::labels;
 use crate::workload::{self, is_live};
 
@@ -21,17 +22,17 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding) {
         service,
         policy.filter(|_| own.api_version.starts_with("networking.k8s.io/")),
     ) {
-        (Some(Code::SERVICE_SELECTS_NOTHING), Some(service), _) => of_service(diagnoser, finding, service),
-        (Some(Code::SERVICE_SELECTS_TOO_MUCH), Some(service), _) => {
+        (Some(codes::SERVICE_SELECTS_NOTHING), Some(service), _) => of_service(diagnoser, finding, service),
+        (Some(codes::SERVICE_SELECTS_TOO_MUCH), Some(service), _) => {
             config::explain_field(diagnoser, finding, service, "selector");
         }
-        (Some(Code::SERVICE_PORT_UNDECLARED | Code::SERVICE_PORT_UNSERVED), Some(service), _) => {
+        (Some(codes::SERVICE_PORT_UNDECLARED | codes::SERVICE_PORT_UNSERVED), Some(service), _) => {
             config::explain_field(diagnoser, finding, service, "ports");
         }
-        (Some(Code::POLICY_SELECTS_NOTHING), _, Some(policy)) => {
+        (Some(codes::POLICY_SELECTS_NOTHING), _, Some(policy)) => {
             near_miss(diagnoser, finding, policy, &policy["spec"]["podSelector"]["matchLabels"]);
         }
-        (Some(Code::POLICY_BLOCKS_NAMES), _, Some(policy)) if policy["spec"]["egress"].is_empty() => {
+        (Some(codes::POLICY_BLOCKS_NAMES), _, Some(policy)) if policy["spec"]["egress"].is_empty() => {
             observe(
                 finding,
                 ObservationKind::Cause,
@@ -43,7 +44,7 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding) {
                     .to_owned(),
             );
         }
-        (Some(Code::ROUTE_NO_ENDPOINTS), ..) => {
+        (Some(codes::ROUTE_NO_ENDPOINTS), ..) => {
             let backend = finding.affected.iter().find(|named| named.kind == "Service");
             if let Some(service) =
                 backend.and_then(|named| view.get("services", &named.namespace, &named.name))

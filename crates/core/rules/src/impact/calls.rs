@@ -4,27 +4,28 @@ use std::collections::BTreeMap;
 
 use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 
+use crate::codes;
 use crate::indexes::ViewIndexes;
 
 /// With these codes, connections to a Service fail.
 const SERVICE_DOWN: [Code; 4] = [
-    Code::SERVICE_NO_ENDPOINTS,
-    Code::SERVICE_PORT_UNSERVED,
-    Code::SERVICE_SELECTS_NOTHING,
-    Code::SERVICE_UNAVAILABLE,
+    codes::SERVICE_NO_ENDPOINTS,
+    codes::SERVICE_PORT_UNSERVED,
+    codes::SERVICE_SELECTS_NOTHING,
+    codes::SERVICE_UNAVAILABLE,
 ];
 
 const BROKEN_CALL: [Code; 5] = [
-    Code::CALL_BLOCKED,
-    Code::CALL_NO_ENDPOINTS,
-    Code::CALL_NO_LOCAL_ENDPOINT,
-    Code::CALL_PORT_MISSING,
-    Code::CALL_SERVICE_MISSING,
+    codes::CALL_BLOCKED,
+    codes::CALL_NO_ENDPOINTS,
+    codes::CALL_NO_LOCAL_ENDPOINT,
+    codes::CALL_PORT_MISSING,
+    codes::CALL_SERVICE_MISSING,
 ];
 
 /// What a failed call does to the caller's pods.
 const SYMPTOMS: [Code; 4] =
-    [Code::POD_CRASH_LOOP, Code::POD_INIT_STUCK, Code::POD_LOGS_ERRORS, Code::POD_NOT_READY];
+    [codes::POD_CRASH_LOOP, codes::POD_INIT_STUCK, codes::POD_LOGS_ERRORS, codes::POD_NOT_READY];
 
 fn is_any(finding: &Finding, codes: &[Code]) -> bool {
     codes.iter().any(|code| finding.code == *code)
@@ -50,7 +51,7 @@ pub(super) fn drop_explained_calls(results: &mut [CheckResult]) {
         // A failure must not disappear behind a warning.
         let is_explained = |finding: &mut Finding| {
             let known = service_of(finding).and_then(|service| down.get(service));
-            finding.code == Code::CALL_NO_ENDPOINTS
+            finding.code == codes::CALL_NO_ENDPOINTS
                 && known.is_some_and(|outcome| *outcome >= finding.outcome)
         };
         let dropped: Vec<Finding> = result.findings.extract_if(.., is_explained).collect();
@@ -106,7 +107,7 @@ pub(super) fn link(findings: &mut [&mut Finding]) {
 
     for finding in findings.iter_mut().filter(|finding| is_any(finding, &BROKEN_CALL)) {
         // Each caller needs its own rule or its own port.
-        let is_of_server = !is_any(finding, &[Code::CALL_BLOCKED, Code::CALL_PORT_MISSING]);
+        let is_of_server = !is_any(finding, &[codes::CALL_BLOCKED, codes::CALL_PORT_MISSING]);
         if let Some(service) = service_of(finding).filter(|_| is_of_server).cloned() {
             let cause =
                 first.entry((finding.code.clone(), service)).or_insert_with(|| finding.identity.clone());

@@ -12,6 +12,7 @@ use view::View;
 use view::placement::{matches_node, tolerated};
 
 use super::{pods_of, since};
+use crate::codes;
 use crate::events;
 use crate::indexes::ViewIndexes;
 
@@ -65,11 +66,11 @@ fn network_plugins<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &[&F
     }
 
     let mut links = Vec::new();
-    for (at, finding) in with_code(findings, Code::NODE_NETWORK_UNAVAILABLE) {
+    for (at, finding) in with_code(findings, codes::NODE_NETWORK_UNAVAILABLE) {
         links.push((at, *broken.entry(&finding.object.name).or_insert(at)));
     }
 
-    for (at, finding) in with_code(findings, Code::POD_STUCK_CREATING) {
+    for (at, finding) in with_code(findings, codes::POD_STUCK_CREATING) {
         let cause =
             |pod: &Value| broken.get(pod.node_name()).copied().filter(|_| may_wait_for_network(indexes, pod));
         let causes: Option<Vec<usize>> = pods_of(view, finding).map(cause).collect();
@@ -100,7 +101,7 @@ fn may_wait_for_network(indexes: &ViewIndexes<'_>, pod: &Value) -> bool {
 
 /// Links to a broken node the problems of its pods, and the pods that are confined to broken nodes.
 fn broken_nodes(view: &View, findings: &[&Finding]) -> Vec<Link> {
-    let broken = with_code(findings, Code::NODE_NOT_READY).chain(with_code(findings, Code::NODE_SILENT));
+    let broken = with_code(findings, codes::NODE_NOT_READY).chain(with_code(findings, codes::NODE_SILENT));
     let broken: BTreeMap<&str, usize> =
         broken.map(|(at, finding)| (finding.object.name.as_str(), at)).collect();
     if broken.is_empty() {
@@ -122,11 +123,11 @@ fn broken_nodes(view: &View, findings: &[&Finding]) -> Vec<Link> {
     let is_symptom = |finding: &Finding| {
         // A crash or a missing image is the pod's own problem, wherever it runs.
         let codes = [
-            Code::POD_NODE_LOST,
-            Code::POD_NOT_READY,
-            Code::POD_STUCK_CREATING,
-            Code::POD_TERMINATING_STUCK,
-            Code::POD_UNSCHEDULABLE,
+            codes::POD_NODE_LOST,
+            codes::POD_NOT_READY,
+            codes::POD_STUCK_CREATING,
+            codes::POD_TERMINATING_STUCK,
+            codes::POD_UNSCHEDULABLE,
         ];
         codes.iter().any(|code| finding.code == *code)
     };
@@ -153,14 +154,14 @@ fn is_meant_for(pod: &Value, node: &Value) -> bool {
 fn control_plane(findings: &[&Finding]) -> Vec<Link> {
     let mut links = Vec::new();
 
-    for (cause, finding) in with_code(findings, Code::CONTROLLER_SILENT) {
+    for (cause, finding) in with_code(findings, codes::CONTROLLER_SILENT) {
         let symptoms: &[Code] = match finding.object.name.as_str() {
-            "kube-scheduler" => &[Code::POD_NOT_SCHEDULED],
+            "kube-scheduler" => &[codes::POD_NOT_SCHEDULED],
             _ => &[
-                Code::SERVICE_ENDPOINT_GONE,
-                Code::SERVICE_ENDPOINTS_STALE,
-                Code::SERVICE_NO_ENDPOINTS,
-                Code::WORKLOAD_MISCOUNTED,
+                codes::SERVICE_ENDPOINT_GONE,
+                codes::SERVICE_ENDPOINTS_STALE,
+                codes::SERVICE_NO_ENDPOINTS,
+                codes::WORKLOAD_MISCOUNTED,
             ],
         };
         links.extend(symptoms.iter().flat_map(|code| with_code(findings, *code)).map(|(at, _)| (at, cause)));
@@ -170,7 +171,7 @@ fn control_plane(findings: &[&Finding]) -> Vec<Link> {
 
 /// Links unschedulable pods to a broken node, if the cluster has no other nodes.
 fn no_ready_node(view: &View, indexes: &ViewIndexes<'_>, findings: &[&Finding]) -> Vec<Link> {
-    let codes = [Code::NODE_NOT_READY, Code::NODE_SILENT, Code::POD_NODE_LOST];
+    let codes = [codes::NODE_NOT_READY, codes::NODE_SILENT, codes::POD_NODE_LOST];
     let Some((cause, _)) = codes.into_iter().find_map(|code| with_code(findings, code).next()) else {
         return Vec::new();
     };
@@ -178,7 +179,7 @@ fn no_ready_node(view: &View, indexes: &ViewIndexes<'_>, findings: &[&Finding]) 
         return Vec::new();
     }
 
-    with_code(findings, Code::POD_UNSCHEDULABLE).map(|(at, _)| (at, cause)).collect()
+    with_code(findings, codes::POD_UNSCHEDULABLE).map(|(at, _)| (at, cause)).collect()
 }
 
 /// Links the containers of a namespace that cannot pull the same image. Pull secrets differ between namespaces.
@@ -186,7 +187,7 @@ fn same_images(view: &View, findings: &[&Finding]) -> Vec<Link> {
     let mut first = BTreeMap::new();
     let mut links = Vec::new();
 
-    for (at, finding) in with_code(findings, Code::POD_IMAGE_PULL) {
+    for (at, finding) in with_code(findings, codes::POD_IMAGE_PULL) {
         let images: BTreeSet<&str> = pods_of(view, finding)
             .flat_map(|pod| {
                 ["initContainerStatuses", "containerStatuses"].map(|list| pod["status"][list].items())
@@ -206,7 +207,7 @@ fn same_images(view: &View, findings: &[&Finding]) -> Vec<Link> {
 
 /// Groups restarts that are over. A pod that is still down has a problem of its own.
 fn simultaneous_restarts(view: &View, findings: &[&Finding]) -> Vec<Link> {
-    let mut restarts: Vec<_> = with_code(findings, Code::POD_RESTARTS)
+    let mut restarts: Vec<_> = with_code(findings, codes::POD_RESTARTS)
         .filter(|(_, finding)| pods_of(view, finding).all(ObjectExt::is_ready))
         .filter_map(|(at, finding)| Some((since(finding)?, at)))
         .collect();

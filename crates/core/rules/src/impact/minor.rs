@@ -9,6 +9,7 @@ use view::View;
 
 use super::{pods_of, since};
 use crate::age::Age;
+use crate::codes;
 use crate::indexes::ViewIndexes;
 
 /// The kubelet resets the back-off of a container that has run this long.
@@ -27,23 +28,23 @@ pub(super) fn clear<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mu
         let is_scheduled = finding.owner.iter().chain(&finding.affected).any(|owner| owner.kind == "CronJob");
 
         let is_minor = match code {
-            Code::BINDING_FOR_NOBODY
-            | Code::CLAIM_BEYOND_REPLICAS
-            | Code::CLAIM_UNUSED
-            | Code::CONFIG_EDITED
-            | Code::CUSTOM_RESOURCES_NOT_CHECKED
-            | Code::NODE_POOL_MIXED
-            | Code::OWNER_MISSING
-            | Code::POLICY_SELECTS_NOTHING
-            | Code::ROUTE_TLS_TYPE
-            | Code::STATEFULSET_SERVICE_MISSING
-            | Code::UPGRADE_ADDON_UNKNOWN
-            | Code::UPGRADE_VERSION_STORED
-            | Code::VOLUME_RELEASED => true,
-            Code::JOB_FAILED | Code::POD_JOB_FAILED => !is_scheduled,
-            Code::POD_FAILED => Age::of(view, since(finding)).has_reached(DAY),
-            Code::POD_RESTARTS => pods_of(view, finding).all(|pod| is_stable(view, pod)),
-            Code::SERVICE_SELECTS_NOTHING => {
+            codes::BINDING_FOR_NOBODY
+            | codes::CLAIM_BEYOND_REPLICAS
+            | codes::CLAIM_UNUSED
+            | codes::CONFIG_EDITED
+            | codes::CUSTOM_RESOURCES_NOT_CHECKED
+            | codes::NODE_POOL_MIXED
+            | codes::OWNER_MISSING
+            | codes::POLICY_SELECTS_NOTHING
+            | codes::ROUTE_TLS_TYPE
+            | codes::STATEFULSET_SERVICE_MISSING
+            | codes::UPGRADE_ADDON_UNKNOWN
+            | codes::UPGRADE_VERSION_STORED
+            | codes::VOLUME_RELEASED => true,
+            codes::JOB_FAILED | codes::POD_JOB_FAILED => !is_scheduled,
+            codes::POD_FAILED => Age::of(view, since(finding)).has_reached(DAY),
+            codes::POD_RESTARTS => pods_of(view, finding).all(|pod| is_stable(view, pod)),
+            codes::SERVICE_SELECTS_NOTHING => {
                 // The selector may have a typo if it could be meant for a pod that has no Service.
                 let service = view.get("services", &finding.object.namespace, &finding.object.name);
                 service.is_some_and(|service| {

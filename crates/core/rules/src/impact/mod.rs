@@ -16,10 +16,11 @@ use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 use view::View;
 
 use crate::calls::Affected;
+use crate::codes;
 use crate::format::listed;
 use crate::indexes::ViewIndexes;
-use effect::Effect;
 pub(crate) use effect::stops_pods;
+use report::Effect;
 use topology::{Readiness, ServiceName, Topology};
 
 /// A finding lists at most this many consequences and counts the rest.
@@ -27,11 +28,11 @@ const CONSEQUENCES_MAX: usize = 5;
 
 /// Findings with these codes are symptoms if the Service behind them has no ready pods.
 const NEEDS_ENDPOINTS: [Code; 5] = [
-    Code::CALL_NO_ENDPOINTS,
-    Code::ROUTE_NO_ENDPOINTS,
-    Code::WEBHOOK_DOWN,
-    Code::WEBHOOK_IDLE,
-    Code::API_UNAVAILABLE,
+    codes::CALL_NO_ENDPOINTS,
+    codes::ROUTE_NO_ENDPOINTS,
+    codes::WEBHOOK_DOWN,
+    codes::WEBHOOK_IDLE,
+    codes::API_UNAVAILABLE,
 ];
 
 /// Sets the impact, the consequences and the cause of every finding.
@@ -78,7 +79,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         finding.consequences = shortened(damages.into_iter().flat_map(|damage| damage.sentences).collect());
     }
 
-    for finding in findings.iter_mut().filter(|finding| finding.code == Code::SERVICE_UNAVAILABLE) {
+    for finding in findings.iter_mut().filter(|finding| finding.code == codes::SERVICE_UNAVAILABLE) {
         let Some(service) = view.get("services", &finding.object.namespace, &finding.object.name) else {
             continue;
         };
@@ -96,7 +97,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
                 .backend_of(finding)
                 .and_then(|service| service_causes.get(&service))
                 .map(|(cause, _)| cause.clone());
-            if cause.is_some() && finding.code == Code::ROUTE_NO_ENDPOINTS {
+            if cause.is_some() && finding.code == codes::ROUTE_NO_ENDPOINTS {
                 // The route is down even while a grace period keeps the finding a warning.
                 finding.impact = Some(Impact::Outage);
             }
@@ -113,7 +114,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
 /// Replaces the finding of a Service with a note if other failures cover its pods. Their consequences name the Service.
 fn drop_explained_outages(results: &mut [CheckResult]) {
     let findings = || results.iter().flat_map(|result| &result.findings);
-    if !findings().any(|finding| finding.code == Code::SERVICE_UNAVAILABLE) {
+    if !findings().any(|finding| finding.code == codes::SERVICE_UNAVAILABLE) {
         return;
     }
 
@@ -123,7 +124,7 @@ fn drop_explained_outages(results: &mut [CheckResult]) {
 
     for result in results {
         let is_explained = |finding: &mut Finding| {
-            finding.code == Code::SERVICE_UNAVAILABLE
+            finding.code == codes::SERVICE_UNAVAILABLE
                 && finding.affected.iter().all(|object| explained.contains(object))
         };
         let dropped: Vec<Finding> = result.findings.extract_if(.., is_explained).collect();

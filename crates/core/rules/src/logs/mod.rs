@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Finding, Gap, GapKind, ObjectRef, Observation, ObservationKind, Rule, count_of};
+use report::{Finding, Gap, GapKind, ObjectRef, Observation, ObservationKind, count_of};
 use view::logs::{LINES_MAX, LogName, Logs};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::container::{Container, containers};
 use crate::context::CheckContext;
 use crate::format::{quote, span};
@@ -38,8 +39,7 @@ pub(crate) const CHECK: Check = Check {
         "replicasets.apps",
     ],
     explains: &[],
-    rules: &[Rule::new(Code::POD_LOGS_ERRORS)
-        .matters("the container runs, but some of its requests or of its work probably fail", &[])],
+    rules: codes::logs::RULES,
     evaluate,
 };
 
@@ -173,7 +173,7 @@ fn finding(context: &CheckContext<'_>, pod: &Value, container: &Container<'_>, r
     let arguments =
         format!("-c {} {}", redact::shell_word(container.name), redact::name_argument(pod.name()));
     let mut finding = context
-        .finding(Code::POD_LOGS_ERRORS, pod, title)
+        .finding(codes::POD_LOGS_ERRORS, pod, title)
         .about([&owner.kind, &owner.namespace, &owner.name, &run.pattern.name, "container", container.name])
         .owned_by(owner)
         .remedy(&run.pattern.fix)

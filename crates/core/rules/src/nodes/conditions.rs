@@ -4,35 +4,36 @@ use object::{ObjectExt, Value};
 use report::{Code, Outcome};
 
 use super::READY_GRACE;
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 
 /// Conditions for which `True` is a problem, and what each one means.
 const PROBLEMS: &[(&str, Code, &str)] = &[
-    ("DiskPressure", Code::NODE_DISK_PRESSURE, "node has had DiskPressure"),
-    ("MemoryPressure", Code::NODE_MEMORY_PRESSURE, "node has had MemoryPressure"),
-    ("PIDPressure", Code::NODE_PID_PRESSURE, "node has had PIDPressure"),
-    ("NetworkUnavailable", Code::NODE_NETWORK_UNAVAILABLE, "node has been NetworkUnavailable"),
+    ("DiskPressure", codes::NODE_DISK_PRESSURE, "node has had DiskPressure"),
+    ("MemoryPressure", codes::NODE_MEMORY_PRESSURE, "node has had MemoryPressure"),
+    ("PIDPressure", codes::NODE_PID_PRESSURE, "node has had PIDPressure"),
+    ("NetworkUnavailable", codes::NODE_NETWORK_UNAVAILABLE, "node has been NetworkUnavailable"),
     // node-problem-detector, in its `config` directory.
-    ("ContainerRuntimeUnhealthy", Code::NODE_PROBLEM, "the container runtime has been unhealthy"),
-    ("CorruptDockerOverlay2", Code::NODE_PROBLEM, "Docker's overlay2 storage has been corrupt"),
-    ("CperHardwareErrorFatal", Code::NODE_PROBLEM, "node has had a fatal hardware error"),
-    ("KernelDeadlock", Code::NODE_PROBLEM, "the kernel has been deadlocked"),
-    ("KubeletUnhealthy", Code::NODE_PROBLEM, "the kubelet has been unhealthy"),
-    ("NTPProblem", Code::NODE_PROBLEM, "NTP time synchronization has been failing"),
-    ("ReadonlyFilesystem", Code::NODE_PROBLEM, "a filesystem has been read-only"),
-    ("XfsShutdown", Code::NODE_PROBLEM, "an XFS filesystem has been shut down"),
-    ("FrequentContainerdRestart", Code::NODE_RESTARTS_SERVICES, "containerd has been restarting frequently"),
-    ("FrequentDockerRestart", Code::NODE_RESTARTS_SERVICES, "Docker has been restarting frequently"),
-    ("FrequentKubeletRestart", Code::NODE_RESTARTS_SERVICES, "the kubelet has been restarting frequently"),
+    ("ContainerRuntimeUnhealthy", codes::NODE_PROBLEM, "the container runtime has been unhealthy"),
+    ("CorruptDockerOverlay2", codes::NODE_PROBLEM, "Docker's overlay2 storage has been corrupt"),
+    ("CperHardwareErrorFatal", codes::NODE_PROBLEM, "node has had a fatal hardware error"),
+    ("KernelDeadlock", codes::NODE_PROBLEM, "the kernel has been deadlocked"),
+    ("KubeletUnhealthy", codes::NODE_PROBLEM, "the kubelet has been unhealthy"),
+    ("NTPProblem", codes::NODE_PROBLEM, "NTP time synchronization has been failing"),
+    ("ReadonlyFilesystem", codes::NODE_PROBLEM, "a filesystem has been read-only"),
+    ("XfsShutdown", codes::NODE_PROBLEM, "an XFS filesystem has been shut down"),
+    ("FrequentContainerdRestart", codes::NODE_RESTARTS_SERVICES, "containerd has been restarting frequently"),
+    ("FrequentDockerRestart", codes::NODE_RESTARTS_SERVICES, "Docker has been restarting frequently"),
+    ("FrequentKubeletRestart", codes::NODE_RESTARTS_SERVICES, "the kubelet has been restarting frequently"),
     // AKS: learn.microsoft.com/azure/aks/node-problem-detector.
-    ("ContainerRuntimeProblem", Code::NODE_PROBLEM, "the container runtime has been unhealthy"),
-    ("FilesystemCorruptionProblem", Code::NODE_PROBLEM, "a filesystem has been corrupt"),
-    ("GPUMissing", Code::NODE_PROBLEM, "a GPU has been missing"),
-    ("KubeletProblem", Code::NODE_PROBLEM, "the kubelet has been unhealthy"),
-    ("NVLinkStatusInactive", Code::NODE_PROBLEM, "an NVLink has been inactive"),
+    ("ContainerRuntimeProblem", codes::NODE_PROBLEM, "the container runtime has been unhealthy"),
+    ("FilesystemCorruptionProblem", codes::NODE_PROBLEM, "a filesystem has been corrupt"),
+    ("GPUMissing", codes::NODE_PROBLEM, "a GPU has been missing"),
+    ("KubeletProblem", codes::NODE_PROBLEM, "the kubelet has been unhealthy"),
+    ("NVLinkStatusInactive", codes::NODE_PROBLEM, "an NVLink has been inactive"),
     // GKE.
-    ("ReadOnlyRootFileSystem", Code::NODE_PROBLEM, "the root filesystem has been read-only"),
+    ("ReadOnlyRootFileSystem", codes::NODE_PROBLEM, "the root filesystem has been read-only"),
 ];
 
 /// The conditions of the EKS node monitoring agent, for which `False` is a problem
@@ -83,7 +84,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, node: &Value) {
             None if unhealthy_status(kind) == Some(status) => {
                 // Only the name of an unknown condition says that it is a problem.
                 let outcome = if EKS_AGENT.contains(&kind) { Outcome::Fail } else { Outcome::Warn };
-                (Code::NODE_PROBLEM, outcome, format!("condition {kind} has been {status}"))
+                (codes::NODE_PROBLEM, outcome, format!("condition {kind} has been {status}"))
             }
             _ => continue,
         };

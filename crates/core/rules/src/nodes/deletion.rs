@@ -1,10 +1,11 @@
 //! Nodes that are being removed on purpose, and removals that do not finish.
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, count_of};
+use report::{Evidence, Finding, count_of};
 
 use super::taint_of;
 use crate::age::Age;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::{cause, listed};
@@ -70,7 +71,7 @@ pub(super) fn stuck<'a>(
     if let Some(event) = event {
         title.push_str(&format!(": {}", cause(events::message(event))));
     }
-    let mut finding = context.finding(Code::NODE_DELETION_STUCK, node, title).evidence(deletion.evidence);
+    let mut finding = context.finding(codes::NODE_DELETION_STUCK, node, title).evidence(deletion.evidence);
     finding.evidence.extend(event.map(events::evidence));
     if !pods.is_empty() {
         let names: Vec<String> = pods.iter().map(|pod| pod.full_name()).collect();

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome, Rule, count_of};
+use report::{Evidence, ObjectRef, Outcome, count_of};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::listed;
@@ -25,131 +26,7 @@ pub(crate) const CHECK: Check = Check {
     parameters: &[READY_GRACE, SILENT_GRACE, CORDON_WARN, DELETION_GRACE],
     reads: &["nodes", "pods", "leases.coordination.k8s.io", "events"],
     explains: &[],
-    rules: &[
-        Rule::new(Code::NODE_CORDONED).see("tasks/administer-cluster/safely-drain-node").drift().matters(
-            "no new pods are scheduled on the node, so its capacity is not available when another \
-             node fails",
-            &["kubectl uncordon {name}"],
-        ),
-        Rule::new(Code::NODE_DELETION_STUCK)
-            .see("concepts/cluster-administration/node-autoscaling")
-            .drift()
-            .matters(
-                "the machine may still cost money, and it can delay the replacement of other nodes",
-                &[
-                    "kubectl describe node {name}",
-                    "look for a PDB or a karpenter.sh/do-not-disrupt annotation that prevents the eviction \
-                     of a pod",
-                    "if no pod blocks the drain, read the log of the autoscaler",
-                ],
-            ),
-        Rule::new(Code::NODE_DISK_PRESSURE)
-            .see("concepts/scheduling-eviction/node-pressure-eviction")
-            .matters(
-                "the kubelet evicts pods, and no new pods are scheduled on the node",
-                &[
-                    "kubectl describe node {name}",
-                    "free disk space on the node (unused images, logs, emptyDir volumes), or give it a \
-                     larger disk",
-                ],
-            ),
-        Rule::new(Code::NODE_FULL).see("setup/best-practices/cluster-large").matters(
-            "at its pod limit, the node accepts no more pods, even if it has free CPU and memory",
-            &["add a node, or raise maxPods in the kubelet configuration if the node's pod CIDR has \
-             enough addresses"],
-        ),
-        Rule::new(Code::NODE_KUBELET_TOO_NEW)
-            .see("https://kubernetes.io/releases/version-skew-policy/")
-            .matters(
-                "the version skew policy forbids this, because the kubelet may use features that the \
-                 API server lacks",
-                &[
-                    "upgrade the control plane, or replace the node with one that runs the API server's \
-                     version",
-                    "kubectl get nodes",
-                ],
-            ),
-        Rule::new(Code::NODE_KUBELET_TOO_OLD)
-            .see("https://kubernetes.io/releases/version-skew-policy/")
-            .matters(
-                "the version skew policy does not support this kubelet, and the node may become \
-                 NotReady at the next control plane upgrade",
-                &[
-                    "drain the node, then upgrade its kubelet or replace the node:",
-                    "kubectl drain --ignore-daemonsets {name}",
-                ],
-            ),
-        Rule::new(Code::NODE_MEMORY_PRESSURE)
-            .see("concepts/scheduling-eviction/node-pressure-eviction")
-            .matters(
-                "the kubelet evicts pods, starting with those that use more memory than they request",
-                &[
-                    "kubectl describe node {name}",
-                    "add a node, or raise the memory requests of pods to match their real usage",
-                ],
-            ),
-        Rule::new(Code::NODE_NETWORK_UNAVAILABLE).matters(
-            "pods on the node have no network connectivity, and no new pods are scheduled on it",
-            &[
-                "kubectl describe node {name}",
-                "check the CNI plugin's pod on the node, and the cloud provider's routes to the node",
-            ],
-        ),
-        Rule::new(Code::NODE_NOT_READY).matters(
-            "the node's pods are evicted, and no new pods are scheduled on it",
-            &[
-                "kubectl describe node {name}",
-                "check the kubelet and the container runtime on the node, for example with journalctl \
-                 -u kubelet",
-            ],
-        ),
-        Rule::new(Code::NODE_PID_PRESSURE)
-            .see("concepts/scheduling-eviction/node-pressure-eviction")
-            .matters(
-                "new processes cannot start on the node, including those of the kubelet and the \
-                 container runtime",
-                &[
-                    "kubectl describe node {name}",
-                    "find the pod that creates too many processes, and set podPidsLimit in the kubelet \
-                     configuration",
-                ],
-            ),
-        Rule::new(Code::NODE_PROBLEM).see("tasks/debug/debug-cluster/monitor-node-health").matters(
-            "pods on the node may fail, hang or lose data",
-            &["kubectl describe node {name}", "drain the node, then repair or replace it"],
-        ),
-        Rule::new(Code::NODE_POOL_MIXED).see("tasks/administer-cluster/cluster-upgrade").drift().matters(
-            "a pod that works on one node of the pool may fail on another",
-            &[
-                "finish the upgrade of the node pool, or replace the outdated nodes",
-                "kubectl get nodes -o wide",
-            ],
-        ),
-        Rule::new(Code::NODE_RESTARTS_SERVICES).see("tasks/debug/debug-cluster/monitor-node-health").matters(
-            "during each restart, the node's pods are not started, probed or restarted",
-            &[
-                "kubectl describe node {name}",
-                "read the log of the kubelet or container runtime on the node, for example with journalctl \
-                 -u kubelet",
-            ],
-        ),
-        Rule::new(Code::NODE_SILENT).matters(
-            "the state of the node's pods is unknown, and their volumes stay attached to the node",
-            &[
-                "kubectl describe node {name}",
-                "restore the machine and its kubelet; delete the Node only if the machine is powered off",
-            ],
-        ),
-        Rule::new(Code::NODE_UNINITIALIZED).see("concepts/architecture/cloud-controller").matters(
-            "the taint node.cloudprovider.kubernetes.io/uninitialized keeps ordinary pods off the \
-             node",
-            &[
-                "check that cloud-controller-manager is running and has permission to read the node's \
-                 cloud instance",
-                "kubectl describe node {name}",
-            ],
-        ),
-    ],
+    rules: codes::nodes::RULES,
     evaluate,
 };
 
@@ -299,7 +176,7 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             .collect();
         let finding = context
             .finding(
-                Code::NODE_POOL_MIXED,
+                codes::NODE_POOL_MIXED,
                 fewest[0],
                 format!("node pool {pool:?} has mixed {what}: {}", listed(&counts)),
             )
@@ -336,9 +213,9 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Optio
         );
     }
     let (code, what) = match ready["status"].str() {
-        "False" => (Code::NODE_NOT_READY, "node has been NotReady"),
-        "" => (Code::NODE_SILENT, "node has had no Ready condition"),
-        _ => (Code::NODE_SILENT, "node has been NotReady (no heartbeat)"),
+        "False" => (codes::NODE_NOT_READY, "node has been NotReady"),
+        "" => (codes::NODE_SILENT, "node has had no Ready condition"),
+        _ => (codes::NODE_SILENT, "node has been NotReady (no heartbeat)"),
     };
     let detail = condition::message(ready);
     let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
@@ -374,7 +251,8 @@ fn lease(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Option<Ti
         context.since(renewed).ago()
     );
     let evidence = Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}"));
-    let finding = context.finding(Code::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
+    let finding =
+        context.finding(codes::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
     context.report(finding.remedy(
         "check that kube-controller-manager is running, because it should have marked the node \
          NotReady",
@@ -392,7 +270,7 @@ fn cordoned(context: &mut CheckContext<'_>, node: &Value) {
     }
     let finding = context
         .finding(
-            Code::NODE_CORDONED,
+            codes::NODE_CORDONED,
             node,
             format!("node has been cordoned (SchedulingDisabled) {}", lasted.lasted()),
         )
@@ -408,7 +286,7 @@ fn uninitialized(context: &mut CheckContext<'_>, node: &Value) {
     }
     let title = format!("node joined {}, but cloud-controller-manager has not initialized it", age.ago());
     let finding = context
-        .finding(Code::NODE_UNINITIALIZED, node, title)
+        .finding(codes::NODE_UNINITIALIZED, node, title)
         .evidence(Evidence::new("/spec/taints", TAINT).expected("absent"));
     context.report(finding);
 }
@@ -422,7 +300,7 @@ fn full(context: &mut CheckContext<'_>, node: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::NODE_FULL, node, format!("node runs {pods} pods, and its limit (maxPods) is {room}"))
+        .finding(codes::NODE_FULL, node, format!("node runs {pods} pods, and its limit (maxPods) is {room}"))
         .evidence(Evidence::new("/status/allocatable/pods", room.to_string()));
     context.report(finding);
 }
@@ -442,14 +320,14 @@ fn version(context: &mut CheckContext<'_>, node: &Value, server: Option<u64>, ne
     let runs = kubelet(node).trim_start_matches('v');
     let (code, title, expected) = if server.is_some_and(|server| own > server) {
         let title = format!("kubelet {runs} is newer than the API server (1.{})", server.unwrap_or_default());
-        (Code::NODE_KUBELET_TOO_NEW, title, format!("1.{newest} or older"))
+        (codes::NODE_KUBELET_TOO_NEW, title, format!("1.{newest} or older"))
     } else if newest.saturating_sub(own) > BEHIND_MAX {
         let behind = newest - own;
         let title = format!(
             "kubelet {runs} is {behind} minor versions behind the API server (1.{newest} or \
              later); the maximum supported skew is {BEHIND_MAX}"
         );
-        (Code::NODE_KUBELET_TOO_OLD, title, format!("1.{} or later", newest - BEHIND_MAX))
+        (codes::NODE_KUBELET_TOO_OLD, title, format!("1.{} or later", newest - BEHIND_MAX))
     } else {
         return;
     };

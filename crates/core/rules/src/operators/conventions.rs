@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{GroupResource, ObjectExt, Value};
-use report::{Code, Evidence, Finding, Outcome, count_of};
+use report::{Evidence, Finding, Outcome, count_of};
 use view::View;
 
 use super::reconciled::{Progress, Reconciliation, is_untouched};
 use super::status::{self, Problem, Reading};
 use super::{DELETION_GRACE, runs, state_of, states};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{agreeing, quoted_names, span};
 use crate::paused::is_paused;
@@ -201,7 +202,7 @@ fn stuck_deletion(context: &CheckContext<'_>, object: &Value) -> Option<Finding>
     let evidence = Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none");
     Some(
         context
-            .finding(Code::CUSTOM_RESOURCE_STUCK_DELETING, object, title)
+            .finding(codes::CUSTOM_RESOURCE_STUCK_DELETING, object, title)
             .evidence(evidence)
             .about([&*subject(object)]),
     )

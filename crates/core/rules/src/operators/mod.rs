@@ -17,11 +17,12 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use object::{GroupResource, ObjectExt};
-use report::{Code, Finding, ObjectRef, Rule};
+use report::{Finding, ObjectRef};
 use schema::{KubernetesVersion, Schema};
 use view::{Unread, View};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::kubectl;
 use crate::parameters::Parameter;
@@ -44,58 +45,7 @@ pub(crate) const CHECK: Check = Check {
     reads: READS,
     explains: &[],
     // The rule files say why each finding matters and how to fix it.
-    rules: &[
-        Rule::new(Code::ALERTING_NOT_READY),
-        Rule::new(Code::APPLICATION_DEGRADED),
-        Rule::new(Code::APPLICATION_SYNC_FAILED),
-        Rule::new(Code::BACKUP_FAILED),
-        Rule::new(Code::BACKUP_LOCATION_UNAVAILABLE),
-        Rule::new(Code::BACKUP_OVERDUE),
-        Rule::new(Code::CERTIFICATE_EXPIRED),
-        Rule::new(Code::CERTIFICATE_NOT_READY),
-        Rule::new(Code::CERTIFICATE_RENEWAL_OVERDUE),
-        Rule::new(Code::CLOUD_RESOURCE_NOT_READY),
-        Rule::new(Code::CLUSTER_NOT_READY),
-        Rule::new(Code::CUSTOM_RESOURCES_NOT_CHECKED)
-            .matters("problems in these objects are not reported", &[]),
-        Rule::new(Code::CUSTOM_RESOURCE_FAILED)
-            .matters("the operator reports an error on this object", READ_LOG),
-        Rule::new(Code::CUSTOM_RESOURCE_NOT_READY)
-            .matters("applications that depend on this object may fail", READ_LOG),
-        Rule::new(Code::CUSTOM_RESOURCE_NOT_RECONCILED).matters(
-            "the spec is not applied, and the status does not show whether the object works",
-            &["check that the operator of this kind is running and watches this object, and read its log"],
-        ),
-        Rule::new(Code::CUSTOM_RESOURCE_STUCK_DELETING)
-            .see("concepts/overview/working-with-objects/finalizers")
-            .matters(
-                "the object cannot be recreated, and its namespace cannot be deleted",
-                &["check that the operator that owns the finalizer is running, and read its log"],
-            ),
-        Rule::new(Code::DATABASE_ARCHIVING_FAILED),
-        Rule::new(Code::DATABASE_DEGRADED),
-        Rule::new(Code::DATABASE_NOT_READY),
-        Rule::new(Code::HELM_RELEASE_FAILED),
-        Rule::new(Code::HELM_RELEASE_STUCK),
-        Rule::new(Code::INFERENCE_NOT_READY),
-        Rule::new(Code::ISSUER_NOT_READY),
-        Rule::new(Code::KNATIVE_NOT_READY),
-        Rule::new(Code::MACHINE_NOT_READY),
-        Rule::new(Code::MESH_NOT_READY),
-        Rule::new(Code::MESSAGING_RESOURCE_NOT_READY),
-        Rule::new(Code::NODE_POOL_NOT_READY),
-        Rule::new(Code::OPENSHIFT_ROUTE_REJECTED),
-        Rule::new(Code::OPERATOR_DEGRADED),
-        Rule::new(Code::OPERATOR_INSTALL_FAILED),
-        Rule::new(Code::RELEASE_NOT_READY),
-        Rule::new(Code::ROLLOUT_FAILED),
-        Rule::new(Code::SCALER_NOT_READY),
-        Rule::new(Code::SECRET_NOT_SYNCED),
-        Rule::new(Code::SNAPSHOT_FAILED),
-        Rule::new(Code::STORAGE_DEGRADED),
-        Rule::new(Code::STORAGE_UNAVAILABLE),
-        Rule::new(Code::VIRTUAL_MACHINE_NOT_READY),
-    ],
+    rules: codes::operators::RULES,
     evaluate,
 };
 
@@ -104,8 +54,6 @@ const DELETION_GRACE: Parameter = Parameter::duration(
     "1h",
     "how long a deleted custom resource may wait for its finalizers before it is reported",
 );
-
-const READ_LOG: &[&str] = &["read the log of the operator that manages this resource"];
 
 /// The resources that are an error if they cannot be listed. Other custom resources give a warning.
 const REQUIRED: &[&str] = READS.split_at(READS.len() - 3).0;

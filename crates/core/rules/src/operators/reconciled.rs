@@ -4,11 +4,12 @@ use std::cell::OnceCell;
 use std::time::Duration;
 
 use object::{GroupResource, ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, ObjectRef};
+use report::{Evidence, Finding, ObjectRef};
 use view::View;
 
 use super::{runs, state_of, writers};
 use crate::age::{Age, created_at};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::kubectl;
 use crate::paused::is_paused;
@@ -136,7 +137,7 @@ impl<'a> Reconciliation<'a> {
 
     /// Creates the finding, which names the operator if its Deployment is known.
     pub(super) fn finding(&self, context: &CheckContext<'_>, object: &Value, title: String) -> Finding {
-        let mut finding = context.finding(Code::CUSTOM_RESOURCE_NOT_RECONCILED, object, title);
+        let mut finding = context.finding(codes::CUSTOM_RESOURCE_NOT_RECONCILED, object, title);
 
         if let Some(operator) = self.operator.get_or_init(|| writers::operator_of(self.view, self.resource)) {
             let ready = operator["status"]["readyReplicas"].int();

@@ -4,12 +4,13 @@
 //! leaving it out.
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Outcome};
+use report::{Evidence, Outcome};
 use view::View;
 
 use super::status::{self, Problem, Reading};
 use super::{runs, writers};
 use crate::age::{Age, created_at};
+use crate::codes;
 use crate::condition;
 use crate::format::cause;
 use crate::rule_file::{GraceSettings, Meaning, States, state_text};
@@ -115,7 +116,7 @@ impl<'a> State<'a> {
         };
 
         Problem {
-            code: Code::CUSTOM_RESOURCE_NOT_READY,
+            code: codes::CUSTOM_RESOURCE_NOT_READY,
             outcome: Outcome::Warn,
             title: status::with_message(&fact, &message),
             evidence: Evidence::new(&self.pointer, &value),

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use report::{CheckResult, Code, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef, count_of};
+use report::{CheckResult, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef, count_of};
 use view::{Unread, UnreadCause};
 
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{agreeing, cause, listed};
 
@@ -36,7 +37,7 @@ pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
         );
         let object = ObjectRef::new("apiextensions.k8s.io/v1", "CustomResourceDefinition", "", "*");
         let mut finding = context
-            .finding_on(Code::CUSTOM_RESOURCES_NOT_CHECKED, object, title)
+            .finding_on(codes::CUSTOM_RESOURCES_NOT_CHECKED, object, title)
             .shown_as("Custom resources")
             .about(["custom resources", if is_forbidden { "forbidden" } else { "unreadable" }]);
 

@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::NODE_GRACE;
+use crate::codes;
 use crate::container::{Container, containers};
 use crate::context::CheckContext;
 use crate::format::listed;
@@ -37,7 +38,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, pods: &[&Value]) {
         let title = format!("IP address {address} is also that of {}", listed(&others));
 
         let finding = context
-            .finding(Code::POD_IP_DUPLICATE, first, title)
+            .finding(codes::POD_IP_DUPLICATE, first, title)
             .about(["IP address", &address])
             .affecting(holders.iter().map(|pod| ObjectRef::of(pod)))
             .evidence(Evidence::new("/status/podIP", &address).expected("an address of its own"));

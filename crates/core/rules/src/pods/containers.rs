@@ -7,12 +7,13 @@ use super::container::{ContainerRef, unready};
 use super::restarts;
 use super::symptom::Symptom;
 use super::{CREATING_GRACE, NOT_READY_GRACE, START_GRACE, WAITING_GRACE, condition_evidence, is_of_job};
+use crate::codes;
 use crate::container::{Container, ContainerRole, containers, exit_status, unready_since};
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::{cause, quoted_names};
 
-pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
+pub(crate) const STUCK_CREATING: Code = codes::POD_STUCK_CREATING;
 
 /// Waiting reasons about the image. The first two are permanent.
 const IMAGE_REASONS: [&str; 7] = [
@@ -106,9 +107,9 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     }
 
     let code = match reason {
-        _ if is_image => Code::POD_IMAGE_PULL,
-        _ if START_REASONS.contains(&reason) => Code::POD_START_ERROR,
-        _ => Code::POD_WAITING,
+        _ if is_image => codes::POD_IMAGE_PULL,
+        _ if START_REASONS.contains(&reason) => codes::POD_START_ERROR,
+        _ => codes::POD_WAITING,
     };
     let message = container.waiting()["message"].str();
     let image = container.spec["image"].str();
@@ -182,7 +183,7 @@ fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) ->
     let observed = &container.spec[probe];
 
     let mut symptom = place
-        .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
+        .symptom(codes::POD_NOT_READY, Outcome::Fail, title)
         .detail(detail)
         .since(since)
         .because("the pod receives no traffic from Services, and it can block a rollout or a drain")
@@ -223,7 +224,7 @@ fn not_restarted<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>
     let title = format!("{} exited with {} {}", place.named(), exit_status(end), ended.ago());
     Some(
         place
-            .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
+            .symptom(codes::POD_NOT_READY, Outcome::Fail, title)
             .detail(format!(", and {explanation}"))
             .since(since)
             .because("the pod is in phase Running, but one of its containers has stopped")
@@ -254,7 +255,7 @@ fn stuck_init<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -
     let title = format!("{} has been running {}", place.named(), ran.lasted());
     Some(
         place
-            .symptom(Code::POD_INIT_STUCK, Outcome::Fail, title)
+            .symptom(codes::POD_INIT_STUCK, Outcome::Fail, title)
             .detail(", so the pod is stuck in Init")
             .since(started)
             .because(
@@ -347,14 +348,14 @@ fn gates<'a>(
     let title = format!("pod has not been Ready {}", waited.lasted());
     let (code, detail, why, remedy) = if unmet.is_empty() {
         (
-            Code::POD_NOT_READY,
+            codes::POD_NOT_READY,
             ", although all its containers are ready".to_owned(),
             "the pod receives no traffic from Services until the kubelet updates its Ready condition",
             "check the kubelet logs on the pod's node, or recreate the pod",
         )
     } else {
         (
-            Code::POD_READINESS_GATE,
+            codes::POD_READINESS_GATE,
             format!(": waiting for {}", quoted_names("readiness gate", &unmet)),
             "the pod receives no traffic from Services until every readiness gate is True",
             "check the controller that sets the conditions in spec.readinessGates, which is often \

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Note, ObjectRef, Outcome, count_of};
+use report::{Evidence, Note, ObjectRef, Outcome, count_of};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence};
 use crate::age::created_at;
+use crate::codes;
 use crate::container;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{cause, kubectl};
@@ -155,7 +156,7 @@ fn of_job<'a>(
     let symptom = |pod: &&'a Value| {
         let title =
             format!("Job {name:?} failed with {}", failed["reason"].as_str().unwrap_or("an unknown reason"));
-        Symptom::new(pod, Code::POD_JOB_FAILED, outcome, &owner, title)
+        Symptom::new(pod, codes::POD_JOB_FAILED, outcome, &owner, title)
             .detail(format!(": {}{paused}", ending(pod)))
             .since(since)
             .because("the Job did not complete its work and will not retry")
@@ -197,7 +198,7 @@ fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a 
     }
     let symptom = |pod: &&'a Value| {
         let title = "pods keep failing and being replaced".to_owned();
-        let mut symptom = Symptom::new(pod, Code::POD_FAILS_REPEATEDLY, Outcome::Warn, &owner, title)
+        let mut symptom = Symptom::new(pod, codes::POD_FAILS_REPEATEDLY, Outcome::Warn, &owner, title)
             .detail(format!(": {}", ending(pod)))
             .since(ended_at(pod))
             .because(
@@ -256,7 +257,7 @@ fn rejected<'a>(
     let symptom = |pod: &&'a Value| {
         let node = pod.node_name();
         let title = format!("the kubelet on node {node} rejected the pod");
-        Symptom::new(pod, Code::POD_REJECTED, Outcome::Fail, &owner, title)
+        Symptom::new(pod, codes::POD_REJECTED, Outcome::Fail, &owner, title)
             .detail(format!(": {}", ending(pod)))
             .since(ended_at(pod))
             .because(
@@ -288,7 +289,7 @@ fn alone<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Symptom<'a> {
             // A pod that was given on its own is the subject of the user's question.
             let is_alone = context.view().readable_in("pods", pod.namespace()).is_err();
             let outcome = if is_alone { severity(context, since) } else { Outcome::Warn };
-            Symptom::new(pod, Code::POD_FAILED, outcome, &owner, title)
+            Symptom::new(pod, codes::POD_FAILED, outcome, &owner, title)
                 .detail(detail)
                 .because(
                     "the pod no longer does its work, and only its controller's status shows whether it \
@@ -299,7 +300,7 @@ fn alone<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Symptom<'a> {
         }
         None => {
             let title = "pod is in phase Failed and has no controller to replace it".to_owned();
-            Symptom::new(pod, Code::POD_FAILED, severity(context, since), &owner, title)
+            Symptom::new(pod, codes::POD_FAILED, severity(context, since), &owner, title)
                 .detail(format!(": {}", ending(pod)))
                 .because("the pod no longer does its work, and no controller will replace it")
                 .command("describe pod", "")

@@ -1,10 +1,11 @@
 //! Pods whose node is deleted or NotReady, and pods stuck in Terminating.
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence};
+use crate::codes;
 use crate::container;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
@@ -36,7 +37,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
             let since = container::unready_since(pod).max(last_seen(context, node_name));
             let title = format!("pod is bound to node {node_name}, which does not exist");
             let evidence = Evidence::new("/spec/nodeName", node_name).expected("an existing node");
-            (Code::POD_NODE_GONE, title, since, evidence)
+            (codes::POD_NODE_GONE, title, since, evidence)
         }
         Some(node)
             if is_unreachable(node) || is_unready(node) && pod.condition("Ready")["status"] == "False" =>
@@ -48,7 +49,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
                 format!("pod is not Ready because node {node_name} is NotReady")
             };
             let evidence = condition_evidence(node, "Ready", "status", "True").on(node_ref());
-            (Code::POD_NODE_LOST, title, since, evidence)
+            (codes::POD_NODE_LOST, title, since, evidence)
         }
         _ if is_marked_lost => {
             let title = format!("the pod's state is Unknown because node {node_name} stopped reporting");
@@ -57,7 +58,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
             } else {
                 Evidence::new("/status/reason", "NodeLost").expected("absent")
             };
-            (Code::POD_NODE_LOST, title, container::unready_since(pod), evidence)
+            (codes::POD_NODE_LOST, title, container::unready_since(pod), evidence)
         }
         _ => return None,
     };
@@ -111,7 +112,7 @@ pub(super) fn terminating<'a>(context: &mut CheckContext<'a>, pod: &'a Value) ->
     };
     let title = format!("pod is stuck in Terminating; its grace period ended {}", late.ago());
     let owner = workload::of_pod(context.view(), pod);
-    let symptom = Symptom::new(pod, Code::POD_TERMINATING_STUCK, outcome, &owner, title)
+    let symptom = Symptom::new(pod, codes::POD_TERMINATING_STUCK, outcome, &owner, title)
         .detail(held)
         .since(Some(due))
         .because("the pod keeps its name, volumes and devices, which blocks a StatefulSet or a drain")

@@ -22,9 +22,10 @@ pub(crate) use references::required_objects;
 use std::cell::OnceCell;
 
 use object::{ObjectExt, Value};
-use report::{Code, ObjectRef, Rule, count_of};
+use report::{Code, ObjectRef, count_of};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::condition::evidence as condition_evidence;
 use crate::context::CheckContext;
 use crate::format::kubectl;
@@ -66,52 +67,17 @@ pub(crate) const CHECK: Check = Check {
         "events",
     ],
     explains: &[
-        Code::CONFIG_MAP_MISSING,
-        Code::JOB_FAILED,
-        Code::PULL_SECRET_MISSING,
-        Code::SECRET_MISSING,
-        Code::WORKLOAD_MISCOUNTED,
-        Code::WORKLOAD_ROLLOUT_STUCK,
-        Code::WORKLOAD_UNAVAILABLE,
+        codes::CONFIG_MAP_MISSING,
+        codes::JOB_FAILED,
+        codes::PULL_SECRET_MISSING,
+        codes::SECRET_MISSING,
+        codes::WORKLOAD_MISCOUNTED,
+        codes::WORKLOAD_ROLLOUT_STUCK,
+        codes::WORKLOAD_UNAVAILABLE,
     ],
-    rules: &[
-        Rule::new(Code::JOB_HELD_BY_SIDECAR).see("concepts/workloads/pods/sidecar-containers"),
-        Rule::new(Code::POD_CONFIG_MISSING).see("tasks/configure-pod-container/configure-pod-configmap"),
-        Rule::new(Code::POD_CRASH_LOOP).see("concepts/workloads/pods/pod-lifecycle").explains(QUOTES_LOG),
-        Rule::new(Code::POD_FAILED).see("tasks/debug/debug-application/determine-reason-pod-failure"),
-        Rule::new(Code::POD_FAILS_REPEATEDLY)
-            .see("tasks/debug/debug-application/determine-reason-pod-failure"),
-        Rule::new(Code::POD_IMAGE_PULL).see("concepts/containers/images"),
-        Rule::new(Code::POD_INIT_STUCK)
-            .see("tasks/debug/debug-application/debug-init-containers")
-            .explains(QUOTES_LOG),
-        Rule::new(Code::POD_IP_DUPLICATE).see("concepts/cluster-administration/networking").matters(
-            "traffic for one pod reaches the other, or is dropped",
-            &[
-                "compare spec.podCIDR of the pods' nodes, and read the log of the CNI plugin",
-                "kubectl -n {namespace} delete pod {name}",
-            ],
-        ),
-        Rule::new(Code::POD_JOB_FAILED).see("concepts/workloads/controllers/job"),
-        Rule::new(Code::POD_NODE_GONE).see("concepts/architecture/nodes"),
-        Rule::new(Code::POD_NODE_LOST).see("concepts/architecture/nodes"),
-        Rule::new(Code::POD_NOT_READY).see("concepts/workloads/pods/probes").explains(QUOTES_LOG),
-        Rule::new(Code::POD_NOT_SCHEDULED).see("concepts/scheduling-eviction/kube-scheduler"),
-        Rule::new(Code::POD_OOM_KILLED).see("concepts/configuration/manage-resources-containers"),
-        Rule::new(Code::POD_READINESS_GATE).see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::new(Code::POD_REJECTED),
-        Rule::new(Code::POD_RESTARTS).see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::new(Code::POD_START_ERROR),
-        Rule::new(Code::POD_STUCK_CREATING),
-        Rule::new(Code::POD_TERMINATING_STUCK).see("concepts/workloads/pods/pod-lifecycle"),
-        Rule::new(Code::POD_UNSCHEDULABLE).see("concepts/scheduling-eviction/assign-pod-node"),
-        Rule::new(Code::POD_WAITING),
-    ],
+    rules: codes::pods::RULES,
     evaluate,
 };
-
-/// The diagnosis of such a finding has the errors of the log.
-const QUOTES_LOG: &[Code] = &[Code::POD_LOGS_ERRORS];
 
 const NOT_READY_GRACE: Parameter = Parameter::duration(
     "not-ready-grace",

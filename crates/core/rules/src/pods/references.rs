@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 
 use super::START_GRACE;
 use super::symptom::Symptom;
+use crate::codes;
 use crate::container;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{kubectl, quoted_names};
@@ -115,7 +116,7 @@ fn symptom<'a>(
         keys => (format!("add {} to {named}", quoted_names("key", keys)), kubectl("describe", &object)),
     };
 
-    let mut symptom = Symptom::new(pod, Code::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
+    let mut symptom = Symptom::new(pod, codes::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
         .detail(detail)
         .subject(format!("{} {}", reference.kind(), reference.name))
         .because(why)

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Outcome, count_of};
+use report::{Evidence, Outcome, count_of};
 
 use super::container::{ContainerRef, unready};
 use super::probes;
@@ -14,6 +14,7 @@ use super::symptom::Symptom;
 use super::{
     OOM_FAIL, OOM_WINDOW, RESTARTS_FAIL, RESTARTS_WARN, RESTARTS_WINDOW, START_GRACE, WAITING_GRACE,
 };
+use crate::codes;
 use crate::container::{Container, ContainerRole, containers, exit_status, unready_since};
 use crate::context::CheckContext;
 use crate::events;
@@ -143,7 +144,7 @@ fn out_of_memory<'a>(
     };
     let title = format!("{} was OOMKilled {}", place.named(), history.ago(context));
     let mut symptom = place
-        .symptom(Code::POD_OOM_KILLED, outcome, title)
+        .symptom(codes::POD_OOM_KILLED, outcome, title)
         .detail(format!(" ({}){now}", count_of(history.total, "restart")))
         .since(history.finished)
         .because(
@@ -231,7 +232,7 @@ fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, las
     let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
     let state = if is_backing_off { "is in CrashLoopBackOff" } else { "is in a crash loop" };
     let mut symptom = place
-        .symptom(Code::POD_CRASH_LOOP, Outcome::Fail, format!("{} {state}", place.named()))
+        .symptom(codes::POD_CRASH_LOOP, Outcome::Fail, format!("{} {state}", place.named()))
         .detail(format!(" ({}){last_exit}{killed}", count_of(container.restarts(), "restart")))
         .because(
             "the container runs only briefly between crashes, and the kubelet delays each restart \
@@ -310,7 +311,7 @@ pub(super) fn judge_rate<'a>(
     );
 
     let mut symptom = place
-        .symptom(Code::POD_RESTARTS, Outcome::Warn, format!("{} restarted recently", place.named()))
+        .symptom(codes::POD_RESTARTS, Outcome::Warn, format!("{} restarted recently", place.named()))
         .detail(detail)
         .since(history.finished)
         .because(if container.role == ContainerRole::Init {

@@ -9,11 +9,12 @@ use super::rollouts::Rollouts;
 use super::symptom::Symptom;
 use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence};
 use crate::age::{Age, created_at};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::events;
 
-pub(crate) const UNSCHEDULABLE: Code = Code::POD_UNSCHEDULABLE;
-pub(crate) const NOT_SCHEDULED: Code = Code::POD_NOT_SCHEDULED;
+pub(crate) const UNSCHEDULABLE: Code = codes::POD_UNSCHEDULABLE;
+pub(crate) const NOT_SCHEDULED: Code = codes::POD_NOT_SCHEDULED;
 
 pub(super) fn judge<'a>(
     context: &mut CheckContext<'a>,

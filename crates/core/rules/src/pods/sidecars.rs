@@ -1,10 +1,11 @@
 //! Pods of Jobs that a sidecar keeps running after their work has ended.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 
 use super::NOT_READY_GRACE;
 use super::symptom::Symptom;
+use crate::codes;
 use crate::container::{self, Container, ContainerRole, SIDECARS, containers, exit_status, image_name};
 use crate::context::CheckContext;
 use crate::format::{agreeing, quoted_names};
@@ -60,7 +61,7 @@ pub(super) fn judge<'a>(
     );
 
     let outcome = if is_overdue && is_known { Outcome::Fail } else { Outcome::Warn };
-    let symptom = Symptom::new(pod, Code::JOB_HELD_BY_SIDECAR, outcome, owner, title)
+    let symptom = Symptom::new(pod, codes::JOB_HELD_BY_SIDECAR, outcome, owner, title)
         .detail(format!(": container {:?} exited with {} {}", last.name, exit_status(end(last)), ended.ago()))
         .since(since)
         .because(

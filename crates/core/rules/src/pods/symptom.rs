@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use crate::codes;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
@@ -109,10 +110,10 @@ pub(super) fn group(symptoms: Vec<Symptom<'_>>) -> Vec<Finding> {
 /// Merges the phases of a crash loop: one pod is in back-off while another has just restarted.
 fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
     let restarted: Vec<Key> =
-        groups.keys().filter(|(_, code, _)| *code == Code::POD_RESTARTS).cloned().collect();
+        groups.keys().filter(|(_, code, _)| *code == codes::POD_RESTARTS).cloned().collect();
     for key in restarted {
         let ends =
-            [Code::POD_CRASH_LOOP, Code::POD_OOM_KILLED].map(|code| (key.0.clone(), code, key.2.clone()));
+            [codes::POD_CRASH_LOOP, codes::POD_OOM_KILLED].map(|code| (key.0.clone(), code, key.2.clone()));
         if let Some(same) = ends.into_iter().find(|ends| groups.contains_key(ends)) {
             let more = groups.remove(&key).unwrap_or_default();
             groups.entry(same).or_default().extend(more);

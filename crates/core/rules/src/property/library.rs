@@ -263,7 +263,7 @@ static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
         let parameters: &[Parameter] = check.parameters.iter().copied().chain(own).collect::<Vec<_>>().leak();
         check.rules.iter().map(move |rule| Definition {
             name: rule.code.as_str(),
-            summary: rule.code.meaning(),
+            summary: rule.meaning,
             kind: KindName::Never,
             parameters,
             make: |definition, arguments| Box::new(rules::CheckFinding::new(definition.name, arguments)),

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 
 use super::{ADDRESS_GRACE, AffectedRoute, RouteProblem, RouteProblems, class};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::events;
 use crate::format::{cause, kubectl};
@@ -69,7 +70,7 @@ pub(super) fn judge<'a>(
         let outcome = if event.is_some() { Outcome::Fail } else { Outcome::Warn };
         let title = format!("the Ingress was created {} and has no address{detail}", age.ago());
         let object = ObjectRef::of(ingress);
-        let mut problem = RouteProblem::new(Code::ROUTE_NO_ADDRESS, outcome, object.to_string(), title)
+        let mut problem = RouteProblem::new(codes::ROUTE_NO_ADDRESS, outcome, object.to_string(), title)
             .because("no load balancer may serve this Ingress, and DNS records cannot point to it")
             .remedy(kubectl("describe", &object))
             .remedy("read the log of the ingress controller");

@@ -1,11 +1,12 @@
 //! The routes of an Ingress and their backends.
 
 use object::{GroupResource, ObjectExt, Value, value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 use view::Plurals;
 
 use super::service::Services;
 use super::{AffectedRoute, RouteProblem, RouteProblems};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
@@ -119,7 +120,7 @@ fn resource_backend(
     let object = ObjectRef::new("", kind, namespace, name);
     let title = format!("backend {kind} {name:?} not found");
     Some(
-        RouteProblem::new(Code::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
+        RouteProblem::new(codes::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
             .because("the route has no backend, so requests to it fail")
             .remedy(format!(

@@ -1,10 +1,11 @@
 //! The IngressClass of an Ingress. Without one, no controller may serve it.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 use view::View;
 
 use super::{AffectedRoute, RouteProblem, RouteProblems};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 
 const DEFAULT: &str = "ingressclass.kubernetes.io/is-default-class";
@@ -43,7 +44,7 @@ pub(super) fn judge<'a>(
     if matches!(context.get("ingressclasses.networking.k8s.io", "", name, consequence), Lookup::Absent) {
         let class = ObjectRef::new("networking.k8s.io/v1", "IngressClass", "", name);
         let title = format!("IngressClass {name:?} not found");
-        let problem = RouteProblem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
+        let problem = RouteProblem::new(codes::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(class.clone()))
             .because("no ingress controller handles this Ingress, so none of its routes is served")
             .remedy("kubectl get ingressclasses")
@@ -69,7 +70,7 @@ fn first<'a>(context: &CheckContext<'a>, ingress: &'a Value) -> &'a Value {
 
 fn no_class(ingress: &Value) -> RouteProblem {
     RouteProblem::new(
-        Code::ROUTE_NO_CLASS,
+        codes::ROUTE_NO_CLASS,
         Outcome::Warn,
         ObjectRef::of(ingress).to_string(),
         "spec.ingressClassName is not set, and the cluster has no default IngressClass".to_owned(),

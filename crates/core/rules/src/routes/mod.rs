@@ -15,9 +15,10 @@ mod tls;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
+use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::gateways::GATEWAYS;
@@ -45,29 +46,12 @@ pub(crate) const CHECK: Check = Check {
         "customresourcedefinitions.apiextensions.k8s.io",
     ],
     explains: &[
-        Code::GATEWAY_LISTENER_BROKEN,
-        Code::SERVICE_NO_ENDPOINTS,
-        Code::SERVICE_PORT_UNSERVED,
-        Code::SERVICE_SELECTS_NOTHING,
+        codes::GATEWAY_LISTENER_BROKEN,
+        codes::SERVICE_NO_ENDPOINTS,
+        codes::SERVICE_PORT_UNSERVED,
+        codes::SERVICE_SELECTS_NOTHING,
     ],
-    rules: &[
-        Rule::new(Code::ROUTE_CLASS_MISSING).explains(&[Code::ROUTE_NO_ADDRESS]),
-        Rule::new(Code::ROUTE_NO_ADDRESS),
-        Rule::new(Code::ROUTE_NO_CLASS),
-        Rule::new(Code::ROUTE_NO_ENDPOINTS),
-        Rule::new(Code::ROUTE_PORT_MISSING),
-        Rule::new(Code::ROUTE_PORT_UNSERVED),
-        Rule::new(Code::ROUTE_RESOURCE_MISSING),
-        Rule::new(Code::ROUTE_SCALED_TO_ZERO).drift(),
-        Rule::new(Code::ROUTE_SERVICE_MISSING),
-        Rule::new(Code::ROUTE_TLS_EXPIRED),
-        Rule::new(Code::ROUTE_TLS_EXPIRES_SOON).drift(),
-        Rule::new(Code::ROUTE_TLS_HOST_MISMATCH),
-        Rule::new(Code::ROUTE_TLS_INVALID),
-        Rule::new(Code::ROUTE_TLS_NOT_YET_VALID),
-        Rule::new(Code::ROUTE_TLS_SECRET_MISSING),
-        Rule::new(Code::ROUTE_TLS_TYPE),
-    ],
+    rules: codes::routes::RULES,
     evaluate,
 };
 

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome, count_of};
+use report::{Evidence, ObjectRef, Outcome, count_of};
 
 use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
 use crate::age::created_at;
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::format::listed;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
@@ -74,7 +75,7 @@ fn command(service: &ObjectRef, verb: &str) -> String {
 fn missing(namespace: &str, name: &str) -> RouteProblem {
     let service = ObjectRef::new("v1", "Service", namespace, name);
     RouteProblem::new(
-        Code::ROUTE_SERVICE_MISSING,
+        codes::ROUTE_SERVICE_MISSING,
         Outcome::Fail,
         service.to_string(),
         format!("Service {name:?} not found"),
@@ -135,7 +136,7 @@ fn external_target_missing(service: &Value, target: &str, name: &str, namespace:
     let missing = ObjectRef::new("v1", "Service", namespace, name);
     let title =
         format!("ExternalName Service {:?} points to {target}, but {missing} does not exist", object.name);
-    RouteProblem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
+    RouteProblem::new(codes::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
         .evidence(Evidence::new("/spec/externalName", target).on(object.clone()))
         .evidence(Evidence::new("", "absent").expected("present").on(missing))
         .because("the DNS name does not resolve, so requests to this route fail")
@@ -158,7 +159,7 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProble
         .collect();
     let has = if has.is_empty() { "none".to_owned() } else { listed(&has) };
     let title = format!("Service {:?} has no port {port_name} (available ports: {has})", object.name);
-    RouteProblem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {port_name}"), title)
+    RouteProblem::new(codes::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {port_name}"), title)
         .evidence(Evidence::new("/spec/ports", has).expected(format!("port {port_name}")).on(object.clone()))
         .because("the ingress controller cannot configure this route, so requests to it fail")
         .remedy(command(&object, "describe"))
@@ -174,7 +175,7 @@ fn behind_port(context: &mut CheckContext<'_>, service: &Value, port: &Value) ->
         EndpointState::NotServing(count) => Some(not_serving(&object, count)),
         EndpointState::Terminating(count) => Some(
             RouteProblem::new(
-                Code::ROUTE_NO_ENDPOINTS,
+                codes::ROUTE_NO_ENDPOINTS,
                 Outcome::Warn,
                 object.to_string(),
                 format!(
@@ -197,7 +198,7 @@ fn not_serving(object: &ObjectRef, count: u64) -> RouteProblem {
         object.name,
         count_of(count, "unready endpoint"),
     );
-    RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
+    RouteProblem::new(codes::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
         .evidence(
             Evidence::new("/spec/publishNotReadyAddresses", "true")
                 .expected("ready endpoints")
@@ -222,7 +223,7 @@ fn unserved(service: &Value, port: &Value) -> RouteProblem {
         "the pods of Service {:?} are Ready, but none has a container port {target} (targetPort)",
         object.name
     );
-    RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
+    RouteProblem::new(codes::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")).on(object.clone()))
         .because("the Service has no endpoints for this port, so requests to this route fail")
         .remedy("make the Service's targetPort match the name of a container port in its pods")
@@ -235,7 +236,7 @@ fn unserved_by_hand(object: &ObjectRef, port: &Value) -> RouteProblem {
     let name = port["name"].str();
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
     let title = format!("the manually managed endpoints of Service {:?} have no port {wanted}", object.name);
-    RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
+    RouteProblem::new(codes::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number}, {wanted}")).on(object.clone()))
         .because("Service ports and endpoint ports are matched by name, so this port has no endpoints")
         .remedy("use the same port name in the EndpointSlice (or Endpoints) as in the Service")
@@ -252,7 +253,7 @@ fn without_endpoints(
     let namespace = service.namespace();
     let selector = &service["spec"]["selector"];
     let no_endpoints = |outcome, title: String| {
-        RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
+        RouteProblem::new(codes::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
             .because("the route has no ready backend, so the ingress controller returns 503")
             .remedy(command(&object, "describe"))
             .behind(object.clone())
@@ -391,7 +392,7 @@ fn scaled_to_zero(
     };
 
     let service = ObjectRef::of(service);
-    RouteProblem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
+    RouteProblem::new(codes::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
         .evidence(evidence)
         .evidence(wants_nothing(workload, wants).on(workload_ref.clone()))
         .because("this may be intentional, but requests to this route fail")

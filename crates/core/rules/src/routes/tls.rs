@@ -9,6 +9,7 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::certificate::{self, Certificate, CertificateError};
 use super::{AffectedRoute, EXPIRY_WARN, ISSUE_GRACE, RouteProblem, RouteProblems};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::format::{listed, span};
 use crate::gateways::GATEWAYS;
@@ -102,7 +103,7 @@ fn of_secret(
             .behind(object.clone())
     };
     let invalid = |title: String, evidence: Evidence| {
-        problem(Code::ROUTE_TLS_INVALID, Outcome::Fail, title)
+        problem(codes::ROUTE_TLS_INVALID, Outcome::Fail, title)
             .evidence(evidence.on(object.clone()))
             .remedy(format!(
                 "kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 \
@@ -189,7 +190,7 @@ fn of_certificate(
     if latest >= until {
         let title = format!("the certificate in Secret {name:?} expired {}", context.since(until).ago());
         return Some(
-            problem(Code::ROUTE_TLS_EXPIRED, Outcome::Fail, title)
+            problem(codes::ROUTE_TLS_EXPIRED, Outcome::Fail, title)
                 .evidence(validity.expected("valid now"))
                 .remedy(renew),
         );
@@ -200,7 +201,7 @@ fn of_certificate(
     if latest < from {
         let title = format!("the certificate in Secret {name:?} is not valid before {from}");
         return Some(
-            problem(Code::ROUTE_TLS_NOT_YET_VALID, Outcome::Fail, title)
+            problem(codes::ROUTE_TLS_NOT_YET_VALID, Outcome::Fail, title)
                 .evidence(validity)
                 .remedy("check that the clocks of the issuer and the cluster are correct"),
         );
@@ -216,7 +217,7 @@ fn of_certificate(
                 .expected(listed(&uncovered))
                 .on(secret.clone());
             return Some(
-                problem(Code::ROUTE_TLS_HOST_MISMATCH, Outcome::Fail, title)
+                problem(codes::ROUTE_TLS_HOST_MISMATCH, Outcome::Fail, title)
                     .evidence(evidence)
                     .remedy("reissue the certificate with these hosts in its subject alternative names"),
             );
@@ -229,7 +230,7 @@ fn of_certificate(
     let warn: Duration = context.duration(&EXPIRY_WARN).min(third);
     (left < warn).then(|| {
         let title = format!("the certificate in Secret {name:?} expires in {}", span(left));
-        problem(Code::ROUTE_TLS_EXPIRES_SOON, Outcome::Warn, title).evidence(validity).remedy(renew)
+        problem(codes::ROUTE_TLS_EXPIRES_SOON, Outcome::Warn, title).evidence(validity).remedy(renew)
     })
 }
 
@@ -241,7 +242,7 @@ fn of_type(
     let kind = secret["type"].as_str().unwrap_or("Opaque");
     (kind != "kubernetes.io/tls").then(|| {
         let title = format!("Secret {:?} has type {kind}, not kubernetes.io/tls", secret.name());
-        problem(Code::ROUTE_TLS_TYPE, Outcome::Warn, title)
+        problem(codes::ROUTE_TLS_TYPE, Outcome::Warn, title)
             .evidence(Evidence::new("/type", kind).expected("kubernetes.io/tls").on(object.clone()))
             .because(
                 "some ingress controllers reject other types, and the API server does not check that \
@@ -262,7 +263,7 @@ fn missing(context: &CheckContext<'_>, namespace: &str, name: &str, uses: &[Secr
     let is_being_issued = uses.iter().all(|of_route| has_issuer(of_route) && is_young(of_route));
     let outcome = if is_being_issued { Outcome::Warn } else { Outcome::Fail };
     let title = format!("Secret {name:?} not found");
-    RouteProblem::new(Code::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
+    RouteProblem::new(codes::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
         .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
         .because(NO_VALID_CERTIFICATE)
         .remedy(format!(

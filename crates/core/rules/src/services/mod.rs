@@ -8,9 +8,10 @@ mod stale;
 use std::time::Duration;
 
 use object::{ObjectExt, Selector, Time, Value};
-use report::{Code, Evidence, Note, ObjectRef, Outcome, Rule, count_of};
+use report::{Evidence, Note, ObjectRef, Outcome, count_of};
 
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::cause;
 use crate::parameters::Parameter;
@@ -42,84 +43,7 @@ pub(crate) const CHECK: Check = Check {
         "events",
     ],
     explains: &[],
-    rules: &[
-        Rule::new(Code::CLUSTER_DNS_UNAVAILABLE)
-            .see("tasks/administer-cluster/dns-debugging-resolution")
-            .matters(
-                "DNS lookups fail in all pods that use the cluster DNS, so they cannot reach any Service or \
-                 host by name",
-                &[
-                    "kubectl -n {namespace} get deployments,daemonsets",
-                    "reinstall CoreDNS, or the DNS add-on of your cluster",
-                ],
-            ),
-        Rule::new(Code::POLICY_BLOCKS_NAMES).see("concepts/services-networking/network-policies").matters(
-            "DNS lookups fail in the selected pods, so they cannot reach any Service or host by name",
-            &["add a rule to spec.egress that allows UDP and TCP port 53 to the cluster DNS (CoreDNS)"],
-        ),
-        Rule::new(Code::POLICY_SELECTS_NOTHING)
-            .see("concepts/services-networking/network-policies")
-            .drift()
-            .matters(
-                "the NetworkPolicy has no effect, so the pods that it was written for may be unprotected",
-                &[
-                    "kubectl -n {namespace} get pods --show-labels",
-                    "correct the NetworkPolicy's spec.podSelector, or delete the NetworkPolicy if it is no \
-                     longer needed",
-                ],
-            ),
-        Rule::new(Code::SERVICE_ENDPOINTS_STALE).matters(
-            "traffic does not reach all Ready pods, and may go to pods that no longer exist",
-            &[
-                "kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}",
-                "restart kube-controller-manager; its EndpointSlice controller can stall, for example after \
-                 an etcd restore",
-            ],
-        ),
-        Rule::new(Code::SERVICE_ENDPOINT_GONE).see("concepts/services-networking/endpoint-slices").matters(
-            "some connections to this Service time out, or reach another pod that now has the address",
-            &["kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}"],
-        ),
-        Rule::new(Code::SERVICE_NO_ADDRESS).see("concepts/services-networking/service").matters(
-            "clients outside the cluster cannot reach the Service through a load balancer",
-            &[
-                "kubectl -n {namespace} describe service {name}",
-                "check that a load balancer controller is running; a cluster without a cloud provider needs \
-                 one such as MetalLB",
-            ],
-        ),
-        Rule::new(Code::SERVICE_NO_ENDPOINTS).matters(
-            "connections to this Service are refused",
-            &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
-        ),
-        Rule::new(Code::SERVICE_PORT_UNDECLARED).matters(
-            "if the container does not listen on the targetPort, connections are refused although its pod is Ready",
-            &["correct the Service's targetPort, or declare the port in the container if it does listen there"],
-        ),
-        Rule::new(Code::SERVICE_PORT_UNSERVED).matters(
-            "connections to this port of the Service are refused",
-            &["make the Service's targetPort match the name of a container port in its pods"],
-        ),
-        Rule::new(Code::SERVICE_SELECTS_NOTHING).drift().matters(
-            "connections to this Service are refused",
-            &[
-                "kubectl -n {namespace} get pods --show-labels",
-                "correct spec.selector, or delete the Service if it is no longer needed",
-            ],
-        ),
-        Rule::new(Code::SERVICE_SELECTS_TOO_MUCH).matters(
-            "a share of the connections goes to pods that refuse them or give wrong responses",
-            &[
-                "kubectl -n {namespace} get pods --show-labels",
-                "add a label that only the right pods have to spec.selector",
-            ],
-        ),
-        Rule::new(Code::SERVICE_UNAVAILABLE).matters(
-            "connections to this Service are refused",
-            &["kubectl -n {namespace} describe service {name}"],
-        )
-        .explains(&[Code::POD_LOGS_ERRORS]),
-    ],
+    rules: codes::services::RULES,
     evaluate,
 };
 
@@ -177,7 +101,7 @@ fn address(context: &mut CheckContext<'_>, service: &Value) {
         title.push_str(&format!(" ({}): {}", event["reason"].str(), cause(events::message(event))));
     }
     let mut finding = context
-        .finding(Code::SERVICE_NO_ADDRESS, service, title)
+        .finding(codes::SERVICE_NO_ADDRESS, service, title)
         .evidence(Evidence::new("/status/loadBalancer", "empty").expected("an IP address or hostname"));
     if let Some(event) = event {
         finding.evidence.push(events::evidence(event));
@@ -213,7 +137,7 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
                     "port {number} has targetPort {target}, but no selected pod has that container port"
                 );
                 let finding = context
-                    .finding(Code::SERVICE_PORT_UNSERVED, service, title)
+                    .finding(codes::SERVICE_PORT_UNSERVED, service, title)
                     .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")));
                 context.report(finding);
             }
@@ -260,7 +184,7 @@ fn without_endpoints(
         return;
     }
     let finding = context
-        .finding(Code::SERVICE_SELECTS_NOTHING, service, "spec.selector matches no pods or workloads")
+        .finding(codes::SERVICE_SELECTS_NOTHING, service, "spec.selector matches no pods or workloads")
         .evidence(Evidence::new("/spec/selector", selected).expected("matching pods"));
     context.report(finding);
 }
@@ -276,7 +200,7 @@ fn unpublished(context: &mut CheckContext<'_>, service: &Value, ready: &[&Value]
     let title =
         format!("has no endpoints, although it selects {}", count_of(ready.len() as u64, "ready pod"));
     let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]));
-    let mut finding = context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence);
+    let mut finding = context.finding(codes::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence);
     if is_recent {
         finding.outcome = Outcome::Warn;
     }
@@ -297,7 +221,7 @@ fn selects_pods(context: &mut CheckContext<'_>, policy: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::POLICY_SELECTS_NOTHING, policy, "spec.podSelector matches no pods or workloads")
+        .finding(codes::POLICY_SELECTS_NOTHING, policy, "spec.podSelector matches no pods or workloads")
         .evidence(Evidence::new("/spec/podSelector", object::json::to_string(selector)));
     context.report(finding);
 }

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome, count_of};
+use report::{Evidence, ObjectRef, Outcome, count_of};
 use view::managers::writers;
 
 use super::GRACE;
+use crate::codes;
 use crate::container::{Container, containers, probe_times, unready_since};
 use crate::context::CheckContext;
 use crate::events;
@@ -80,7 +81,7 @@ fn report(
 
     let title = format!("has had no ready endpoints {}: {reason}", lasted.lasted());
     let mut finding = context
-        .finding(Code::SERVICE_UNAVAILABLE, service, title)
+        .finding(codes::SERVICE_UNAVAILABLE, service, title)
         .affecting(affected)
         .evidence(Evidence::new("endpoints", "none that is ready").expected("at least one"));
     finding.since = since.map(Time::rfc3339);

@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
+use crate::codes;
 use crate::container::{image_name, long_running, primary};
 use crate::context::CheckContext;
 use crate::format::{labels, listed};
@@ -152,7 +153,7 @@ fn undeclared(
     );
 
     let finding = context
-        .finding(Code::SERVICE_PORT_UNDECLARED, service, title)
+        .finding(codes::SERVICE_PORT_UNDECLARED, service, title)
         .about(["Service", &service.full_name(), "port", &port])
         .affecting(backends.values().map(|pod| ObjectRef::of(pod)))
         .evidence(
@@ -202,7 +203,7 @@ fn too_broad(
         format!("spec.selector {selector} matches {}, and also {}, {reason}", names(serving), names(others));
 
     let finding = context
-        .finding(Code::SERVICE_SELECTS_TOO_MUCH, service, title)
+        .finding(codes::SERVICE_SELECTS_TOO_MUCH, service, title)
         .affecting(others.values().map(|pod| ObjectRef::of(pod)))
         .evidence(
             Evidence::new("/spec/selector", selector)

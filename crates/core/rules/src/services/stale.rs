@@ -1,11 +1,12 @@
 //! EndpointSlices that disagree with the pods of their Service.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, count_of};
+use report::{Evidence, ObjectRef, count_of};
 use view::managers::writers;
 
 use super::GRACE;
 use crate::age::created_at;
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::{kubectl, listed};
@@ -39,7 +40,7 @@ fn left_out(context: &mut CheckContext<'_>, service: &Value, pods: &[&Value]) {
     let title = format!("the EndpointSlices are missing {}", count_of(missing.len() as u64, "ready pod"));
     let known: Vec<&str> = endpoints.into_iter().collect();
     let finding = context
-        .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
+        .finding(codes::SERVICE_ENDPOINTS_STALE, service, title)
         .affecting(missing)
         .evidence(Evidence::new("endpoints", listed(&known)));
     context.report(finding);
@@ -71,7 +72,7 @@ fn left_behind(context: &mut CheckContext<'_>, service: &Value, pods: &[&Value])
     let count = count_of(stale.len() as u64, "stale endpoint");
     let title = format!("{count} in EndpointSlice {}: {}", slice.name(), stale[0]);
     let finding = context
-        .finding(Code::SERVICE_ENDPOINT_GONE, service, title)
+        .finding(codes::SERVICE_ENDPOINT_GONE, service, title)
         .evidence(
             Evidence::new("/endpoints", listed(&stale)).expected("running pods").on(ObjectRef::of(slice)),
         )

@@ -1,9 +1,10 @@
 //! Built-in objects that a finalizer keeps long after their deletion.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence};
+use report::Evidence;
 
 use super::DELETION_GRACE;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::quoted_names;
 use crate::operators::is_custom;
@@ -39,5 +40,5 @@ fn held(context: &mut CheckContext<'_>, object: &Value) {
     let names = quoted_names("finalizer", &finalizers);
     let title = format!("the deletion was requested {} and still waits for {names}", waited.ago());
     let evidence = Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none");
-    context.report(context.finding(Code::OBJECT_STUCK_DELETING, object, title).evidence(evidence));
+    context.report(context.finding(codes::OBJECT_STUCK_DELETING, object, title).evidence(evidence));
 }

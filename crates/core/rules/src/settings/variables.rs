@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence};
+use report::Evidence;
 
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::cause;
 use crate::workload::{DesiredState, Template};
@@ -34,7 +35,7 @@ fn judge(context: &mut CheckContext<'_>, object: &Value, spec: &Value, pointer: 
                 );
 
                 let finding = context
-                    .finding(Code::VARIABLE_DEFINED_TWICE, object, title)
+                    .finding(codes::VARIABLE_DEFINED_TWICE, object, title)
                     .about([object.kind(), object.namespace(), object.name(), container_name, name])
                     .evidence(Evidence::new(format!("{pointer}/spec/{list}/{index}/env/{at}/name"), name));
                 context.report(finding);

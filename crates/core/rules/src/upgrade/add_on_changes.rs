@@ -3,7 +3,7 @@
 //! A change also applies when new settings within its range of versions affect more objects.
 
 use object::ObjectExt;
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use view::View;
 
 use super::changes::merge;
@@ -11,6 +11,7 @@ use super::crd_versions;
 use super::data::UpgradeData;
 use super::installations::{installations, running, settings};
 use crate::Parameters;
+use crate::codes;
 use crate::indexes::ViewIndexes;
 use crate::rule_file::upgrade_data::AddOnChange;
 use crate::rule_file::upgrade_data::version_range::{Version, VersionRange};
@@ -93,7 +94,7 @@ impl VersionChange<'_> {
         let mut findings = self.check(view, data);
 
         findings.retain(|finding| {
-            finding.code == Code::UPGRADE_ADDON_UNKNOWN || !OWN_KINDS.contains(&finding.object.kind.as_str())
+            finding.code == codes::UPGRADE_ADDON_UNKNOWN || !OWN_KINDS.contains(&finding.object.kind.as_str())
         });
         findings
     }
@@ -122,7 +123,7 @@ impl VersionChange<'_> {
         findings.retain(|finding| {
             let earlier = known.iter().find(|earlier| earlier.identity == finding.identity);
 
-            finding.code == Code::UPGRADE_ADDON_UNKNOWN
+            finding.code == codes::UPGRADE_ADDON_UNKNOWN
                 || earlier.is_none_or(|earlier| {
                     finding.affected.iter().any(|object| !earlier.affected.contains(object))
                 })
@@ -190,7 +191,7 @@ impl VersionChange<'_> {
 fn not_checked(add_on: &str, template: &Template<'_>, reason: &str) -> Finding {
     let title = format!("the breaking changes of {add_on} were not all checked: {reason}");
 
-    Finding::new(Code::UPGRADE_ADDON_UNKNOWN, Outcome::Warn, ObjectRef::of(template.workload), title)
+    Finding::new(codes::UPGRADE_ADDON_UNKNOWN, Outcome::Warn, ObjectRef::of(template.workload), title)
         .about([add_on, template.workload.namespace(), "breaking changes"])
         .because("the new version may stop serving objects that work today")
         .remedy(format!("read the upgrade notes of {add_on}"))

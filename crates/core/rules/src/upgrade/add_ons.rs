@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::ObjectExt;
-use report::{Code, Finding, ObjectRef};
+use report::{Finding, ObjectRef};
 
 use super::Upgrade;
 use super::add_on_changes::VersionChange;
 use super::data::UpgradeData;
 use super::installations::{installations, is_upgraded_by_provider, running};
 use super::platforms::NodePlatforms;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::rule_file::upgrade_data::version_range::Version;
@@ -90,7 +91,7 @@ pub(super) fn judge(
             };
 
             let next = first_supporting(&row.facts, version.as_ref(), upgrade);
-            let finding = context.finding(Code::UPGRADE_ADDON_UNSUPPORTED, workload, title);
+            let finding = context.finding(codes::UPGRADE_ADDON_UNSUPPORTED, workload, title);
             let mut finding = finding.evidence(row.evidence());
 
             // A summary shows only the first step, so the most severe change is part of it.
@@ -109,7 +110,7 @@ pub(super) fn judge(
     };
     if let Some(first) = unknown.keys().next().cloned() {
         let names: BTreeSet<String> = unknown.values().cloned().collect();
-        let finding = context.finding_on(Code::UPGRADE_ADDON_UNKNOWN, first, is_unknown(&names));
+        let finding = context.finding_on(codes::UPGRADE_ADDON_UNKNOWN, first, is_unknown(&names));
         context.report(finding.about(names.iter().map(String::as_str)).affecting(unknown.into_keys()));
     }
     if !probable.is_empty() {

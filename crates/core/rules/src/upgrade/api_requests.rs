@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 use schema::{Schema, api_version};
 use view::RequestedApi;
 
 use super::Upgrade;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::rule_file::upgrade_data::version_range::Version;
@@ -50,7 +51,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     for object in removed.into_iter().map(reference).filter(|object| !counted.contains(object)) {
         let title =
             format!("a client has requested this API, which Kubernetes {} no longer serves", upgrade.to);
-        let finding = context.finding_on(Code::UPGRADE_API_REQUESTED, object, title);
+        let finding = context.finding_on(codes::UPGRADE_API_REQUESTED, object, title);
         context.report(finding.evidence(Evidence::new(METRIC, "1")));
     }
 }
@@ -80,7 +81,7 @@ fn request_counts(context: &mut CheckContext<'_>, upgrade: Upgrade) -> BTreeSet<
             upgrade.to
         );
         let mut finding = context
-            .finding_on(Code::UPGRADE_API_REQUESTED, reference(&api), title)
+            .finding_on(codes::UPGRADE_API_REQUESTED, reference(&api), title)
             .because("after the upgrade, these requests fail")
             .evidence(Evidence::new("/status/requestCount", requests.to_string()).on(ObjectRef::of(count)));
         finding.remedy = vec![

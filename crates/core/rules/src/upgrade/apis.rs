@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value, json};
-use report::{Code, Evidence, ObjectRef, count_of};
+use report::{Evidence, ObjectRef, count_of};
 use schema::{KubernetesVersion, Schema, split_api_version};
 
 use super::Upgrade;
 use super::removed::removed_in;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 
@@ -75,7 +76,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
             upgrade.to
         );
         let Some(object) = clients.values().next().cloned() else { continue };
-        let finding = context.finding_on(Code::UPGRADE_API_REMOVED, object, title);
+        let finding = context.finding_on(codes::UPGRADE_API_REMOVED, object, title);
         let manifests = manifests.remove(&(api_version.clone(), kind.clone())).unwrap_or_default();
         let affected: BTreeSet<ObjectRef> = clients.into_values().chain(manifests).collect();
         context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
@@ -95,7 +96,7 @@ fn report_lost(
         let title = format!("Kubernetes {} cannot read {count} stored as {kind} {api_version}", upgrade.to);
         let evidence = Evidence::new("/apiVersion", api_version.as_str());
         let finding =
-            context.finding_on(Code::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);
+            context.finding_on(codes::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);
         context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(objects));
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value, yaml};
-use report::{Code, Evidence};
+use report::Evidence;
 use schema::{feature_gate, is_feature_gate};
 
 use super::command_lines::{CommandLine, command_lines};
 use super::{Upgrade, is_static};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::nodes::{BEHIND_MAX, minor};
 
@@ -64,7 +65,7 @@ fn old_kubelets(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         );
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)
             .expected(format!("1.{oldest} or later"));
-        let finding = context.finding(Code::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
+        let finding = context.finding(codes::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
         context.report(finding.remedy(kubelet_remedy(node.name(), oldest, upgrade)));
     }
 }
@@ -112,7 +113,7 @@ fn refused(
             Some(_) => continue,
         };
         let evidence = Evidence::new("featureGates", format!("{name}={on}"));
-        let finding = context.finding(Code::UPGRADE_GATE_REFUSED, object, title).evidence(evidence);
+        let finding = context.finding(codes::UPGRADE_GATE_REFUSED, object, title).evidence(evidence);
         context.report(finding.about([component, name]));
     }
 }

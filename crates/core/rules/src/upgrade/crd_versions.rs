@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::codes;
 use object::{ObjectExt, Value, json};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use view::View;
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
@@ -35,7 +36,7 @@ pub(super) fn no_longer_served(before: &View, after: &View) -> Vec<Finding> {
             let Some(first) = users.first() else { continue };
 
             let title = format!("is deployed with {kind} {api_version}, which the new CRD no longer serves");
-            let finding = Finding::new(Code::UPGRADE_API_REMOVED, Outcome::Fail, first.clone(), title)
+            let finding = Finding::new(codes::UPGRADE_API_REMOVED, Outcome::Fail, first.clone(), title)
                 .about([api_version.as_str(), kind])
                 .because("the objects remain, but every later apply, sync or helm upgrade of their manifests fails")
                 .remedy("before the change, switch the manifests to an apiVersion that both CRDs serve, and apply them");

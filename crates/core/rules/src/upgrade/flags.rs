@@ -1,11 +1,12 @@
 //! Flags of Kubernetes components that the upgrade removes.
 
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 
 use super::Upgrade;
 use super::command_lines::{CommandLine, command_lines, shows_kubelet_flags};
 use super::data::UpgradeData;
 use super::platforms::NodePlatforms;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::rule_file::upgrade_data::{RemovedFlags, Row};
@@ -64,7 +65,7 @@ fn finding<'a>(
         upgrade.to
     );
     let mut finding =
-        context.finding(Code::UPGRADE_FLAG_REMOVED, first.object, title).evidence(row.evidence());
+        context.finding(codes::UPGRADE_FLAG_REMOVED, first.object, title).evidence(row.evidence());
     if !first.is_certain {
         finding.outcome = Outcome::Warn;
         finding.remedy = vec!["before the upgrade, remove the flag from this template of nodes".to_owned()];

@@ -5,11 +5,12 @@
 use std::collections::BTreeMap;
 
 use object::ObjectExt;
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 use schema::{ClusterVersion, Schema, split_api_version};
 
 use super::Upgrade;
 use super::removed::removed_in;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 
@@ -45,7 +46,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
             upgrade.to
         );
         let release = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
-        let mut finding = context.finding_on(Code::UPGRADE_RELEASE_BROKEN, release, title);
+        let mut finding = context.finding_on(codes::UPGRADE_RELEASE_BROKEN, release, title);
         for (kind, names) in &gone {
             finding = finding.evidence(Evidence::new(kind.as_str(), listed(names)).on(ObjectRef::of(secret)));
         }

@@ -1,12 +1,13 @@
 //! Selectors on a node label that the upgrade removes.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Outcome};
+use report::{Evidence, Outcome};
 
 use super::Upgrade;
 use super::changes::applies_to;
 use super::data::UpgradeData;
 use super::platforms::NodePlatforms;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::rule_file::upgrade_data::RemovedLabel;
 use crate::settings::{names, selects};
@@ -50,7 +51,7 @@ pub(super) fn judge(
             let title =
                 format!("selects nodes by {label}, which the upgrade to Kubernetes {} removes", upgrade.to);
             let mut finding = context
-                .finding(Code::UPGRADE_LABEL_REMOVED, object, title)
+                .finding(codes::UPGRADE_LABEL_REMOVED, object, title)
                 .about([object.kind(), object.namespace(), object.name(), label])
                 .evidence(Evidence::new(path, label.as_str()).expected(replacement.as_str()))
                 .evidence(row.evidence())

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 use schema::metrics_gone;
 use view::View;
 
 use super::{Upgrade, is_static};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{kubectl, listed, quoted_names};
 
@@ -60,7 +61,7 @@ fn permissions(context: &mut CheckContext<'_>) {
             listed(&less)
         );
         let finding = context
-            .finding(Code::UPGRADE_RIGHTS_SHRINK, role, title)
+            .finding(codes::UPGRADE_RIGHTS_SHRINK, role, title)
             .evidence(Evidence::new("/rules", "get").expected("create"));
         context.report(finding.remedy(kubectl("edit", &ObjectRef::of(role))));
     }
@@ -88,7 +89,7 @@ fn static_pods(context: &mut CheckContext<'_>) {
             if reference.starts_with("secret") { "Secret" } else { "ConfigMap" }
         );
         let finding = context
-            .finding(Code::UPGRADE_STATIC_POD_REFUSED, pod, title)
+            .finding(codes::UPGRADE_STATIC_POD_REFUSED, pod, title)
             .evidence(Evidence::new("/spec", reference));
         context.report(finding);
     }
@@ -112,7 +113,7 @@ fn metrics(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         let found: Vec<&str> = found.into_iter().copied().collect();
         let title =
             format!("a query uses {}, which Kubernetes {} no longer exports", listed(&found), upgrade.to);
-        let finding = context.finding(Code::UPGRADE_METRIC_GONE, object, title);
+        let finding = context.finding(codes::UPGRADE_METRIC_GONE, object, title);
         context.report(finding.remedy(kubectl("edit", &ObjectRef::of(object))));
     }
 }
@@ -153,7 +154,7 @@ fn stored_versions(context: &mut CheckContext<'_>) {
             current["name"].str()
         );
         let evidence = Evidence::new("/status/storedVersions", listed(&old)).expected(current["name"].str());
-        let finding = context.finding(Code::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
+        let finding = context.finding(codes::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
         context.report(finding);
     }
 }
@@ -186,7 +187,7 @@ fn webhooks(context: &mut CheckContext<'_>) {
                 title += "; the webhook must admit its own replacement, so it cannot recover from a drain";
             }
             let mut finding =
-                context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
+                context.finding(codes::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
             finding.outcome = if is_deadlock { Outcome::Fail } else { Outcome::Warn };
             context.report(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
         }

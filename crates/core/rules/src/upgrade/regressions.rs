@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, count_of};
+use report::{Evidence, Finding, ObjectRef, Outcome, count_of};
 use view::View;
 
 use super::Upgrade;
 use super::changes::{merge, violations};
 use super::data::UpgradeData;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::rule_file::Extras;
 use crate::rule_file::upgrade_data::version_range::Version;
@@ -90,7 +91,7 @@ fn of_release(context: &CheckContext<'_>, row: &Row<Regression>, release: &str) 
     let object = ObjectRef::new("", "Kubernetes", "", release);
     let title = format!("known regression, fixed in {fixed_in}: {effect}");
     let mut finding =
-        context.finding_on(Code::UPGRADE_KNOWN_REGRESSION, object, title).evidence(row.evidence());
+        context.finding_on(codes::UPGRADE_KNOWN_REGRESSION, object, title).evidence(row.evidence());
     finding.outcome = Outcome::Warn;
     if count > 0 {
         finding = finding.evidence(Evidence::new(resource.as_str(), count_of(count as u64, "object")));

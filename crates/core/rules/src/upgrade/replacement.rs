@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use view::View;
 
 use super::is_static;
 use super::platforms::NodePlatforms;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::rule_file::upgrade_data::NodeUpgrade;
@@ -108,7 +109,7 @@ fn placement(
                 "can run only on {}, which the upgrade replaces with a node of another name",
                 listed(&hosts)
             );
-            let finding = context.finding(Code::UPGRADE_POD_PINNED, template.workload, title);
+            let finding = context.finding(codes::UPGRADE_POD_PINNED, template.workload, title);
             replacement.report(context, finding);
         }
         report_lost_labels(context, &template, &manual, replacement);
@@ -148,7 +149,7 @@ fn report_lost_labels(
             "selects nodes by {labels}, which only some nodes of their pool have; new nodes may not have it"
         )
     };
-    let finding = context.finding(Code::UPGRADE_NODE_LABEL_LOST, template.workload, title);
+    let finding = context.finding(codes::UPGRADE_NODE_LABEL_LOST, template.workload, title);
     replacement.report(context, finding);
 }
 
@@ -273,7 +274,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
         };
         let subject = workload.to_string();
         let mut finding =
-            context.finding_on(Code::UPGRADE_LOCAL_DATA_LOST, workload, title).about([&*subject, what]);
+            context.finding_on(codes::UPGRADE_LOCAL_DATA_LOST, workload, title).about([&*subject, what]);
         if !is_claim {
             // A host directory is often only a cache.
             finding.outcome = Outcome::Warn;

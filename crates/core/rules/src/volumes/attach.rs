@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, Note, ObjectRef, Outcome};
+use report::{Evidence, Finding, Note, ObjectRef, Outcome};
 
 use super::users::{ClaimUsers, is_waiting};
 use super::{ATTACH_GRACE, DETACH_GRACE, LOST_NODE_GRACE};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{cause, listed};
 use crate::workload;
@@ -107,7 +108,7 @@ fn attach_failed(
         format!("is waiting for {what}, which cannot be attached to node {node}: {}", cause(message))
     };
 
-    let mut finding = Finding::new(Code::VOLUME_ATTACH_FAILED, outcome, object, title)
+    let mut finding = Finding::new(codes::VOLUME_ATTACH_FAILED, outcome, object, title)
         .about([kind, &name])
         .affecting(pods.clone())
         .affecting(served.claim.clone())
@@ -140,7 +141,7 @@ fn lost_node(context: &mut CheckContext<'_>, attachment: &Value, served: &Attach
     let outcome = if waiting.is_empty() { Outcome::Warn } else { Outcome::Fail };
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
     let title = format!("{} is still attached to node {node}, which no longer exists", served.volume());
-    let finding = Finding::new(Code::VOLUME_ON_LOST_NODE, outcome, ObjectRef::of(attachment), title)
+    let finding = Finding::new(codes::VOLUME_ON_LOST_NODE, outcome, ObjectRef::of(attachment), title)
         .about(["VolumeAttachment", &claim, node])
         .affecting([ObjectRef::of(attachment)])
         .affecting(waiting)
@@ -164,7 +165,7 @@ fn detach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &At
     let node = attachment.node_name();
     let title = format!("{} has been stuck detaching from node {node} {}", served.volume(), waited.lasted());
     let mut finding =
-        Finding::new(Code::VOLUME_DETACH_FAILED, Outcome::Warn, ObjectRef::of(attachment), title)
+        Finding::new(codes::VOLUME_DETACH_FAILED, Outcome::Warn, ObjectRef::of(attachment), title)
             .about(["VolumeAttachment", &claim, node])
             .since(deleted_at.rfc3339())
             .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("deleted"))
@@ -249,7 +250,7 @@ pub(super) fn on_two_nodes<'a>(
     );
     let modes: Vec<&str> = modes.iter().map(Value::str).collect();
 
-    let finding = Finding::new(Code::VOLUME_MULTI_ATTACH, Outcome::Fail, ObjectRef::of(first), title)
+    let finding = Finding::new(codes::VOLUME_MULTI_ATTACH, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", &claim.full_name()])
         .owned_by(workload::of_pod(context.view(), first))
         .affecting(refs)

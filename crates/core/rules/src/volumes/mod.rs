@@ -15,10 +15,11 @@ mod users;
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule, count_of};
+use report::{Evidence, Finding, ObjectRef, Outcome, count_of};
 
 use crate::age::created_at;
 use crate::check::{Check, Layer, Stage};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
 use crate::workload::with_templates;
@@ -56,56 +57,7 @@ pub(crate) const CHECK: Check = Check {
         "scaledobjects.keda.sh",
     ],
     explains: pods::WAITS_FOR_VOLUME,
-    rules: &[
-        Rule::new(Code::CLAIM_BEYOND_REPLICAS).see("concepts/workloads/controllers/statefulset").drift(),
-        Rule::new(Code::CLAIM_CLASS_MISSING).see("concepts/storage/storage-classes"),
-        Rule::new(Code::CLAIM_DELETED_IN_USE),
-        Rule::new(Code::CLAIM_DELETION_STUCK),
-        Rule::new(Code::CLAIM_DRIVER_MISSING).see("concepts/storage/storage-classes"),
-        Rule::new(Code::CLAIM_LOST),
-        Rule::new(Code::CLAIM_MISSING),
-        Rule::new(Code::CLAIM_NO_CLASS).see("concepts/storage/storage-classes"),
-        Rule::new(Code::CLAIM_NO_VOLUME),
-        Rule::new(Code::CLAIM_PENDING),
-        Rule::new(Code::CLAIM_REPLICA_MISSING).see("concepts/workloads/controllers/statefulset"),
-        Rule::new(Code::CLAIM_RESIZE_FAILED).matters(
-            "the volume keeps its old size, so the pod may run out of disk space",
-            &[
-                "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "set the PVC's spec.resources.requests.storage to a size that the storage backend can \
-                 provide",
-            ],
-        ),
-        Rule::new(Code::CLAIM_RESIZE_STUCK).matters(
-            "the volume keeps its old size, so the pod may run out of disk space",
-            &[
-                "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "restart the pod if the CSI driver does not support online expansion",
-            ],
-        ),
-        Rule::new(Code::CLAIM_UNUSED).drift(),
-        Rule::new(Code::CLAIM_VOLUME_MISSING),
-        Rule::new(Code::CLAIM_VOLUME_TAKEN),
-        Rule::new(Code::CLAIM_WITHOUT_POD).drift(),
-        Rule::new(Code::CLASS_DRIVER_MISSING).see("concepts/storage/storage-classes"),
-        Rule::new(Code::CLASS_MANY_DEFAULTS).see("concepts/storage/storage-classes").drift().matters(
-            "a PVC without storageClassName gets the newest default StorageClass, which may not be the \
-             intended one",
-            &["kubectl get storageclasses", "remove the annotation storageclass.kubernetes.io/is-default-class from all but one StorageClass"],
-        ),
-        Rule::new(Code::VOLUME_ATTACH_FAILED),
-        Rule::new(Code::VOLUME_DETACH_FAILED),
-        Rule::new(Code::VOLUME_FAILED),
-        Rule::new(Code::VOLUME_MULTI_ATTACH),
-        Rule::new(Code::VOLUME_NODE_GONE),
-        Rule::new(Code::VOLUME_NOT_DELETED).drift(),
-        Rule::new(Code::VOLUME_ON_LOST_NODE),
-        Rule::new(Code::VOLUME_POLICY_DRIFTED).drift().matters(
-            "deleting the PVC also deletes the volume and its data",
-            &["kubectl patch pv {name} -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'"],
-        ),
-        Rule::new(Code::VOLUME_RELEASED).drift(),
-    ],
+    rules: codes::volumes::RULES,
     evaluate,
 };
 
@@ -215,7 +167,7 @@ fn lost(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
         }
         None => format!("is Lost: its PV {volume:?} no longer exists"),
     };
-    let finding = Finding::new(Code::CLAIM_LOST, Outcome::Fail, ObjectRef::of(claim), title)
+    let finding = Finding::new(codes::CLAIM_LOST, Outcome::Fail, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .evidence(Evidence::new("/status/phase", "Lost").expected("Bound"))
         .evidence(
@@ -238,7 +190,7 @@ fn deleting(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_
         return held(context, claim, deleted_at);
     }
     let title = format!("was deleted {} and is Terminating, but pods still use it", waited.ago());
-    let finding = Finding::new(Code::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
+    let finding = Finding::new(codes::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .since(deleted_at.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("absent"))
@@ -265,7 +217,7 @@ fn held(context: &mut CheckContext<'_>, claim: &Value, deleted_at: object::Time)
         "has been stuck in Terminating {lasted}, although no pod uses it (finalizers: {})",
         listed(&finalizers)
     );
-    let finding = Finding::new(Code::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
+    let finding = Finding::new(codes::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
         .since(deleted_at.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", deleted_at.rfc3339()).expected("deleted"))
         .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
@@ -309,7 +261,7 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
             )
         };
 
-        let mut finding = Finding::new(Code::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
+        let mut finding = Finding::new(codes::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
             .about(["PersistentVolumeClaim", namespace, name])
             .owned_by(crate::workload::of_pod(context.view(), first))
             .affecting(pods.iter().map(|pod| ObjectRef::of(pod)))

@@ -10,6 +10,7 @@ use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
 use super::users::ClaimUsers;
 use crate::age::created_at;
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::events;
 use crate::format::cause;
@@ -216,7 +217,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
     let finding = match reason {
         PendingReason::DriverMissing => driver_missing(context, first, class_ref, class_evidence, finding),
         PendingReason::ClassMissing => finding(
-            Code::CLAIM_CLASS_MISSING,
+            codes::CLAIM_CLASS_MISSING,
             format!("Pending {lasted}: StorageClass {class_name:?} not found"),
         )
         .about(["StorageClass", class_name])
@@ -232,7 +233,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
                 "Pending {lasted}: spec.storageClassName is not set, and the cluster has no default \
                  StorageClass"
             );
-            finding(Code::CLAIM_NO_CLASS, title)
+            finding(codes::CLAIM_NO_CLASS, title)
                 .about(["default StorageClass"])
                 .evidence(class_evidence.expected("the name of a StorageClass, or a default StorageClass"))
                 .remedy(
@@ -245,7 +246,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
                 "Pending {lasted}: no existing PV matches, and the PVC does not \
                  use dynamic provisioning"
             );
-            finding(Code::CLAIM_NO_VOLUME, title)
+            finding(codes::CLAIM_NO_VOLUME, title)
                 .evidence(class_evidence)
                 .remedy("kubectl get persistentvolumes")
                 .remedy(
@@ -256,7 +257,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
         PendingReason::VolumeMissing => {
             let volume = first["spec"]["volumeName"].str();
             finding(
-                Code::CLAIM_VOLUME_MISSING,
+                codes::CLAIM_VOLUME_MISSING,
                 format!("Pending {lasted}: PV {volume:?} in spec.volumeName not found"),
             )
             .evidence(Evidence::new("/spec/volumeName", volume).expected("an existing PV"))
@@ -270,7 +271,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
                 "Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass {state}"
             );
             let mut finding =
-                finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(describe_command(first));
+                finding(codes::CLAIM_PENDING, title).evidence(class_evidence).remedy(describe_command(first));
             finding.outcome = Outcome::Warn;
             finding
         }
@@ -278,7 +279,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
         PendingReason::NotProvisioned => {
             let event = events::most_informative(context, first, events::is_warning);
             let detail = event.map_or(String::new(), |event| format!(": {}", cause(events::message(event))));
-            let mut finding = finding(Code::CLAIM_PENDING, format!("has been Pending {lasted}{detail}"))
+            let mut finding = finding(codes::CLAIM_PENDING, format!("has been Pending {lasted}{detail}"))
                 .evidence(class_evidence)
                 .remedy(describe_command(first))
                 .remedy(
@@ -315,7 +316,7 @@ fn driver_missing(
 
     let title =
         format!("Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, {missing}");
-    finding(Code::CLAIM_DRIVER_MISSING, title)
+    finding(codes::CLAIM_DRIVER_MISSING, title)
         .about(["StorageClass", class_name])
         .owned_by(class_ref.clone())
         .affecting([class_ref.clone()])
@@ -341,7 +342,7 @@ fn no_node_chosen(
     let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
 
     finding(
-        Code::CLAIM_PENDING,
+        codes::CLAIM_PENDING,
         format!(
             "Pending {lasted}: {pod} sets spec.nodeName, so the scheduler never selected a node for the \
              volume"
@@ -377,7 +378,7 @@ fn volume_taken(
     let volume = ObjectRef::new("v1", "PersistentVolume", "", name);
     let read = if is_former { ("/spec/claimRef/uid", uid) } else { ("/spec/claimRef/name", other.as_str()) };
     let wanted = if is_former { claim.uid().to_owned() } else { claim.full_name() };
-    finding(Code::CLAIM_VOLUME_TAKEN, title)
+    finding(codes::CLAIM_VOLUME_TAKEN, title)
         .evidence(Evidence::new("/spec/volumeName", name))
         .evidence(Evidence::new(read.0, read.1).expected(wanted).on(volume))
         .remedy(format!("kubectl get persistentvolume {} -o yaml", redact::name_argument(name)))
@@ -395,7 +396,7 @@ fn idle_class(context: &mut CheckContext<'_>, class: &Value, drivers: &mut Drive
     }
     let provisioner = class["provisioner"].str();
     let title = format!("provisioner {provisioner} is not installed");
-    let finding = Finding::new(Code::CLASS_DRIVER_MISSING, Outcome::Warn, ObjectRef::of(class), title)
+    let finding = Finding::new(codes::CLASS_DRIVER_MISSING, Outcome::Warn, ObjectRef::of(class), title)
         .evidence(Evidence::new("/provisioner", provisioner).expected("an installed provisioner"))
         .because("new PVCs of this StorageClass, and their pods, will stay Pending")
         .remedy("kubectl get csidrivers,csinodes")

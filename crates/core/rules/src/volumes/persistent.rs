@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, count_of};
+use report::{Evidence, Finding, ObjectRef, Outcome, count_of};
 
 use super::users::{ClaimUsers, is_waiting};
 use super::{PENDING_GRACE, RELEASED_WARN};
 use crate::age::created_at;
+use crate::codes;
 use crate::context::CheckContext;
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, volumes: &[&'a Value], users: &ClaimUsers<'a>) {
@@ -49,7 +50,7 @@ fn released_at(volume: &Value) -> Option<Time> {
 fn failed(context: &mut CheckContext<'_>, volume: &Value) {
     let message = volume["status"]["message"].str();
     let finding = Finding::new(
-        Code::VOLUME_FAILED,
+        codes::VOLUME_FAILED,
         Outcome::Fail,
         ObjectRef::of(volume),
         format!("is Failed because it could not be reclaimed: {message}"),
@@ -79,14 +80,14 @@ fn report_released(context: &mut CheckContext<'_>, policy: &str, class: &str, vo
     let longest = if volumes.len() == 1 { longest } else { format!("(the oldest {longest})") };
     let (code, title, why, remedy) = if policy == "Delete" {
         (
-            Code::VOLUME_NOT_DELETED,
+            codes::VOLUME_NOT_DELETED,
             format!("{count} {has} been Released {longest} and should have been deleted"),
             "volumes that the provisioner does not delete still cost money and use storage quota",
             "check the log of the CSI driver's external-provisioner for failed deletions",
         )
     } else {
         (
-            Code::VOLUME_RELEASED,
+            codes::VOLUME_RELEASED,
             format!("{count} {has} been Released and unused {longest}"),
             "a Released PV still costs money, and does not bind to a new PVC automatically",
             "back up any data that you need and delete the PV, or remove spec.claimRef to make the PV \
@@ -123,7 +124,7 @@ fn policy(context: &mut CheckContext<'_>, volume: &Value) {
         spec["storageClassName"].str()
     );
     let evidence = Evidence::new("/spec/persistentVolumeReclaimPolicy", "Delete").expected("Retain");
-    context.report(context.finding(Code::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
+    context.report(context.finding(codes::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
 }
 
 /// Reports a PV whose node affinity matches no node, so its pods cannot be scheduled.
@@ -149,7 +150,7 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
 
     let title =
         format!("is waiting for PVC {name:?}: the node affinity of PV {:?} matches no node", volume.name());
-    let finding = Finding::new(Code::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
+    let finding = Finding::new(codes::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", namespace, name])
         .owned_by(crate::workload::of_pod(context.view(), first))
         .affecting(waiting.iter().map(|pod| ObjectRef::of(pod)))

@@ -1,10 +1,11 @@
 //! Stuck PVC expansions, and multiple default StorageClasses.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::RESIZE_GRACE;
 use super::users::ClaimUsers;
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::listed;
@@ -21,7 +22,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
         let requested = claim["spec"]["resources"]["requests"]["storage"].str();
         let evidence = Evidence::new("/spec/resources/requests/storage", requested);
         let title = format!("volume expansion to {requested} failed{detail}");
-        return context.report(context.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
+        return context.report(context.finding(codes::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
     }
     for kind in ["Resizing", "FileSystemResizePending"] {
         let lasted = context.since(condition::since(claim, kind));
@@ -34,7 +35,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
             let title = format!("volume expansion has been stuck in {kind} {}", lasted.lasted());
             let evidence = condition::evidence(claim, kind, "status", "absent");
             return context
-                .report(context.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
+                .report(context.finding(codes::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
         }
     }
 }
@@ -50,7 +51,7 @@ pub(super) fn defaults(context: &mut CheckContext<'_>) {
     let pointer = format!("/metadata/annotations/{}", DEFAULT.replace('/', "~1"));
     let finding = context
         .finding(
-            Code::CLASS_MANY_DEFAULTS,
+            codes::CLASS_MANY_DEFAULTS,
             defaults[0],
             format!("more than one StorageClass is marked as the default: {}", listed(&names)),
         )

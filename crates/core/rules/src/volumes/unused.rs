@@ -7,6 +7,7 @@ use super::ordinal::{self, StatefulSetSlot};
 use super::users::ClaimUsers;
 use super::{UNUSED_FAIL, UNUSED_WARN};
 use crate::age::created_at;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
@@ -49,7 +50,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
             format!("{finding_title}; Helm keeps it after an uninstall (helm.sh/resource-policy: keep)");
         outcome = Outcome::Warn;
     }
-    let finding = unused(claim, Code::CLAIM_UNUSED, outcome, finding_title, since)
+    let finding = unused(claim, codes::CLAIM_UNUSED, outcome, finding_title, since)
         .because("an unused volume costs money and uses storage quota")
         .remedy(format!(
             "kubectl -n {} describe persistentvolumeclaim {}",
@@ -133,7 +134,7 @@ fn without_pod(context: &mut CheckContext<'_>, claim: &Value, workload: &ObjectR
         return;
     }
     let title = format!("is Bound but unused because {workload} has no pods");
-    let finding = unused(claim, Code::CLAIM_WITHOUT_POD, Outcome::Warn, title, since)
+    let finding = unused(claim, codes::CLAIM_WITHOUT_POD, Outcome::Warn, title, since)
         .owned_by(workload.clone())
         .because("the workload that should use this PVC is not running")
         .remedy(format!(
@@ -190,7 +191,7 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
     evidence.object = Some(set.clone());
     let ordinal = place.ordinal.to_string();
     let title = format!("belongs to replica {ordinal} of {set}, but {what}");
-    let finding = unused(claim, Code::CLAIM_REPLICA_MISSING, outcome, title, None)
+    let finding = unused(claim, codes::CLAIM_REPLICA_MISSING, outcome, title, None)
         .owned_by(set)
         .evidence(evidence)
         .because("no replica of the StatefulSet serves the data on this volume")
@@ -233,7 +234,7 @@ fn beyond(
     let policy =
         place.set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"].as_str().unwrap_or("Retain");
     let pointer = "/spec/persistentVolumeClaimRetentionPolicy/whenScaled";
-    let finding = unused(claim, Code::CLAIM_BEYOND_REPLICAS, outcome, title, since)
+    let finding = unused(claim, codes::CLAIM_BEYOND_REPLICAS, outcome, title, since)
         .owned_by(set.clone())
         .evidence(Evidence::new("/spec/replicas", place.replicas().to_string()).on(set.clone()))
         .evidence(Evidence::new(pointer, policy).on(set))

@@ -4,6 +4,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::{AUTOSCALER_GRACE, LIMIT_WARN};
+use crate::codes;
 use crate::context::{CheckContext, Lookup};
 use crate::{condition, workload};
 
@@ -12,9 +13,9 @@ const V1_CONDITIONS: &str = "autoscaling.alpha.kubernetes.io/conditions";
 
 /// Unhealthy conditions: type, status, code, and what the condition means.
 const CONDITIONS: &[(&str, &str, Code, &str)] = &[
-    ("AbleToScale", "False", Code::AUTOSCALER_STUCK, "has been unable to scale"),
-    ("ScalingActive", "False", Code::AUTOSCALER_NO_METRICS, "has had no metrics"),
-    ("ScalingLimited", "True", Code::AUTOSCALER_AT_LIMIT, "has been at its scaling limit"),
+    ("AbleToScale", "False", codes::AUTOSCALER_STUCK, "has been unable to scale"),
+    ("ScalingActive", "False", codes::AUTOSCALER_NO_METRICS, "has had no metrics"),
+    ("ScalingLimited", "True", codes::AUTOSCALER_AT_LIMIT, "has been at its scaling limit"),
 ];
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
@@ -38,7 +39,11 @@ fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool
     }
     let missing = ObjectRef::new(target["apiVersion"].str(), kind, namespace, name);
     let finding = context
-        .finding(Code::AUTOSCALER_TARGET_MISSING, autoscaler, format!("HPA target {kind} {name:?} not found"))
+        .finding(
+            codes::AUTOSCALER_TARGET_MISSING,
+            autoscaler,
+            format!("HPA target {kind} {name:?} not found"),
+        )
         .evidence(Evidence::new("/spec/scaleTargetRef/name", name))
         .evidence(Evidence::new("", "absent").expected("present").on(missing));
     context.report(finding);
@@ -61,7 +66,7 @@ fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
             continue;
         }
         let spec = &autoscaler["spec"];
-        let is_limit = *code == Code::AUTOSCALER_AT_LIMIT;
+        let is_limit = *code == codes::AUTOSCALER_AT_LIMIT;
         if is_limit && spec["minReplicas"].as_i64().unwrap_or(1) == spec["maxReplicas"].int() {
             continue;
         }

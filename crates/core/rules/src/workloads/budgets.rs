@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef, count_of};
+use report::{Evidence, ObjectRef, count_of};
 use view::externally_managed::{OnCordon, on_cordon};
 
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
 
@@ -60,7 +61,7 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
         count_of(healthy.unsigned_abs(), "healthy pod")
     );
     let mut finding = context
-        .finding(Code::BUDGET_BLOCKS_DRAIN, budget, title)
+        .finding(codes::BUDGET_BLOCKS_DRAIN, budget, title)
         .evidence(Evidence::new("/status/disruptionsAllowed", "0").expected("1 or more"))
         .evidence(
             Evidence::new("/status/desiredHealthy", desired.to_string())
@@ -145,7 +146,7 @@ fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, 
         let title =
             format!("{} select the same pod, {pod}, so it cannot be evicted", quoted_names("PDB", &names));
         let finding = context
-            .finding(Code::BUDGETS_OVERLAP, budget, title)
+            .finding(codes::BUDGETS_OVERLAP, budget, title)
             .affecting(all)
             .evidence(Evidence::new("/spec/selector", object::json::to_string(&budget["spec"]["selector"])));
         context.report(finding);

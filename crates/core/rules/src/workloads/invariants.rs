@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value, value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{kubectl, listed};
 use crate::property::{Property, judge_all};
@@ -53,7 +54,7 @@ fn miscounted(context: &mut CheckContext<'_>) {
         let title =
             format!("workload does not match its spec ({}; expected {})", broken.observed, broken.allowed);
         let finding = context
-            .finding_on(Code::WORKLOAD_MISCOUNTED, top, title)
+            .finding_on(codes::WORKLOAD_MISCOUNTED, top, title)
             .remedy(kubectl("describe", &ObjectRef::of(workload)))
             .evidence(Evidence::new("/spec", broken.allowed).on(ObjectRef::of(workload)));
         context.report(finding);
@@ -96,7 +97,7 @@ fn orphans(context: &mut CheckContext<'_>) {
         let names: Vec<&str> = objects.iter().map(|object| object.name()).collect();
         let title = format!("owner {kind} {name:?} not found; orphaned: {}", listed(&names));
         let finding = context
-            .finding(Code::OWNER_MISSING, objects[0], title)
+            .finding(codes::OWNER_MISSING, objects[0], title)
             .about([kind, objects[0].namespace(), name])
             .affecting(objects.iter().map(|object| ObjectRef::of(object)))
             .evidence(Evidence::new("/metadata/ownerReferences", name).expected("an existing owner"))

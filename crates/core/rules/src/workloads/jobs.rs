@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 use view::View;
 
 use super::FAILED_WINDOW;
 use crate::age::created_at;
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::span;
 use crate::later_runs::later_success;
@@ -58,7 +59,7 @@ fn failed(context: &mut CheckContext<'_>, job: &Value) {
         format!("Job failed {} ({}): {}", ago.ago(), failed["reason"].str(), condition::message(failed));
     // The Job's pods have more detail, if they exist.
     let mut finding = context
-        .finding(Code::JOB_FAILED, job, title)
+        .finding(codes::JOB_FAILED, job, title)
         .affecting([workload::top(job).unwrap_or_else(|| ObjectRef::of(job))])
         .evidence(condition::evidence(job, "Failed", "reason", "Complete"));
     if ago.has_reached(context.duration(&FAILED_WINDOW)) {
@@ -128,7 +129,7 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) 
         );
         let last = status["lastScheduleTime"].str();
         let finding = context
-            .finding(Code::CRONJOB_LATE, cron_job, title)
+            .finding(codes::CRONJOB_LATE, cron_job, title)
             .evidence(Evidence::new("/status/lastScheduleTime", last));
         return context.report(finding);
     }
@@ -140,7 +141,7 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) 
             None => "CronJob starts Jobs, but none has ever succeeded".to_owned(),
         };
         let last = status["lastSuccessfulTime"].as_str().unwrap_or("absent");
-        let finding = context.finding(Code::CRONJOB_FAILS, cron_job, title).evidence(
+        let finding = context.finding(codes::CRONJOB_FAILS, cron_job, title).evidence(
             Evidence::new("/status/lastSuccessfulTime", last).expected("later than lastScheduleTime"),
         );
         context.report(finding);

@@ -1,8 +1,9 @@
 //! Misconfigured liveness, readiness and startup probes.
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
+use crate::codes;
 use crate::container::probe_times;
 use crate::context::CheckContext;
 use crate::format::kubectl;
@@ -40,7 +41,7 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
             let mut pods = context.indexes().pods(workload.namespace(), &labels);
             pods.retain(|pod| crate::workload::of_pod(context.view(), pod) == ObjectRef::of(workload));
             let finding = context
-                .finding(Code::PROBE_PORT_MISSING, workload, title)
+                .finding(codes::PROBE_PORT_MISSING, workload, title)
                 .about([workload.kind(), workload.namespace(), workload.name(), name, probe])
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .evidence(
@@ -76,7 +77,7 @@ fn early_liveness_kill(
          {first_readiness}s"
     );
     let finding = context
-        .finding(Code::PROBES_CONTRADICT, workload, title)
+        .finding(codes::PROBES_CONTRADICT, workload, title)
         .about([workload.kind(), workload.namespace(), workload.name(), name])
         .evidence(Evidence::new(
             format!("{place}/livenessProbe"),

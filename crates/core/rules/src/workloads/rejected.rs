@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, count_of};
 
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::cause;
 use crate::{condition, events, workload};
@@ -12,15 +13,15 @@ use crate::{condition, events, workload};
 /// Rejection messages, which `pkg/controller/controller_utils.go` copies into `FailedCreate`, and their
 /// codes.
 const REASONS: &[(&str, Code)] = &[
-    ("exceeded quota", Code::WORKLOAD_OVER_QUOTA),
-    ("failed quota", Code::WORKLOAD_OVER_QUOTA),
-    ("failed calling webhook", Code::WORKLOAD_WEBHOOK_DOWN),
-    ("error looking up service account", Code::WORKLOAD_ACCOUNT_MISSING),
-    ("violates PodSecurity", Code::WORKLOAD_REFUSED_BY_SECURITY),
-    ("denied the request", Code::WORKLOAD_REFUSED_BY_POLICY),
-    ("denied request", Code::WORKLOAD_REFUSED_BY_POLICY),
-    ("usage per", Code::WORKLOAD_OUTSIDE_LIMITS),
-    ("limit to request ratio per", Code::WORKLOAD_OUTSIDE_LIMITS),
+    ("exceeded quota", codes::WORKLOAD_OVER_QUOTA),
+    ("failed quota", codes::WORKLOAD_OVER_QUOTA),
+    ("failed calling webhook", codes::WORKLOAD_WEBHOOK_DOWN),
+    ("error looking up service account", codes::WORKLOAD_ACCOUNT_MISSING),
+    ("violates PodSecurity", codes::WORKLOAD_REFUSED_BY_SECURITY),
+    ("denied the request", codes::WORKLOAD_REFUSED_BY_POLICY),
+    ("denied request", codes::WORKLOAD_REFUSED_BY_POLICY),
+    ("usage per", codes::WORKLOAD_OUTSIDE_LIMITS),
+    ("limit to request ratio per", codes::WORKLOAD_OUTSIDE_LIMITS),
 ];
 
 pub(crate) struct RejectedWorkload<'a> {
@@ -116,7 +117,7 @@ fn lacks(object: &Value) -> i64 {
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     for refused in find(context) {
         let reason = REASONS.iter().find(|(pattern, _)| refused.message.contains(pattern));
-        let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
+        let code = reason.map_or(codes::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
         let pods = missing.map_or("pods".to_owned(), |count| count_of(count.unsigned_abs(), "pod"));
         let title = format!("cannot create {pods} (FailedCreate): {}", cause(&refused.message));

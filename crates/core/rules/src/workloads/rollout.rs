@@ -1,10 +1,11 @@
 //! Stalled rollouts, and workloads with too few Ready pods.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, ObjectRef, count_of};
+use report::{Evidence, ObjectRef, count_of};
 
 use super::PROGRESS_GRACE;
 use crate::age::created_at;
+use crate::codes;
 use crate::condition;
 use crate::context::CheckContext;
 use crate::format::kubectl;
@@ -46,7 +47,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
             lasted.lasted()
         );
         let finding = context
-            .finding(Code::WORKLOAD_ROLLOUT_STUCK, deployment, title)
+            .finding(codes::WORKLOAD_ROLLOUT_STUCK, deployment, title)
             .evidence(condition::evidence(deployment, "Progressing", "reason", "NewReplicaSetAvailable"));
         return context.report(finding);
     }
@@ -70,7 +71,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let title =
         format!("Deployment has had too few available replicas ({available}/{wanted}) {}", lasted.lasted());
     let finding = context
-        .finding(Code::WORKLOAD_UNAVAILABLE, deployment, title)
+        .finding(codes::WORKLOAD_UNAVAILABLE, deployment, title)
         .evidence(condition::evidence(deployment, "Available", "status", "True"));
     context.report(finding.remedy(kubectl("describe", &ObjectRef::of(deployment))));
 }
@@ -98,7 +99,7 @@ fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
         count_of(current.unsigned_abs(), "pod")
     );
     let finding = context
-        .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
+        .finding(codes::WORKLOAD_UNAVAILABLE, set, title)
         .evidence(Evidence::new("/status/readyReplicas", "0").expected(wanted.to_string()));
     context.report(finding.remedy(kubectl("describe", &ObjectRef::of(set))));
 }
@@ -115,7 +116,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
     if misplaced > 0 {
         let finding = context
             .finding(
-                Code::DAEMON_MISPLACED,
+                codes::DAEMON_MISPLACED,
                 set,
                 format!(
                     "DaemonSet has misscheduled pods on {} where it should not run",
@@ -140,7 +141,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
 
     let finding = context
         .finding(
-            Code::DAEMON_PODS_MISSING,
+            codes::DAEMON_PODS_MISSING,
             set,
             format!("DaemonSet has pods on only {scheduled}/{wanted} eligible nodes"),
         )

@@ -1,11 +1,11 @@
 //! The file and line of the object of a finding.
 
-use report::{Chapter, Code, Finding, ObjectRef, Outcome};
+use report::{Chapter, Finding, ObjectRef, Outcome};
 use source::{Options, Origins, read_objects, read_path, read_stream};
 use testkit::TestDir;
 
 fn finding(name: &str) -> Finding {
-    Finding::new(Code::POD_FAILED, Outcome::Fail, ObjectRef::new("v1", "Pod", "shop", name), "failed")
+    Finding::unregistered("POD_FAILED", Outcome::Fail, ObjectRef::new("v1", "Pod", "shop", name), "failed")
 }
 
 fn lines(origins: &Origins, findings: impl IntoIterator<Item = Finding>) -> Vec<Option<usize>> {

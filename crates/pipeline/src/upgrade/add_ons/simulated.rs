@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::stages::Cluster;
 use rehearse::{AddOnChange, Forecast, Plan, PlanError, RehearsalResult, StepForecast};
 use report::runbook::Runbook;
-use report::{Chapter, Code, Gap, GapKind, Headline, plural};
+use report::{Chapter, Gap, GapKind, Headline, plural};
 use view::View;
 
 /// The result of the steps that have `with`.
@@ -142,7 +142,10 @@ pub(in crate::upgrade) fn headline(plan: &Plan, chapters: &[Chapter]) -> Headlin
     };
 
     let findings = chapters.iter().flat_map(|chapter| &chapter.findings);
-    let passed = match findings.filter(|finding| finding.code == Code::UPGRADE_STEP_NOT_SIMULATED).count() {
+    let passed = match findings
+        .filter(|finding| finding.code == rehearse::codes::UPGRADE_STEP_NOT_SIMULATED)
+        .count()
+    {
         0 => format!("{scope} passed in simulation"),
         count => format!("{action} is not verified: {} could not be simulated", plural(count, "step")),
     };

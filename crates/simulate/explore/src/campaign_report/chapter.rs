@@ -4,8 +4,9 @@ use super::phrases::{
     describe_gates, describe_property, describe_settings, format_figure, share_of_runs, unit_of,
 };
 use super::replay_command;
+use crate::codes;
 use crate::load_report::{describe_observed, overload_remedies};
-use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
+use report::{Chapter, CheckResult, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, ScenarioFile, Settings};
 use std::collections::BTreeSet;
@@ -181,7 +182,7 @@ impl ChapterBuilder<'_> {
             first.allowed
         );
         let mut finding =
-            Finding::new(Code::PROPERTY_VIOLATED, report::Outcome::Fail, self.object(&first.object), title)
+            Finding::new(codes::PROPERTY_VIOLATED, report::Outcome::Fail, self.object(&first.object), title)
                 .about(self.subject("property", &property.name).iter().map(String::as_str))
                 .because(format!(
                     "the scenario requires this {}",
@@ -240,28 +241,28 @@ impl ChapterBuilder<'_> {
     fn finding(&self, finding: &scenario::Finding) -> Option<Finding> {
         let (code, reason) = match finding.kind {
             FindingKind::RuleFailed => return None,
-            FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "the rest of the scenario was not tested"),
+            FindingKind::BrokenOff => (codes::RUN_BROKEN_OFF, "the rest of the scenario was not tested"),
             FindingKind::NeverReached => {
-                (Code::PROPERTY_NEVER_REACHED, "a property that was never tested does not count as passed")
+                (codes::PROPERTY_NEVER_REACHED, "a property that was never tested does not count as passed")
             }
             FindingKind::NeverFired => {
-                (Code::FAULT_NEVER_FIRED, "the runs do not show how the cluster behaves under this fault")
+                (codes::FAULT_NEVER_FIRED, "the runs do not show how the cluster behaves under this fault")
             }
             FindingKind::ProgramFailed => {
-                (Code::PROGRAM_FAILED, "a controller reconciles nothing while it is down")
+                (codes::PROGRAM_FAILED, "a controller reconciles nothing while it is down")
             }
             FindingKind::StepFailed => {
-                (Code::STEP_FAILED, "the runs did not test what the scenario was written to test")
+                (report::codes::STEP_FAILED, "the runs did not test what the scenario was written to test")
             }
             FindingKind::Unexpected => {
-                (Code::UNEXPECTED_RESULT, "the result differs from the `expect` section of the scenario")
+                (codes::UNEXPECTED_RESULT, "the result differs from the `expect` section of the scenario")
             }
             FindingKind::Unhealthy => (
-                Code::CONTROLLER_UNHEALTHY,
+                codes::CONTROLLER_UNHEALTHY,
                 "faults test nothing in a controller that already fails without them",
             ),
             FindingKind::Undecided => {
-                (Code::PROPERTY_UNDECIDED, "the run was too short to show whether the property holds")
+                (codes::PROPERTY_UNDECIDED, "the run was too short to show whether the property holds")
             }
         };
         let scenario = ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", &self.scenario.name);

@@ -10,7 +10,6 @@ use super::{Finding, FindingKind, Users, is_activity};
 use crate::format::Scenario;
 use controlplane::{Commit, ErrorCause, ProgramError, World};
 use object::{ObjectExt, Time, Value};
-use report::Code;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -250,9 +249,9 @@ impl Health {
                 let about = &it.object;
                 (&*about.kind, &*about.namespace, &*about.name)
                     == (object.kind(), object.namespace(), object.name())
-                    && it.code != Code::CUSTOM_RESOURCES_NOT_CHECKED.as_str()
+                    && it.code != rules::codes::CUSTOM_RESOURCES_NOT_CHECKED.as_str()
                     // Without a grace period, this is any object that the controller is about to reconcile.
-                    && it.code != Code::CUSTOM_RESOURCE_NOT_RECONCILED.as_str()
+                    && it.code != rules::codes::CUSTOM_RESOURCE_NOT_RECONCILED.as_str()
             });
             let reason = finding.map(|it| it.title.clone()).or_else(|| rules::unfinished_state(object))?;
             Some(advice::of_resource(&self.scenario, &self.state, object, &reason, (since, now)))

@@ -10,6 +10,7 @@ mod webhooks;
 use super::edit::{Edit, find};
 use super::owners;
 use super::problem::Problem;
+use crate::codes;
 use object::{ObjectExt, Selector, Value};
 use report::{Code, ObjectRef, Outcome};
 use rules::property::is_live;
@@ -73,39 +74,39 @@ impl<'a> Proposer<'a> {
         let is_failure = finding.outcome == Outcome::Fail;
 
         match Code::parse(&finding.code) {
-            Some(Code::BUDGET_BLOCKS_DRAIN) => {
+            Some(rules::codes::BUDGET_BLOCKS_DRAIN) => {
                 Ok(find(self.view, object).map(|budget| self.unblock(budget)).unwrap_or_default())
             }
-            Some(Code::BUDGETS_OVERLAP) => {
+            Some(rules::codes::BUDGETS_OVERLAP) => {
                 let budgets = finding.affected.iter().filter_map(|budget| find(self.view, budget));
                 Ok(vec![self.separate(&budgets.collect::<Vec<_>>())?])
             }
-            Some(Code::UPGRADE_DRAIN_BLOCKED) => self.allow_eviction(object),
-            Some(Code::UPGRADE_SERVICE_SILENT) => match &self.backends(object)[..] {
+            Some(rehearse::codes::UPGRADE_DRAIN_BLOCKED) => self.allow_eviction(object),
+            Some(rehearse::codes::UPGRADE_SERVICE_SILENT) => match &self.backends(object)[..] {
                 [workload] if is_failure => Ok(vec![self.exempt_from_webhooks(workload)]),
                 [workload] => self.survive_drains(workload),
                 _ => Ok(Vec::new()),
             },
-            Some(Code::LOSS_CAUSES_OUTAGE) => self.survive_losses(object),
-            Some(Code::LOSS_NOT_SURVIVED) => Ok(vec![self.exempt_from_webhooks(object)]),
-            Some(Code::WEBHOOK_DOWN) => Ok(vec![self.exempt_own_pods(object)]),
-            Some(Code::UPGRADE_WEBHOOK_ALONE) => self.spread_webhook(object),
-            Some(Code::SERVICE_PORT_UNDECLARED) => self.correct_port_number(finding),
+            Some(codes::LOSS_CAUSES_OUTAGE) => self.survive_losses(object),
+            Some(report::codes::LOSS_NOT_SURVIVED) => Ok(vec![self.exempt_from_webhooks(object)]),
+            Some(rules::codes::WEBHOOK_DOWN) => Ok(vec![self.exempt_own_pods(object)]),
+            Some(rules::codes::UPGRADE_WEBHOOK_ALONE) => self.spread_webhook(object),
+            Some(rules::codes::SERVICE_PORT_UNDECLARED) => self.correct_port_number(finding),
             Some(
-                Code::CALL_NO_ENDPOINTS
-                | Code::ROUTE_NO_ENDPOINTS
-                | Code::ROUTE_PORT_UNSERVED
-                | Code::SERVICE_NO_ENDPOINTS
-                | Code::SERVICE_PORT_UNSERVED
-                | Code::SERVICE_SELECTS_NOTHING,
+                rules::codes::CALL_NO_ENDPOINTS
+                | rules::codes::ROUTE_NO_ENDPOINTS
+                | rules::codes::ROUTE_PORT_UNSERVED
+                | rules::codes::SERVICE_NO_ENDPOINTS
+                | rules::codes::SERVICE_PORT_UNSERVED
+                | rules::codes::SERVICE_SELECTS_NOTHING,
             ) => {
                 self.named_service(finding).map_or(Ok(Vec::new()), |service| self.restore_endpoints(service))
             }
-            Some(Code::GATEWAY_PORT_MISSING | Code::ROUTE_PORT_MISSING) => {
+            Some(rules::codes::GATEWAY_PORT_MISSING | rules::codes::ROUTE_PORT_MISSING) => {
                 self.correct_backend_ports(finding)
             }
-            Some(Code::CALL_BLOCKED) => Ok(vec![self.allow_call(finding)]),
-            Some(Code::POLICY_BLOCKS_NAMES) => Ok(vec![self.allow_dns(object)]),
+            Some(rules::codes::CALL_BLOCKED) => Ok(vec![self.allow_call(finding)]),
+            Some(rules::codes::POLICY_BLOCKS_NAMES) => Ok(vec![self.allow_dns(object)]),
             _ => Ok(Vec::new()),
         }
     }

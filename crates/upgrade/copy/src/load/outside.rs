@@ -2,8 +2,9 @@
 
 use super::egress::Policies;
 use super::objects::is_system_namespace;
+use crate::codes;
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome, Table};
+use report::{Finding, ObjectRef, Outcome, Table};
 use rules::calls::{Call, CallGraph, Server};
 use std::collections::BTreeMap;
 use view::View;
@@ -128,7 +129,7 @@ pub(crate) fn findings(calls: &[OutsideCall], is_blocking: bool) -> Vec<Finding>
             None => remedy.push_str(", or load the copy with --block-egress"),
         }
 
-        Finding::new(Code::COPY_CALLS_OUTSIDE, Outcome::Warn, caller.clone(), title)
+        Finding::new(codes::COPY_CALLS_OUTSIDE, Outcome::Warn, caller.clone(), title)
             .because("the copy can change the original cluster's data, or send mail to real users")
             .remedy(remedy)
     };

@@ -1,10 +1,11 @@
 //! Waits until the workloads of a copy are as ready as they were in the cluster that was copied.
 
 use super::{POLL, Progress, collection_path, objects};
+use crate::codes;
 use crate::workloads::{CONTROLLERS, is_ready, ready_and_desired};
 use kubeclient::{Client, RequestError, escape};
 use object::{GroupResource, ObjectExt, Selector, Value};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
@@ -169,7 +170,7 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
     }
     let namespace = redact::shell_word(was.namespace());
     let name = redact::name_argument(was.name());
-    Finding::new(Code::COPY_WORKLOAD_NOT_READY, outcome, ObjectRef::of(was), title)
+    Finding::new(codes::COPY_WORKLOAD_NOT_READY, outcome, ObjectRef::of(was), title)
         .because("a rehearsal on the target cluster does not test a workload that is not running there")
         .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))
 }

@@ -6,7 +6,7 @@ use crate::api::{Listing, Response};
 use crate::dry_run::{DryRuns, Operation};
 use object::diff::{Change, Step, changes};
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Finding, ObjectRef, Outcome, Table, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One difference, which many objects may share.
@@ -59,11 +59,18 @@ impl Swap {
             let Some(first) = objects.first().filter(|_| *loses_value) else { continue };
             let count = plural(objects.len(), "object");
             let title = format!("the upgrade to {to} changes {place} from {old} to {new} ({count})");
-            let finding = Finding::new(Code::UPGRADE_DEFAULT_CHANGED, Outcome::Warn, first.clone(), title)
-                .affecting(objects.iter().cloned())
-                .because("the objects behave differently after the upgrade, although their manifests did not change")
-                .remedy(format!("look up the field in the changelog of Kubernetes {to}"))
-                .remedy("if you rely on the old value and the field still exists, set it in your manifests");
+            let finding = Finding::new(
+                rehearse::codes::UPGRADE_DEFAULT_CHANGED,
+                Outcome::Warn,
+                first.clone(),
+                title,
+            )
+            .affecting(objects.iter().cloned())
+            .because(
+                "the objects behave differently after the upgrade, although their manifests did not change",
+            )
+            .remedy(format!("look up the field in the changelog of Kubernetes {to}"))
+            .remedy("if you rely on the old value and the field still exists, set it in your manifests");
             self.report(finding, &[&place, old, new]);
         }
         self.summary.push(format!("{} changed", counted(changed.len(), "default")));

@@ -13,7 +13,7 @@ use crate::flags::RefusedFlag;
 use crate::version::Version;
 use object::Value;
 use object::diff::Change;
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 
 /// The start of every chapter id.
 const CHAPTER_ID: &str = "real-control-plane";
@@ -84,9 +84,9 @@ impl Swap {
             let component = component.name();
             let text = flag.text();
             let code = if flag.name == "feature-gates" {
-                Code::UPGRADE_GATE_REFUSED
+                rules::codes::UPGRADE_GATE_REFUSED
             } else {
-                Code::UPGRADE_FLAG_REMOVED
+                rules::codes::UPGRADE_FLAG_REMOVED
             };
             let title = format!("{component} {to} does not start with {text}: {reason}");
             let finding = Finding::new(code, Outcome::Fail, flag.pod.clone(), title)
@@ -107,7 +107,7 @@ impl Swap {
                 let object = ObjectRef::new("", "Component", "", program);
                 let title = format!("exits after the {} to {to}: {reason}", self.direction.noun());
                 let finding = Finding::new(
-                    Code::UPGRADE_PROGRAM_FAILS,
+                    rehearse::codes::UPGRADE_PROGRAM_FAILS,
                     self.direction.outcome(),
                     object,
                     title,

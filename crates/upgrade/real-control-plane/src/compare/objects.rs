@@ -7,7 +7,7 @@ use super::{Direction, Swap, examples};
 use crate::api::{Kind, Listing, ObjectKey, Response};
 use crate::dry_run::{DryRuns, Operation};
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Table, plural};
+use report::{Finding, ObjectRef, Table, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether the API server reconciles an object when it starts.
@@ -82,11 +82,11 @@ impl Swap {
             };
             let (code, remedy) = match self.direction {
                 Direction::Upgrade => (
-                    Code::UPGRADE_OBJECTS_LOST,
+                    rules::codes::UPGRADE_OBJECTS_LOST,
                     "export and delete the objects before the upgrade, or enable their API",
                 ),
                 Direction::Rollback => (
-                    Code::UPGRADE_NO_WAY_BACK,
+                    rehearse::codes::UPGRADE_NO_WAY_BACK,
                     "create these objects only when you no longer need a rollback",
                 ),
             };
@@ -131,7 +131,7 @@ impl Swap {
             };
             let title =
                 format!("after the {}, Kubernetes {to} rejects {what}: {message}", self.direction.noun());
-            let finding = Finding::new(Code::UPGRADE_REQUEST_REJECTED, self.direction.outcome(), ObjectRef::of(&listing.objects[key]), title)
+            let finding = Finding::new(rehearse::codes::UPGRADE_REQUEST_REJECTED, self.direction.outcome(), ObjectRef::of(&listing.objects[key]), title)
                 .because(consequence)
                 .remedy("before the upgrade, correct the field that the message names, in the cluster and in your manifests");
             self.report(finding, &[&key.to_string(), what]);

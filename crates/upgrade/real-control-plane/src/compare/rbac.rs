@@ -4,7 +4,7 @@ use super::objects::is_managed_by_api_server;
 use super::{Swap, examples};
 use crate::api::Listing;
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome, Table};
+use report::{Evidence, Finding, ObjectRef, Outcome, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
@@ -136,7 +136,7 @@ impl Swap {
             let names = examples(bindings.iter().map(|binding| ObjectRef::of(binding)));
             let title =
                 format!("the upgrade to {} changes the permissions of the subjects of {names}", self.to);
-            let finding = Finding::new(Code::UPGRADE_RBAC_CHANGED, Outcome::Warn, ObjectRef::of(new), title)
+            let finding = Finding::new(rehearse::codes::UPGRADE_RBAC_CHANGED, Outcome::Warn, ObjectRef::of(new), title)
                 .affecting(bindings.into_iter().map(ObjectRef::of))
                 .evidence(Evidence::new("rules", change))
                 .because("the API server updates its default roles when it starts, and a rollback does not remove new permissions")

@@ -6,7 +6,7 @@ use super::{Direction, EXAMPLES_MAX, Swap, counted, shown_values};
 use crate::api::{Listing, ObjectKey};
 use object::diff::changes;
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, Impact, ObjectRef, plural};
+use report::{Evidence, Finding, Impact, ObjectRef, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A workload with its running pods.
@@ -129,7 +129,7 @@ impl Swap {
                 plural(workload.pods.len(), "pod")
             );
             let object = ObjectRef::of(workload.object);
-            let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, self.direction.outcome(), object, title)
+            let mut finding = Finding::new(rehearse::codes::UPGRADE_RESTARTS_PODS, self.direction.outcome(), object, title)
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .because("the pods restart as soon as the controller manager is replaced, without a rollout or a drain that you started");
 

@@ -1,9 +1,10 @@
 //! What a report says about the steps that upgrade add-ons.
 
+use crate::codes;
 use crate::simulated::upgrade::step_name;
 use crate::{ClusterPart, PlanStep, format};
 use object::ObjectExt;
-use report::{Basis, Chapter, Code, Finding, Gap, GapKind, ObjectRef, Outcome};
+use report::{Basis, Chapter, Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::Parameters;
 use std::collections::BTreeSet;
 use view::View;
@@ -31,7 +32,7 @@ pub fn breaking_changes(before: &View, after: &View, parameters: &Parameters) ->
 
 /// Returns a gap for each add-on whose breaking changes [`breaking_changes`] could not check.
 pub fn unchecked_add_ons(findings: &[Finding]) -> impl Iterator<Item = Gap> {
-    let unchecked = findings.iter().filter(|finding| finding.code == Code::UPGRADE_ADDON_UNKNOWN);
+    let unchecked = findings.iter().filter(|finding| finding.code == rules::codes::UPGRADE_ADDON_UNKNOWN);
     unchecked.map(|finding| {
         let subject = format!("the breaking changes of {}", finding.object);
         Gap::new(GapKind::NotVerified, subject, &finding.title).preventing_go()
@@ -61,7 +62,7 @@ pub(crate) fn report_not_simulated(forward: &mut Chapter, back: &mut Chapter, st
         if let Some(reason) = why_not_simulated(step) {
             let object = ObjectRef::new("", "Component", "", step.part.name());
             let title = format!("step \"{name}\" was not simulated: {reason}");
-            let finding = Finding::new(Code::UPGRADE_STEP_NOT_SIMULATED, Outcome::Warn, object, title)
+            let finding = Finding::new(codes::UPGRADE_STEP_NOT_SIMULATED, Outcome::Warn, object, title)
                 .about([name.as_str(), &at.to_string()])
                 .because("the rehearsal says nothing about what this step changes")
                 .remedy("name the chart or the manifests of the step in `with`, or run the plan on a staging cluster with --live");
@@ -86,7 +87,7 @@ pub(crate) fn report_not_simulated(forward: &mut Chapter, back: &mut Chapter, st
 /// Turns a failure that a simulated rollback of an add-on causes or leaves behind into a warning about that rollback.
 pub fn in_rollback(failure: Finding) -> Finding {
     let title = format!("in a rollback, {}", failure.title);
-    let mut finding = Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, failure.object, title)
+    let mut finding = Finding::new(codes::UPGRADE_NO_WAY_BACK, Outcome::Warn, failure.object, title)
         .about([failure.code.as_str(), &failure.subject])
         .because("a rollback does not bring the add-on back to its earlier state")
         .remedy("back up the add-on's objects before the upgrade, and plan how to restore them by hand");

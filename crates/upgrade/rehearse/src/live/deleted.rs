@@ -1,8 +1,9 @@
 //! Finds the workloads and PVCs that are gone after a step. The checks cannot, because they judge only what exists.
 
+use crate::codes;
 use crate::{ClusterPart, PlanStep};
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Finding, ObjectRef, Outcome};
 use std::collections::BTreeSet;
 use view::View;
 
@@ -42,7 +43,7 @@ pub(super) fn findings(expected: &mut BTreeSet<ObjectRef>, after: &View, step: &
 
         let may_be_intended = step.part == ClusterPart::AddOns && object.kind != "PersistentVolumeClaim";
         let outcome = if may_be_intended { Outcome::Warn } else { Outcome::Fail };
-        let finding = Finding::new(Code::UPGRADE_OBJECT_DELETED, outcome, object.clone(), "was deleted during the upgrade")
+        let finding = Finding::new(codes::UPGRADE_OBJECT_DELETED, outcome, object.clone(), "was deleted during the upgrade")
             .because("nothing recreates it, and a rollback of Kubernetes does not restore it")
             .remedy("find the command or the controller that deleted it, and restore it from its manifest or a backup");
         findings.push(finding);

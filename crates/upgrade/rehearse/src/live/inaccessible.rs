@@ -1,9 +1,10 @@
 //! Finds the objects that the API server no longer serves after a rollback.
 
 use crate::Release;
+use crate::codes;
 use api::Request;
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome, plural};
+use report::{Finding, ObjectRef, Outcome, plural};
 use steps::Client;
 use view::View;
 
@@ -29,7 +30,7 @@ pub(super) async fn findings(
             "the rollback to {release} made {count} inaccessible: {} is not served",
             first.api_version()
         );
-        let finding = Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", first.kind(), "", ""), title)
+        let finding = Finding::new(codes::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", first.kind(), "", ""), title)
             .because("the objects are still in etcd, but no client can read or delete them")
             .remedy("upgrade again, or enable another version of this API with the kube-apiserver flag --runtime-config");
         found.push(finding.affecting(objects.into_iter().map(ObjectRef::of)));

@@ -1,9 +1,10 @@
 //! Finds errors in component logs and in events that are new since a step, and keep occurring after it.
 
 use super::{LiveClient, UpgradeError};
+use crate::codes;
 use crate::{ClusterPart, Plan, PlanStep, Release};
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Evidence, Finding, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -70,7 +71,7 @@ fn finding((part, node): &LogSource, errors: LogErrors, release: Release) -> Opt
         kinds => format!("logs {kinds} new kinds of errors since the upgrade to {release}"),
     };
 
-    let mut finding = Finding::new(Code::UPGRADE_NEW_ERRORS, Outcome::Warn, object, title)
+    let mut finding = Finding::new(codes::UPGRADE_NEW_ERRORS, Outcome::Warn, object, title)
         .because(
             "the errors continued after the step had finished, so the restart alone does not explain them",
         )

@@ -18,13 +18,14 @@ pub use error::UpgradeError;
 pub use state::{StateError, UpgradeState};
 pub use tests::{Connection, Prober};
 
+use crate::codes;
 use crate::simulated::upgrade::step_name;
 use crate::{Plan, findings, format};
 use availability::AvailabilityMonitor;
 use canary::Canary;
 use logs::KnownLogErrors;
 use object::Time;
-use report::{Chapter, Code, Outcome, Table, duration};
+use report::{Chapter, Outcome, Table, duration};
 use scenario::simulation::RuleComparison;
 use state::Observed;
 use std::collections::BTreeSet;
@@ -207,7 +208,8 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
         let StepObservation { mut summary, is_done, findings, unread } =
             upgrade.run_step(&step, number).await;
         let mut is_failed = upgrade.stops_for(&findings);
-        skips_tests = is_failed && findings.iter().any(|finding| finding.code == Code::UPGRADE_CANARY_FAILED);
+        skips_tests =
+            is_failed && findings.iter().any(|finding| finding.code == codes::UPGRADE_CANARY_FAILED);
 
         if is_done && is_rollback {
             upgrade.state.completed_steps.remove(&number);
@@ -229,7 +231,7 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
         }
 
         // The findings about outages cover all steps so far.
-        chapter.findings.retain(|finding| finding.code != Code::UPGRADE_SERVICE_SILENT);
+        chapter.findings.retain(|finding| finding.code != codes::UPGRADE_SERVICE_SILENT);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|error| format!("{name}: {error}")));
         table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), summary.join("; ")]);

@@ -11,10 +11,11 @@ use super::{
 };
 use crate::addons::restarted_workloads;
 use crate::blocked_drains::BlockedDrains;
+use crate::codes;
 use crate::{ClusterPart, Plan, PlanStep, findings, format};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Finding, Outcome, duration};
+use report::{Chapter, Finding, Outcome, duration};
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison};
 use std::cell::RefCell;
@@ -282,11 +283,11 @@ fn is_failure(review: Review<'_>, findings: Vec<Finding>, view: &View) -> bool {
 
 /// Lists what the checks say about a workload under its failure on the canary.
 fn link_to_canary(findings: &mut [Finding]) {
-    let of_canary = findings.iter().filter(|finding| finding.code == Code::UPGRADE_CANARY_FAILED);
+    let of_canary = findings.iter().filter(|finding| finding.code == codes::UPGRADE_CANARY_FAILED);
     let causes: BTreeMap<_, _> =
         of_canary.map(|finding| (finding.object.clone(), finding.identity.clone())).collect();
 
-    for finding in findings.iter_mut().filter(|finding| finding.code != Code::UPGRADE_CANARY_FAILED) {
+    for finding in findings.iter_mut().filter(|finding| finding.code != codes::UPGRADE_CANARY_FAILED) {
         let cause = causes.get(finding.owner.as_ref().unwrap_or(&finding.object));
         finding.caused_by = finding.caused_by.take().or(cause.cloned());
     }

@@ -5,8 +5,9 @@ use super::stages::Cluster;
 use crate::waves::waves;
 use crate::{ClusterPart, Forecast, Plan, PlanStep, Release};
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Gap, GapKind};
+use report::{Chapter, Gap, GapKind};
 use rules::NodeUpgrade;
+use rules::codes;
 use std::collections::BTreeSet;
 use view::View;
 use view::externally_managed::{is_fargate_node, is_virtual_node};
@@ -81,7 +82,7 @@ fn of_input(view: &View, plan: &Plan, chapters: &[Chapter]) -> Vec<Gap> {
 fn of_platform(cluster: &Cluster<'_>, chapters: &[Chapter]) -> Vec<Gap> {
     let mut gaps = Vec::new();
 
-    let losses = [Code::UPGRADE_LOCAL_DATA_LOST, Code::UPGRADE_POD_PINNED, Code::UPGRADE_NODE_LABEL_LOST];
+    let losses = [codes::UPGRADE_LOCAL_DATA_LOST, codes::UPGRADE_POD_PINNED, codes::UPGRADE_NODE_LABEL_LOST];
     let mut findings = chapters.iter().flat_map(Chapter::unranked_findings);
     let is_unknown = cluster.platforms.in_use().iter().any(|row| row.facts.nodes == NodeUpgrade::Unknown);
     if is_unknown && findings.any(|finding| losses.iter().any(|code| finding.code == *code)) {

@@ -8,6 +8,7 @@ mod values;
 
 pub(crate) use commands::{Emulation, emulation_of};
 
+use crate::codes;
 use crate::forecast::total_downtimes;
 use crate::platform::after_blocked_drain;
 use crate::{DurationRange, Forecast, LossyEviction, Minor, Plan, PlanError, PlanStep};
@@ -24,10 +25,10 @@ use view::externally_managed::is_per_node_pod;
 
 /// The findings about pods and data that no rollback restores.
 const LOSSES: [Code; 4] = [
-    Code::UPGRADE_POD_LOST,
-    Code::UPGRADE_DATA_LOST,
-    Code::UPGRADE_JOB_INTERRUPTED,
-    Code::UPGRADE_LOCAL_DATA_LOST,
+    codes::UPGRADE_POD_LOST,
+    codes::UPGRADE_DATA_LOST,
+    codes::UPGRADE_JOB_INTERRUPTED,
+    rules::codes::UPGRADE_LOCAL_DATA_LOST,
 ];
 /// The number of objects that a sentence names. The others are counted.
 const NAMED_MAX: usize = 5;
@@ -202,7 +203,7 @@ impl Writer<'_> {
             };
             let findings = self.chapters.iter().flat_map(|chapter| &chapter.findings);
             let blocked = findings.filter(|finding| {
-                finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.affected.iter().any(is_here)
+                finding.code == codes::UPGRADE_DRAIN_BLOCKED && finding.affected.iter().any(is_here)
             });
             let blockers: BTreeSet<String> = blocked.map(|finding| finding.object.to_string()).collect();
             // A wave can span several pools, and only some of its nodes may be blocked.

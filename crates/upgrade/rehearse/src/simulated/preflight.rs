@@ -6,18 +6,19 @@ use crate::{ClusterPart, PlanStep, Release, platform};
 use object::ObjectExt;
 use report::{Chapter, Code, Gap, GapKind, NoteKind, ObjectRef};
 use rules::UpgradeData;
+use rules::codes;
 use std::collections::BTreeSet;
 
 /// The checks and rules that run before the first step. `upgrade-readiness` must be first.
 const PREFLIGHT: [&str; 5] = [
     "upgrade-readiness",
-    Code::DEFINITION_VERSION_LOST.as_str(),
-    Code::LABEL_GONE.as_str(),
-    Code::VOLUME_ON_LOST_NODE.as_str(),
-    Code::WEBHOOK_DOWN.as_str(),
+    codes::DEFINITION_VERSION_LOST.as_str(),
+    codes::LABEL_GONE.as_str(),
+    codes::VOLUME_ON_LOST_NODE.as_str(),
+    codes::WEBHOOK_DOWN.as_str(),
 ];
 
-const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
+const KUBELET_SKEW: Code = codes::UPGRADE_KUBELET_TOO_OLD;
 
 impl Rehearsal<'_> {
     /// Runs the preflight checks for an upgrade to `to`.
@@ -53,7 +54,7 @@ impl Rehearsal<'_> {
                     .map(|step| ObjectRef::of(&step["apply"]))
                     .collect();
                 check.findings.retain(|of| {
-                    of.code != Code::UPGRADE_ADDON_UNSUPPORTED || !upgraded.contains(&of.object)
+                    of.code != codes::UPGRADE_ADDON_UNSUPPORTED || !upgraded.contains(&of.object)
                 });
                 if self.runner.plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
                     let real =
@@ -85,7 +86,7 @@ impl Rehearsal<'_> {
             nodes.flat_map(|node| self.view.pods_on_node(node)).filter(|pod| pod.phase() == "Running");
         let drained: BTreeSet<ObjectRef> = running.map(|pod| rules::workload_of(self.view, pod)).collect();
 
-        let codes = [Code::POD_CONFIG_MISSING.as_str()];
+        let codes = [codes::POD_CONFIG_MISSING.as_str()];
         for mut check in rules::run_all(self.view, None, &self.runner.plan.parameters, &codes) {
             check
                 .findings

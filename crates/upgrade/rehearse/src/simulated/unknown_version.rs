@@ -4,7 +4,8 @@
 //! nearest known API on both sides, so they prove nothing, and a rollback is not simulated at all.
 
 use crate::Release;
-use report::{Chapter, Code, Finding, Gap, GapKind, ObjectRef, Outcome};
+use crate::codes;
+use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome};
 use scenario::simulation;
 
 /// The name under which a control plane upgrade that was not rehearsed is reported.
@@ -28,7 +29,7 @@ pub(super) fn label(chapter: &mut Chapter, from: Release, to: Release) {
         "the control plane upgrade and its rollback were not simulated, because the simulator does not know {}",
         unknown.minor
     );
-    let finding = Finding::new(Code::UPGRADE_STEP_NOT_SIMULATED, Outcome::Warn, object, title)
+    let finding = Finding::new(codes::UPGRADE_STEP_NOT_SIMULATED, Outcome::Warn, object, title)
         .because("only the preflight checks and the node drains say something about this upgrade")
         .remedy("test the binaries of both versions with seaworthy rehearse --control-plane real");
     chapter.findings.push(finding);

@@ -5,6 +5,7 @@ use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
 use super::{unknown_version, user_rules};
 use crate::blocked_drains::crash_loops;
+use crate::codes;
 use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took};
 use crate::waves::canary_step;
 use crate::{
@@ -25,10 +26,10 @@ use view::externally_managed::is_virtual_node;
 
 /// The findings about pods and data that no rollback restores.
 const LOSSES: [Code; 4] = [
-    Code::UPGRADE_POD_LOST,
-    Code::UPGRADE_DATA_LOST,
-    Code::UPGRADE_JOB_INTERRUPTED,
-    Code::UPGRADE_LOCAL_DATA_LOST,
+    codes::UPGRADE_POD_LOST,
+    codes::UPGRADE_DATA_LOST,
+    codes::UPGRADE_JOB_INTERRUPTED,
+    rules::codes::UPGRADE_LOCAL_DATA_LOST,
 ];
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
@@ -127,7 +128,7 @@ impl<'a> Rehearsal<'a> {
             let has_losses =
                 forward.all_findings().iter().any(|finding| LOSSES.iter().any(|code| finding.code == *code));
             let is_drain_blocked = forward.findings.iter().any(|finding| {
-                finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.outcome == Outcome::Fail
+                finding.code == codes::UPGRADE_DRAIN_BLOCKED && finding.outcome == Outcome::Fail
             });
 
             for chapter in [&mut forward, &mut back] {

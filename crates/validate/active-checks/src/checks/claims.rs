@@ -1,12 +1,13 @@
 //! Checks that the PVCs in use are readable on their nodes and have free space.
 
 use super::{Check, CheckResults, parse_lines};
+use crate::codes;
 use crate::error::ActiveCheckError;
 use crate::pod::{CanaryPod, is_running_normally};
 use crate::resources::{CLAIMS, PODS, TestResources};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value};
-use report::{Code, ObjectRef, Rule};
+use report::ObjectRef;
 use std::collections::BTreeMap;
 
 pub(super) static CHECK: Check = Check {
@@ -14,10 +15,7 @@ pub(super) static CHECK: Check = Check {
     layer: "storage",
     proves: "every PVC in use can be read on its node and has free space",
     makes: "pods with read-only mounts of your PVCs, on the nodes and in the namespaces that use the PVCs",
-    rules: &[
-        Rule::new(Code::ACTIVE_CLAIM_UNREADABLE).matters("the pod is Running, but it cannot access its data", &["check the storage backend and the CSI driver on the node", "restart the pod to mount the volume again"]),
-        Rule::new(Code::ACTIVE_CLAIM_FULL).matters("writes fail when the volume is full, which stops most databases", &["raise spec.resources.requests.storage (the StorageClass needs allowVolumeExpansion), or delete unneeded files", "kubectl edit pvc -n {namespace} {name}"]),
-    ],
+    rules: codes::claims::RULES,
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -94,13 +92,13 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
         // A file system that reports no size is not considered full.
         Some((free, all)) if all > 0 && free.saturating_mul(100) < all.saturating_mul(FREE_PERCENT_MIN) => {
             let title = format!("the volume is almost full ({} of {} MiB free)", free >> 20, all >> 20);
-            results.add_finding(Code::ACTIVE_CLAIM_FULL, claim, title);
+            results.add_finding(codes::ACTIVE_CLAIM_FULL, claim, title);
         }
         Some(_) => {}
         // The volume is mounted, but belongs to another user.
         None if output.contains("Permission denied") => {}
         None => results.add_finding(
-            Code::ACTIVE_CLAIM_UNREADABLE,
+            codes::ACTIVE_CLAIM_UNREADABLE,
             claim,
             format!("the volume is mounted but cannot be read: {output}"),
         ),

@@ -34,13 +34,8 @@ pub static CHECKS: &[&Check] =
 
 impl Check {
     pub(crate) async fn run<'a>(&'static self, resources: &'a TestResources<'a>) -> CheckResult {
-        let results = CheckResults {
-            check: self,
-            findings: Vec::new(),
-            errors: Vec::new(),
-            notes: Vec::new(),
-            skipped: None,
-        };
+        let results =
+            CheckResults { findings: Vec::new(), errors: Vec::new(), notes: Vec::new(), skipped: None };
         let results = (self.run)(resources, results).await;
         let result = CheckResult::new(&format!("active-{}", self.name), self.layer, self.proves)
             .with_findings(results.findings)
@@ -52,7 +47,6 @@ impl Check {
 
 /// The findings, errors and notes that a check has collected.
 pub(crate) struct CheckResults {
-    check: &'static Check,
     findings: Vec<Finding>,
     errors: Vec<String>,
     notes: Vec<String>,
@@ -60,15 +54,8 @@ pub(crate) struct CheckResults {
 }
 
 impl CheckResults {
-    /// Adds a finding of one of the check's rules.
     fn add_finding(&mut self, code: Code, object: ObjectRef, title: impl Into<String>) {
-        let rule = self
-            .check
-            .rules
-            .iter()
-            .find(|rule| rule.code == code)
-            .expect("a check finds what its rules name");
-        self.findings.push(rule.finding(object, title));
+        self.findings.push(code.finding(object, title));
     }
 
     /// Ends the check with an error.

@@ -2,11 +2,12 @@
 
 use super::{Check, CheckResults, node, nodes, parse_lines};
 use crate::canary::{OK, PORT, is_dns_failure};
+use crate::codes;
 use crate::pod::CanaryPod;
 use crate::resources::{SERVICES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
-use report::{Code, ObjectRef, Rule};
+use report::{Code, ObjectRef};
 use std::collections::BTreeMap;
 
 pub(super) static CHECK: Check = Check {
@@ -14,27 +15,7 @@ pub(super) static CHECK: Check = Check {
     layer: "networking",
     proves: "each node can start a pod, and pods can reach other nodes' pods, a Service and cluster DNS",
     makes: "1 Service, and 2 pods per node (at most 12 nodes)",
-    rules: &[
-        Rule::new(Code::ACTIVE_POD_NOT_STARTED).matters(
-            "the node is Ready, but pods that are scheduled to it may not start",
-            &["check the node's events and the kubelet log", "kubectl describe node {name}"],
-        ),
-        Rule::new(Code::ACTIVE_POD_UNREACHABLE).matters(
-            "some requests to a Service fail, depending on where both pods run",
-            &["check the CNI plugin on both nodes, and the firewalls and routes between them"],
-        ),
-        Rule::new(Code::ACTIVE_SERVICE_UNREACHABLE).matters(
-            "requests to Services fail, although the pods behind them are healthy",
-            &["check kube-proxy, or the CNI plugin that replaces it, on the affected nodes"],
-        ),
-        Rule::new(Code::ACTIVE_NAME_UNKNOWN).matters(
-            "most applications find Services through cluster DNS",
-            &[
-                "check the CoreDNS pods, and that the affected nodes can reach them on port 53",
-                "kubectl get pods -n kube-system -l k8s-app=kube-dns -o wide",
-            ],
-        ),
-    ],
+    rules: codes::network::RULES,
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -70,7 +51,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
                 nodes_by_url.insert(url(&pod["status"]["podIP"], PORT), name);
             }
             Err(error) => results.add_finding(
-                Code::ACTIVE_POD_NOT_STARTED,
+                codes::ACTIVE_POD_NOT_STARTED,
                 node(name),
                 format!("the test pod did not become Ready on this node: {error}"),
             ),
@@ -101,7 +82,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             Ok(text) => text,
             Err(error) => {
                 results.add_finding(
-                    Code::ACTIVE_POD_NOT_STARTED,
+                    codes::ACTIVE_POD_NOT_STARTED,
                     node(from),
                     format!("the client test pod did not complete on this node: {error}"),
                 );
@@ -127,7 +108,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     let cluster_dns = ObjectRef::new("v1", "Service", "kube-system", "kube-dns");
     report_failures(
         &mut results,
-        Code::ACTIVE_NAME_UNKNOWN,
+        codes::ACTIVE_NAME_UNKNOWN,
         "resolve the name of the test Service",
         names,
         &all,
@@ -137,7 +118,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     let any_service = ObjectRef::new("v1", "Service", "", "*");
     report_failures(
         &mut results,
-        Code::ACTIVE_SERVICE_UNREACHABLE,
+        codes::ACTIVE_SERVICE_UNREACHABLE,
         "reach the ClusterIP of the test Service",
         services,
         &all,
@@ -158,7 +139,7 @@ fn report_unreachable_nodes(results: &mut CheckResults, pods: BTreeMap<&str, Fai
         };
         let reason = failures.into_values().next().unwrap_or_default();
         let title = format!("pods on this node are unreachable from {from}: {reason}");
-        results.add_finding(Code::ACTIVE_POD_UNREACHABLE, node(to), title);
+        results.add_finding(codes::ACTIVE_POD_UNREACHABLE, node(to), title);
     }
 }
 

@@ -2,32 +2,20 @@
 
 use super::{Check, CheckResults, parse_lines};
 use crate::canary::{OK, PORT};
+use crate::codes;
 use crate::error::ActiveCheckError;
 use crate::pod::CanaryPod;
 use crate::resources::{POLICIES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
-use report::{Code, ObjectRef, Rule};
+use report::ObjectRef;
 
 pub(super) static CHECK: Check = Check {
     name: "policies",
     layer: "networking",
     proves: "NetworkPolicies block denied ingress and egress traffic, and let allowed traffic through",
     makes: "7 pods and 2 NetworkPolicies",
-    rules: &[
-        Rule::new(Code::ACTIVE_POLICY_NOT_ENFORCED).matters(
-            "the cluster has NetworkPolicies, but they do not block traffic",
-            &["use a CNI plugin that enforces NetworkPolicies, such as Calico or Cilium; Flannel alone does not"],
-        ),
-        Rule::new(Code::ACTIVE_POLICY_UNKNOWN_HERE).matters(
-            "the cluster has no NetworkPolicies now, but any that you add will have no effect",
-            &["before you rely on NetworkPolicies, install a CNI plugin that enforces them, such as Calico or Cilium"],
-        ),
-        Rule::new(Code::ACTIVE_POLICY_BLOCKS_ALLOWED).matters(
-            "applications that use NetworkPolicies lose connections that they need",
-            &["check the logs of the CNI plugin's agents"],
-        ),
-    ],
+    rules: codes::policies::RULES,
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -101,7 +89,7 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
             (_, Ok(reason)) if reason == OK => {}
             ("friend", Ok(reason)) => {
                 let title = format!("a connection that the test NetworkPolicy allows was blocked: {reason}");
-                results.add_finding(Code::ACTIVE_POLICY_BLOCKS_ALLOWED, object("guarded"), title);
+                results.add_finding(codes::ACTIVE_POLICY_BLOCKS_ALLOWED, object("guarded"), title);
             }
             ("stranger", Ok(_)) => unenforced.push("ingress"),
             (_, Ok(_)) => unenforced.push("egress"),
@@ -111,7 +99,7 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
 
     if !unenforced.is_empty() {
         let code =
-            if has_policies { Code::ACTIVE_POLICY_NOT_ENFORCED } else { Code::ACTIVE_POLICY_UNKNOWN_HERE };
+            if has_policies { codes::ACTIVE_POLICY_NOT_ENFORCED } else { codes::ACTIVE_POLICY_UNKNOWN_HERE };
         let title = format!(
             "NetworkPolicies are not enforced: denied {} connections succeeded",
             unenforced.join(" and ")

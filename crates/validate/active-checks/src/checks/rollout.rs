@@ -1,20 +1,18 @@
 //! Checks that a Deployment rolls out and scales.
 
 use super::{Check, CheckResults};
+use crate::codes;
 use crate::pod::CanaryPod;
 use crate::resources::{DEPLOYMENTS, TestResources};
 use object::{Value, value};
-use report::{Code, ObjectRef, Rule};
+use report::ObjectRef;
 
 pub(super) static CHECK: Check = Check {
     name: "rollout",
     layer: "compute",
     proves: "a Deployment becomes available, completes a rollout, and scales up and down",
     makes: "1 Deployment with 2 to 3 replicas",
-    rules: &[Rule::new(Code::ACTIVE_ROLLOUT_STUCK).matters(
-        "rollouts, pod replacement and autoscaling of other Deployments may be stuck too",
-        &["check kube-controller-manager and kube-scheduler, and any quotas or admission webhooks that reject pods"],
-    )],
+    rules: codes::rollout::RULES,
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -54,7 +52,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             let messages: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
             let title = format!("the test Deployment did not {step} in time: {}", messages.join(" "));
             results.add_finding(
-                Code::ACTIVE_ROLLOUT_STUCK,
+                codes::ACTIVE_ROLLOUT_STUCK,
                 ObjectRef::new("apps/v1", "Deployment", "", NAME),
                 title,
             );

@@ -2,23 +2,20 @@
 
 use super::{Check, CheckResults};
 use crate::canary::OK;
+use crate::codes;
 use crate::error::ActiveCheckError;
 use crate::pod::CanaryPod;
 use crate::resources::{CLAIMS, CLASSES, TestResources, VOLUMES};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value, value};
-use report::{Code, ObjectRef, Rule};
+use report::{Code, ObjectRef};
 
 pub(super) static CHECK: Check = Check {
     name: "volumes",
     layer: "storage",
     proves: "each StorageClass provisions a volume that keeps its data from one pod to the next",
     makes: "one 1 GiB PVC and two pods per StorageClass (at most 5 StorageClasses)",
-    rules: &[
-        Rule::new(Code::ACTIVE_VOLUME_NOT_MADE).matters("pods with a new PVC of this StorageClass stay Pending", &["check the provisioner's log, and that its CSI driver is registered on the nodes", "kubectl describe csinodes"]),
-        Rule::new(Code::ACTIVE_VOLUME_NOT_WRITTEN).matters("applications cannot store data on new volumes of this StorageClass", &["check the free space of the storage backend, and that the driver applies fsGroup"]),
-        Rule::new(Code::ACTIVE_VOLUME_LOST).matters("applications can lose their data when a pod is replaced", &["check how the CSI driver mounts volumes, and do not use this StorageClass for persistent data until it is fixed"]),
-    ],
+    rules: codes::volumes::RULES,
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -98,13 +95,13 @@ async fn write_and_read(
         Ok(OK) => {}
         Ok(output) => {
             return Ok(Some((
-                Code::ACTIVE_VOLUME_NOT_WRITTEN,
+                codes::ACTIVE_VOLUME_NOT_WRITTEN,
                 format!("the test pod cannot write to a new volume: {output}"),
             )));
         }
         Err(error) => {
             return Ok(Some((
-                Code::ACTIVE_VOLUME_NOT_MADE,
+                codes::ACTIVE_VOLUME_NOT_MADE,
                 format!("the test pod with a new PVC did not run: {error}"),
             )));
         }
@@ -113,11 +110,11 @@ async fn write_and_read(
     match run_test_pod("reads", &["read", &directory]).await.as_deref().map(str::trim) {
         Ok(output) if output == text => Ok(None),
         Ok(output) => Ok(Some((
-            Code::ACTIVE_VOLUME_LOST,
+            codes::ACTIVE_VOLUME_LOST,
             format!("the first test pod wrote {text:?} to the volume, but the second pod read {output:?}"),
         ))),
         Err(error) => Ok(Some((
-            Code::ACTIVE_VOLUME_LOST,
+            codes::ACTIVE_VOLUME_LOST,
             format!("the second test pod did not run with the same PVC: {error}"),
         ))),
     }

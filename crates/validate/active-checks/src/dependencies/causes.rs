@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 /// What a server does when one of its own dependencies is down.
-const PASSED_ON: [Code; 3] = [Code::SERVER_ANSWER, Code::SERVER_NOT_READY, Code::SERVER_SILENT];
+const PASSED_ON: [Code; 3] =
+    [probe::codes::SERVER_ANSWER, probe::codes::SERVER_NOT_READY, probe::codes::SERVER_SILENT];
 /// The findings on a caller whose cause is in the server.
-const OF_SERVER: [Code; 2] = [Code::CALL_NO_ENDPOINTS, Code::CALL_SERVICE_MISSING];
+const OF_SERVER: [Code; 2] = [rules::codes::CALL_NO_ENDPOINTS, rules::codes::CALL_SERVICE_MISSING];
 
 /// A failure with the impact of an outage.
 struct Outage<'f> {

@@ -7,7 +7,7 @@ use probe::ProbeFinding;
 use probe::caller::CallResult;
 use report::{
     CheckResult, Code, Evidence, Finding, Gap, GapKind, Impact, Note, ObjectRef, Outcome, ResourceCount,
-    Rule, abbreviate, first_items,
+    abbreviate, first_items,
 };
 use rules::calls::{Call, IGNORE_CALLS, Origin, Server};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,15 +16,19 @@ pub(super) const NAME: &str = "call-probes";
 
 /// The findings that `check` derives from the objects alone, and that a failed probe confirms.
 const SUSPICIONS: [Code; 5] = [
-    Code::CALL_BLOCKED,
-    Code::CALL_NO_ENDPOINTS,
-    Code::CALL_NO_LOCAL_ENDPOINT,
-    Code::CALL_PORT_MISSING,
-    Code::CALL_SERVICE_MISSING,
+    rules::codes::CALL_BLOCKED,
+    rules::codes::CALL_NO_ENDPOINTS,
+    rules::codes::CALL_NO_LOCAL_ENDPOINT,
+    rules::codes::CALL_PORT_MISSING,
+    rules::codes::CALL_SERVICE_MISSING,
 ];
 /// The problems of a connection that does not arrive. Behind a sidecar, it is accepted first.
-const NOT_ARRIVING: [Code; 4] =
-    [Code::SERVER_ANSWER, Code::SERVER_NAME_UNKNOWN, Code::SERVER_SILENT, Code::SERVER_UNREACHABLE];
+const NOT_ARRIVING: [Code; 4] = [
+    probe::codes::SERVER_ANSWER,
+    probe::codes::SERVER_NAME_UNKNOWN,
+    probe::codes::SERVER_SILENT,
+    probe::codes::SERVER_UNREACHABLE,
+];
 
 /// A finding names this many callers in its title, and describes this many in its evidence and consequences.
 const NAMED_MAX: usize = 3;
@@ -57,7 +61,7 @@ pub(super) fn check(plan: &Plan<'_>, visited: Visited<'_>, health: &mut [CheckRe
 
             // A Service that does not exist is often an optional component, which only `check` can rule out.
             let is_absent = matches!(probe.call.server, Server::Missing { .. })
-                && found.code == Code::SERVER_NAME_UNKNOWN;
+                && found.code == probe::codes::SERVER_NAME_UNKNOWN;
             let may_be_unused = is_lost
                 && predicted.is_none()
                 && (is_absent && !probe.call.is_of_store() || may_be_for_others(probe, &visited.results));
@@ -174,9 +178,8 @@ fn finding(plan: &Plan<'_>, sightings: &[Sighting<'_, '_>], results: &[(Probe<'_
 
     let names = abbreviate(callers().map(ObjectRef::full_name), NAMED_MAX);
     let title = format!("{} (from {names} to port {})", found.title, probe.callee.port);
-    let rule =
-        probe::RULES.iter().copied().find(|rule| rule.code == found.code).unwrap_or(Rule::new(found.code));
-    let mut finding = rule
+    let mut finding = found
+        .code
         .finding(server.clone(), title)
         .about([server.to_string().as_str(), &format!("port {}", probe.callee.port)])
         .affecting([&server].into_iter().chain(callers()).cloned());

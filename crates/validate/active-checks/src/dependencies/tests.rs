@@ -55,12 +55,12 @@ fn roots(findings: &[Finding]) -> Vec<String> {
 #[test]
 fn one_dead_server_is_one_entry_that_names_its_callers() {
     let ingress = ObjectRef::new("networking.k8s.io/v1", "Ingress", "shop", "web");
-    let mut route = Finding::new(Code::SERVER_ANSWER, Outcome::Fail, ingress, "502")
+    let mut route = Finding::new(probe::codes::SERVER_ANSWER, Outcome::Fail, ingress, "502")
         .affecting([object("Service", "web")]);
     route.impact = Some(Impact::Outage);
 
     let findings = check(
-        &[("db", Code::SERVER_CONNECTIONS), ("orders", Code::SERVER_ANSWER)],
+        &[("db", probe::codes::SERVER_CONNECTIONS), ("orders", probe::codes::SERVER_ANSWER)],
         (routes::NAME, vec![route]),
     );
 
@@ -76,10 +76,11 @@ fn one_dead_server_is_one_entry_that_names_its_callers() {
 
 #[test]
 fn a_failed_probe_confirms_the_warning_about_its_call() {
-    let blocked = Finding::new(Code::CALL_BLOCKED, Outcome::Warn, object("Deployment", "web"), "blocked");
+    let blocked =
+        Finding::new(rules::codes::CALL_BLOCKED, Outcome::Warn, object("Deployment", "web"), "blocked");
     let blocked = || ("call-health", vec![blocked.clone().affecting([object("Service", "orders")])]);
 
-    let findings = check(&[("orders", Code::SERVER_UNREACHABLE)], blocked());
+    let findings = check(&[("orders", probe::codes::SERVER_UNREACHABLE)], blocked());
     assert_eq!(roots(&findings), ["CALL_BLOCKED Deployment shop/web"]);
     assert_eq!((findings.len(), findings[0].outcome), (1, Outcome::Fail));
 
@@ -88,9 +89,10 @@ fn a_failed_probe_confirms_the_warning_about_its_call() {
 
 #[test]
 fn a_server_whose_pods_crash_is_listed_under_that_failure() {
-    let mut crash = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, object("Deployment", "db"), "crashes");
+    let mut crash =
+        Finding::new(rules::codes::POD_CRASH_LOOP, Outcome::Fail, object("Deployment", "db"), "crashes");
     crash.impact = Some(Impact::Outage);
 
-    let findings = check(&[("db", Code::SERVER_UNREACHABLE)], ("pod-health", vec![crash]));
+    let findings = check(&[("db", probe::codes::SERVER_UNREACHABLE)], ("pod-health", vec![crash]));
     assert_eq!(roots(&findings), ["POD_CRASH_LOOP Deployment shop/db"]);
 }

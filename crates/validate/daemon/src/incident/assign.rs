@@ -8,7 +8,7 @@ use crate::history::{self, FindingRow, History};
 use crate::store::{DbResult, Store};
 use crate::task::Task;
 use regex::Regex;
-use report::{CheckResult, Code, Finding, Impact, Outcome};
+use report::{CheckResult, Finding, Impact, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
@@ -44,7 +44,7 @@ fn level_of(command: &str, outcome: &str, impact: Option<Impact>) -> Level {
 
 /// Returns the finding that explains why a workflow's step failed, if the step ran a command that reports findings.
 fn cause_of_step<'a>(check: &'a CheckResult, finding: &Finding) -> Option<&'a Finding> {
-    if finding.code != Code::STEP_FAILED {
+    if finding.code != report::codes::STEP_FAILED {
         return None;
     }
 

@@ -3,7 +3,7 @@
 use crate::history::{FindingRow, RUN};
 use crate::task::Task;
 use regex::Regex;
-use report::{CheckResult, Code, Finding, Outcome, Report};
+use report::{CheckResult, Finding, Outcome, Report};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
@@ -98,7 +98,7 @@ fn cluster_flags(command: &[String]) -> String {
 /// Returns the workload of a Service that is down. The Service is reported at once and the cause only minutes later,
 /// but they are one incident. The finding names pods and not their owner, so their names must tell.
 fn workload_behind(finding: &Finding, label: &str) -> Option<String> {
-    let first = finding.affected.first().filter(|_| finding.code == Code::SERVICE_UNAVAILABLE)?;
+    let first = finding.affected.first().filter(|_| finding.code == rules::codes::SERVICE_UNAVAILABLE)?;
     let by_name = POD_NAMES.iter().filter(|_| first.kind == "Pod").find_map(|(kind, pattern)| {
         Some(format!("{kind} {}/{}", first.namespace, &pattern.captures(&first.name)?[1]))
     });

@@ -7,6 +7,7 @@ use crate::store::{DbResult, Store, row};
 use crate::task::Task;
 use document::{Fields, Node, Read};
 use report::Code;
+use rules::codes;
 use rusqlite::ToSql;
 use rusqlite::types::{Assign, FromSql, FromSqlError, FromSqlResult, ValueRef};
 use std::time::Duration;
@@ -18,7 +19,7 @@ const WARNING_FOR_SECONDS: i64 = 5 * 60;
 const KEEP_SECONDS: i64 = 10 * 60;
 
 /// A replaced pod gets these findings again only after up to 15 minutes, and no note reveals that grace period.
-const SLOW_CODES: [Code; 3] = [Code::POD_NOT_READY, Code::POD_STUCK_CREATING, Code::WORKLOAD_UNAVAILABLE];
+const SLOW_CODES: [Code; 3] = [codes::POD_NOT_READY, codes::POD_STUCK_CREATING, codes::WORKLOAD_UNAVAILABLE];
 const SLOW_KEEP_SECONDS: i64 = 20 * 60;
 
 /// How bad the state of an object is.

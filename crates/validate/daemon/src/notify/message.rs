@@ -244,7 +244,7 @@ mod tests {
     fn report(count: usize, title: &str) -> Report {
         let findings = (0..count).map(|number| {
             let pod = ObjectRef::new("v1", "Pod", "shop", &format!("cart-{number:03}"));
-            let mut finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, title);
+            let mut finding = Finding::new(rules::codes::POD_CRASH_LOOP, Outcome::Fail, pod, title);
             finding.consequences = vec![title.to_owned(), "A second consequence.".to_owned()];
             finding
         });

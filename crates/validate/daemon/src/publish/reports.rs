@@ -2,9 +2,10 @@
 //! filled etcd in other projects (aquasecurity/trivy-operator#2335). Summaries also count the omitted
 //! results.
 
+use crate::codes;
 use crate::history::{checks_of, truncated};
 use object::{Key, ObjectExt, Time, Value, json, value};
-use report::{CheckResult, Code, Finding, ObjectRef, Outcome, Report};
+use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
 use std::collections::{BTreeMap, BTreeSet};
 
 const BYTES_MAX: usize = 5 << 20;
@@ -37,14 +38,14 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         for unread in &check.not_given {
             let message =
                 format!("{} were not read, so the rules that need them were skipped", unread.resource);
-            let finding = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), message)
+            let finding = Finding::new(codes::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), message)
                 .about([check.name.as_str(), &unread.resource]);
             all.push(("", result(check, &finding, &finding.object)));
         }
     }
 
     if let Some(coverage) = report.coverage.as_ref().filter(|coverage| !coverage.gaps.is_empty()) {
-        let summary = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), &coverage.summary)
+        let summary = Finding::new(codes::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), &coverage.summary)
             .about(["coverage"]);
         all.push(("", result(&CheckResult::new("coverage", "coverage", ""), &summary, &summary.object)));
     }
@@ -175,7 +176,7 @@ mod tests {
     fn a_finding_appears_once_in_each_namespace_that_it_affects() {
         let claim = |(namespace, name)| ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
         let finding =
-            Finding::new(Code::CLAIM_DRIVER_MISSING, Outcome::Fail, claim(("bank", "a")), "pending")
+            Finding::new(rules::codes::CLAIM_DRIVER_MISSING, Outcome::Fail, claim(("bank", "a")), "pending")
                 .affecting([("bank", "a"), ("shop", "b"), ("shop", "c")].map(claim))
                 .affecting([ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", "fast")]);
         let mut draft = Draft::new("check", Source::default());
@@ -195,7 +196,7 @@ mod tests {
             let finding = |at: usize| {
                 let pod =
                     ObjectRef::new("v1", "Pod", &format!("team-{}", at % namespaces), &format!("pod-{at}"));
-                Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "ü".repeat(900))
+                Finding::new(rules::codes::POD_CRASH_LOOP, Outcome::Fail, pod, "ü".repeat(900))
                     .remedy("look ".repeat(200))
             };
             let check = CheckResult::new("pod-health", "compute", "").with_findings((0..10_000).map(finding));

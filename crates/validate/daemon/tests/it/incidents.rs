@@ -24,11 +24,11 @@ fn on_pod(code: Code, outcome: Outcome, pod: &str) -> Finding {
 }
 
 fn crash_loop() -> Finding {
-    on_pod(Code::POD_CRASH_LOOP, Outcome::Fail, FIRST_POD)
+    on_pod(rules::codes::POD_CRASH_LOOP, Outcome::Fail, FIRST_POD)
 }
 
 fn restarts() -> Finding {
-    on_pod(Code::POD_RESTARTS, Outcome::Warn, FIRST_POD)
+    on_pod(rules::codes::POD_RESTARTS, Outcome::Warn, FIRST_POD)
 }
 
 fn failure(code: Code, kind: &str, name: &str) -> Finding {
@@ -132,8 +132,8 @@ fn a_crash_loop_is_one_incident_across_codes_and_a_replaced_pod() {
             0..70 | 170..195 | 250..275 => found([restarts()]),
             70..540 => found([crash_loop()]),
             540..620 => found([]),
-            620..700 => found([on_pod(Code::POD_RESTARTS, Outcome::Warn, SECOND_POD)]),
-            700..1_000 => found([on_pod(Code::POD_CRASH_LOOP, Outcome::Fail, SECOND_POD)]),
+            620..700 => found([on_pod(rules::codes::POD_RESTARTS, Outcome::Warn, SECOND_POD)]),
+            700..1_000 => found([on_pod(rules::codes::POD_CRASH_LOOP, Outcome::Fail, SECOND_POD)]),
             _ => found([]),
         };
 
@@ -148,15 +148,15 @@ fn a_missing_image_is_one_incident_with_its_service_and_route_while_the_pod_is_r
     check_intervals(async |world, interval, _| {
         let script = |_: &str, seconds| {
             let pod = ObjectRef::new("v1", "Pod", "shop", FIRST_POD);
-            let mut service = failure(Code::SERVICE_UNAVAILABLE, "Service", "front").affecting([pod]);
+            let mut service = failure(rules::codes::SERVICE_UNAVAILABLE, "Service", "front").affecting([pod]);
             service.outcome = Outcome::Warn;
-            let route = failure(Code::ROUTE_NO_ENDPOINTS, "Ingress", "shop");
-            let image = on_pod(Code::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD);
+            let route = failure(rules::codes::ROUTE_NO_ENDPOINTS, "Ingress", "shop");
+            let image = on_pod(rules::codes::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD);
 
             match seconds {
                 0..120 => found([caused_by(&service, route), service]),
                 120..500 | 800..1_000 => found([caused_by(&image, route), image]),
-                500..800 => found([failure(Code::WORKLOAD_UNAVAILABLE, "Deployment", "cart"), route]),
+                500..800 => found([failure(rules::codes::WORKLOAD_UNAVAILABLE, "Deployment", "cart"), route]),
                 _ => found([]),
             }
         };
@@ -172,7 +172,10 @@ fn a_server_that_fails_every_third_request_is_one_incident() {
     check_intervals(async |world, interval, step| {
         let script = move |_: &str, seconds: u64| {
             let run = seconds / step;
-            found((run < 22 && run.is_multiple_of(3)).then(|| failure(Code::SERVER_ANSWER, "Service", "api")))
+            found(
+                (run < 22 && run.is_multiple_of(3))
+                    .then(|| failure(probe::codes::SERVER_ANSWER, "Service", "api")),
+            )
         };
 
         for received in replay(&world, &every(interval, &["probe"]), 22 * step + 1_000, script).await {
@@ -185,13 +188,14 @@ fn a_server_that_fails_every_third_request_is_one_incident() {
 fn check_and_a_workflow_that_runs_check_share_an_incident() {
     check(async |world| {
         let script = |command: &str, seconds| {
-            let image = (seconds < 300).then(|| on_pod(Code::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD));
+            let image =
+                (seconds < 300).then(|| on_pod(rules::codes::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD));
             if command == "check" {
                 return found(image);
             }
 
             let workflow = ObjectRef::new("", "TestWorkflow", "", "pod-health");
-            let step = Finding::new(Code::STEP_FAILED, Outcome::Fail, workflow, "it failed");
+            let step = Finding::new(report::codes::STEP_FAILED, Outcome::Fail, workflow, "it failed");
             let findings = image.map(|image| [step, image.about(["pod-health", "step", "cart"])]);
             report_of(
                 [CheckResult::new("step", "workflow", "").with_findings(findings.into_iter().flatten())],
@@ -211,7 +215,9 @@ fn a_workflow_whose_pod_is_deleted_is_one_incident() {
         let script = |command: &str, seconds| {
             if command == "check" {
                 return found(
-                    (50..70).contains(&seconds).then(|| failure(Code::JOB_FAILED, "Job", "test-1-c849ad9b")),
+                    (50..70)
+                        .contains(&seconds)
+                        .then(|| failure(rules::codes::JOB_FAILED, "Job", "test-1-c849ad9b")),
                 );
             }
 
@@ -298,7 +304,7 @@ fn for_hides_a_short_failure_and_a_waiver_ends_an_incident_at_once() {
 fn symptoms_are_named_in_their_causes_incident_until_they_outlast_it() {
     check(async |world| {
         let script = |_: &str, seconds| {
-            let mut node = failure(Code::NODE_NOT_READY, "Node", "a");
+            let mut node = failure(rules::codes::NODE_NOT_READY, "Node", "a");
             node.consequences.push("Deployment shop/orders calls it".to_owned());
             if seconds < 100 { found([caused_by(&node, crash_loop()), node]) } else { found([crash_loop()]) }
         };
@@ -344,7 +350,7 @@ fn an_incident_survives_a_crash_at_every_write() {
 #[test]
 fn the_alerts_of_an_earlier_version_are_resolved_under_their_ids() {
     check(async |world| {
-        let findings = || [crash_loop(), on_pod(Code::POD_OOM_KILLED, Outcome::Fail, FIRST_POD)];
+        let findings = || [crash_loop(), on_pod(rules::codes::POD_OOM_KILLED, Outcome::Fail, FIRST_POD)];
         world.sql(include_str!("../../src/schema.sql"));
         world.sql(
             "CREATE TABLE alerts (finding, receiver, alert, PRIMARY KEY (finding, receiver)) WITHOUT ROWID",

@@ -125,7 +125,7 @@ impl Platform for Simulated {
             }
             let finding = |name: &&str| {
                 Finding::new(
-                    report::Code::POD_CRASH_LOOP,
+                    rules::codes::POD_CRASH_LOOP,
                     Outcome::Fail,
                     ObjectRef::new("v1", "Pod", "shop", name),
                     "it crashes",

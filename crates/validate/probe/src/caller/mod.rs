@@ -8,6 +8,7 @@ mod protocol;
 
 pub use protocol::{known_scheme, scheme_of_port};
 
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::protocols::{GrpcError, HttpError, KafkaError, RedisError};
@@ -31,14 +32,14 @@ const CONNECTIONS_MAX: usize = 64;
 
 /// The codes of errors that no setting of the caller would prevent.
 const CERTAIN: [Code; 8] = [
-    Code::SERVER_CONNECTIONS,
-    Code::SERVER_DISK,
-    Code::SERVER_MEMORY,
-    Code::SERVER_NAME_UNKNOWN,
-    Code::SERVER_NOT_READY,
-    Code::SERVER_READ_ONLY,
-    Code::SERVER_SILENT,
-    Code::SERVER_UNREACHABLE,
+    codes::SERVER_CONNECTIONS,
+    codes::SERVER_DISK,
+    codes::SERVER_MEMORY,
+    codes::SERVER_NAME_UNKNOWN,
+    codes::SERVER_NOT_READY,
+    codes::SERVER_READ_ONLY,
+    codes::SERVER_SILENT,
+    codes::SERVER_UNREACHABLE,
 ];
 
 /// An address that a workload calls.
@@ -93,7 +94,7 @@ pub async fn probe(callee: &Callee, variables: &BTreeMap<String, String>, patien
         });
 
         let is_retried =
-            |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != Code::SERVER_LOGIN;
+            |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != codes::SERVER_LOGIN;
         if !result.findings.iter().any(is_retried) {
             result.findings.extend(sample_endpoints(callee).await);
             return result;
@@ -130,7 +131,7 @@ async fn sample_endpoints(callee: &Callee) -> Option<ProbeFinding> {
         "{failed} of {tried} connections failed, so some of its {} ready endpoints do not accept them",
         callee.endpoints
     );
-    (failed > 1).then_some(ProbeFinding { code: Code::SERVER_UNREACHABLE, outcome: Outcome::Fail, title })
+    (failed > 1).then_some(ProbeFinding { code: codes::SERVER_UNREACHABLE, outcome: Outcome::Fail, title })
 }
 
 async fn probe_once(
@@ -151,13 +152,13 @@ async fn probe_once(
     // A Redis client sends its password first, which would be readable on the network if the server expects TLS.
     if callee.is_guess && callee.scheme == "redis" {
         let (result, cause) = attempt(callee, anonymous.clone()).await;
-        if cause != Some(Code::SERVER_LOGIN) {
+        if cause != Some(codes::SERVER_LOGIN) {
             return Ok(result);
         }
     }
 
     let (result, cause) = attempt(callee, target).await;
-    if cause != Some(Code::SERVER_CERTIFICATE) {
+    if cause != Some(codes::SERVER_CERTIFICATE) {
         return Ok(result);
     }
 
@@ -249,21 +250,21 @@ fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<
 
     match error.without_phase() {
         ProbeError::Io(_) | ProbeError::ConnectionClosed | ProbeError::Redis(RedisError::Connection(_)) => {
-            is_closing_unusual.then_some(Code::SERVER_ANSWER)
+            is_closing_unusual.then_some(codes::SERVER_ANSWER)
         }
-        ProbeError::Http(HttpError::Status { .. }) => Some(Code::SERVER_ANSWER),
-        ProbeError::TlsNotOffered => Some(Code::SERVER_TLS),
-        ProbeError::Grpc(GrpcError::NotServing { .. }) => Some(Code::SERVER_NOT_READY),
-        ProbeError::Grpc(GrpcError::Status { code, .. }) if code == "14" => Some(Code::SERVER_NOT_READY),
+        ProbeError::Http(HttpError::Status { .. }) => Some(codes::SERVER_ANSWER),
+        ProbeError::TlsNotOffered => Some(codes::SERVER_TLS),
+        ProbeError::Grpc(GrpcError::NotServing { .. }) => Some(codes::SERVER_NOT_READY),
+        ProbeError::Grpc(GrpcError::Status { code, .. }) if code == "14" => Some(codes::SERVER_NOT_READY),
         ProbeError::Grpc(GrpcError::NotGrpc { status }) if (502..=504).contains(&status.as_u16()) => {
-            Some(Code::SERVER_ANSWER)
+            Some(codes::SERVER_ANSWER)
         }
-        ProbeError::Kafka(KafkaError::LoginRejected { .. }) => has_password.then_some(Code::SERVER_LOGIN),
+        ProbeError::Kafka(KafkaError::LoginRejected { .. }) => has_password.then_some(codes::SERVER_LOGIN),
         ProbeError::WrongProtocol { .. } => None,
         // Without the name of the database, the probe has asked for a default that may be missing or forbidden.
         other => other.code().filter(|code| {
             has_password
-                && (*code == Code::SERVER_LOGIN || *code == Code::SERVER_ANSWER && !target.path.is_empty())
+                && (*code == codes::SERVER_LOGIN || *code == codes::SERVER_ANSWER && !target.path.is_empty())
         }),
     }
 }
@@ -274,7 +275,7 @@ fn needs_client_certificate(error: &ProbeError) -> bool {
 }
 
 fn lacks_login(error: &ProbeError, target: &Target) -> bool {
-    let is_demanded = error.without_phase().code() == Some(Code::SERVER_LOGIN)
+    let is_demanded = error.without_phase().code() == Some(codes::SERVER_LOGIN)
         || matches!(
             error.without_phase(),
             ProbeError::Postgres(_) | ProbeError::Kafka(KafkaError::NotAdmitted)

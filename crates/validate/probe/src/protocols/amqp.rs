@@ -3,6 +3,7 @@
 
 use super::http::HttpClient;
 use super::{Protocol, Session, TEST_VALUE, scheme};
+use crate::codes;
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -66,10 +67,10 @@ const DELIVER: (u16, u16) = (60, 60);
 /// The cluster-wide health checks of the management API, each with the code and outcome of its failure.
 /// <https://www.rabbitmq.com/docs/management#http-api-endpoints>
 const HEALTH: [(&str, Code, Outcome); 3] = [
-    ("alarms", Code::SERVER_DISK, Outcome::Fail),
-    ("virtual-hosts", Code::SERVER_MEMBERS, Outcome::Fail),
+    ("alarms", codes::SERVER_DISK, Outcome::Fail),
+    ("virtual-hosts", codes::SERVER_MEMBERS, Outcome::Fail),
     // A single node is always critical.
-    ("node-is-quorum-critical", Code::SERVER_MEMBERS, Outcome::Warn),
+    ("node-is-quorum-critical", codes::SERVER_MEMBERS, Outcome::Warn),
 ];
 
 struct Amqp {
@@ -89,10 +90,10 @@ pub(crate) enum AmqpError {
 impl AmqpError {
     pub(crate) fn code(&self) -> Code {
         match self {
-            Self::UnsupportedVersion => Code::SERVER_ANSWER,
+            Self::UnsupportedVersion => codes::SERVER_ANSWER,
             // RabbitMQ names the alarm only in the text of `connection.blocked`.
-            Self::Blocked { reason } if reason.contains("memory") => Code::SERVER_MEMORY,
-            Self::Blocked { .. } => Code::SERVER_DISK,
+            Self::Blocked { reason } if reason.contains("memory") => codes::SERVER_MEMORY,
+            Self::Blocked { .. } => codes::SERVER_DISK,
         }
     }
 }
@@ -176,7 +177,7 @@ impl Amqp {
                         // Only the channel closes; the connection stays open.
                         self.send(1, CHANNEL_CLOSE_OK, &[]).await?;
                     }
-                    let code = (code == ACCESS_REFUSED).then_some(Code::SERVER_LOGIN);
+                    let code = (code == ACCESS_REFUSED).then_some(codes::SERVER_LOGIN);
                     return Err(ProbeError::Server { code, message });
                 }
                 BLOCKED => return Err(AmqpError::Blocked { reason: text(&mut rest)? }.into()),
@@ -201,7 +202,7 @@ impl Amqp {
                 .send(frame(HEADER, 1, &[&PUBLISH.0.to_be_bytes()[..], &[0; 12]].concat()))
                 .await?;
             match self.wait(RETURN).await {
-                Err(error) if error.code() == Some(Code::SERVER_LOGIN) => {
+                Err(error) if error.code() == Some(codes::SERVER_LOGIN) => {
                     self.may_publish = false;
                     self.open_channel().await?;
                 }

@@ -2,6 +2,7 @@
 //! failures: they answer some names without a server, and turn a closed UDP port into a timeout.
 
 use super::{Protocol, Session, scheme};
+use crate::codes;
 use crate::connection::{self, Connection};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -72,7 +73,7 @@ pub(crate) enum DnsError {
 
 impl DnsError {
     pub(crate) fn code(&self) -> Option<Code> {
-        matches!(self, Self::NxDomain | Self::NoRecords(_)).then_some(Code::SERVER_NAME_UNKNOWN)
+        matches!(self, Self::NxDomain | Self::NoRecords(_)).then_some(codes::SERVER_NAME_UNKNOWN)
     }
 }
 
@@ -212,7 +213,7 @@ impl Session for DnsSession {
         context.result.add_fact(format!("resolved as {}", name_text(query.name())));
         if let Err(error) = self.lookup(query, false).await {
             let title = format!("the query fails over TCP, which large responses need: {error}");
-            context.result.add_finding_as(Code::SERVER_ANSWER, Outcome::Warn, title);
+            context.result.add_finding_as(codes::SERVER_ANSWER, Outcome::Warn, title);
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 
 use super::http::HttpClient;
 use super::{Protocol, Session, scheme};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
@@ -11,7 +12,6 @@ use ::bytes::{Buf, Bytes};
 use async_trait::async_trait;
 use http::header::{CONTENT_TYPE, TE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use report::Code;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
@@ -73,7 +73,7 @@ impl Session for Grpc {
             Some(code @ ("7" | "16")) => {
                 let name = if code == "7" { "PERMISSION_DENIED" } else { "UNAUTHENTICATED" };
                 let message = format!("gRPC status {name}: {message}");
-                return Err(ProbeError::Server { code: Some(Code::SERVER_LOGIN), message });
+                return Err(ProbeError::Server { code: Some(codes::SERVER_LOGIN), message });
             }
             Some(code) => return Err(GrpcError::Status { code: code.to_owned(), message }.into()),
             None => {

@@ -9,6 +9,7 @@ mod transport;
 pub(super) use client::{HttpClient, HttpResponse};
 
 use super::{Protocol, Session, scheme};
+use crate::codes;
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -20,7 +21,7 @@ use http::header::{ACCEPT_ENCODING, HeaderMap, HeaderValue};
 use object::json;
 use query::Query;
 use redirect::{REDIRECTS_MAX, Route};
-use report::{Code, count_of};
+use report::count_of;
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -183,7 +184,7 @@ fn describe(response: &HttpResponse, result: &mut ProbeResult) {
         let dropped = accepted.saturating_sub(*handled);
         let text = format!("nginx dropped {dropped} of {}", count_of(*accepted, "connection"));
         if dropped > 0 {
-            result.add_finding_as(Code::SERVER_CONNECTIONS, report::Outcome::Warn, text);
+            result.add_finding_as(codes::SERVER_CONNECTIONS, report::Outcome::Warn, text);
         } else {
             result.add_fact(text);
         }

@@ -4,6 +4,7 @@ mod client;
 mod records;
 
 use super::{Protocol, Session, TEST_VALUE, scheme};
+use crate::codes;
 use crate::connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -16,7 +17,7 @@ use futures_util::future::join_all;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::MetadataResponse;
 use kafka_protocol::messages::metadata_response::{MetadataResponseBroker, MetadataResponsePartition};
-use report::{Code, Outcome, count_of};
+use report::{Outcome, count_of};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -116,7 +117,7 @@ impl Kafka {
                 (Outcome::Fail, format!("{count} below min.insync.replicas, so writes with acks=all fail"))
             }
         };
-        result.add_finding_as(Code::SERVER_PARTITIONS, outcome, title);
+        result.add_finding_as(codes::SERVER_PARTITIONS, outcome, title);
     }
 }
 
@@ -159,7 +160,7 @@ impl Session for Kafka {
         }
         match partitions(metadata).filter(|(name, _)| *name == topic).count() {
             0 if self.client.is_hidden(topic).await? => Err(ProbeError::Server {
-                code: Some(Code::SERVER_LOGIN),
+                code: Some(codes::SERVER_LOGIN),
                 message: format!("the user may not see topic {topic:?}; it needs the ACL Describe on it"),
             }),
             0 => Err(KafkaError::UnknownTopic { topic: topic.to_owned() }.into()),
@@ -200,11 +201,11 @@ impl Session for Kafka {
             .add_fact(format!("{brokers}, {}", count_of(partitions(&metadata).count() as u64, "partition")));
         if let Some(wanted) = target.number::<usize>("brokers").filter(|n| metadata.brokers.len() < *n) {
             let title = format!("the Kafka cluster has {brokers}, expected {wanted}");
-            result.add_finding(Code::SERVER_MEMBERS, title);
+            result.add_finding(codes::SERVER_MEMBERS, title);
         }
         if metadata.controller_id.0 < 0 {
             let title = "the Kafka cluster has no active controller, so it cannot elect partition leaders";
-            result.add_finding(Code::SERVER_MEMBERS, title);
+            result.add_finding(codes::SERVER_MEMBERS, title);
         }
         let mut all: Vec<_> = partitions(&metadata).collect();
         all.sort_by_key(|(topic, partition)| (*topic, partition.partition_index));
@@ -214,7 +215,7 @@ impl Session for Kafka {
             let more = if offline.len() > NAMED_MAX { " and others" } else { "" };
             let count = count_of(offline.len() as u64, "partition");
             let title = format!("{count} with no leader: {}{more}", names.join(", "));
-            result.add_finding(Code::SERVER_PARTITIONS, title);
+            result.add_finding(codes::SERVER_PARTITIONS, title);
         }
         lacking.retain(|(_, partition)| partition.isr_nodes.len() < partition.replica_nodes.len());
         if !lacking.is_empty() {
@@ -222,7 +223,7 @@ impl Session for Kafka {
         }
         let attempts = metadata.brokers.iter().map(|broker| unreachable(broker, target));
         for title in join_all(attempts).await.into_iter().flatten() {
-            result.add_finding(Code::SERVER_UNREACHABLE, title);
+            result.add_finding(codes::SERVER_UNREACHABLE, title);
         }
         if self.client.is_hidden(ABSENT_TOPIC).await? {
             result.add_not_checked("topics that the user may not see", "ACL Describe on Topic *");

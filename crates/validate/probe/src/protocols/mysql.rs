@@ -5,6 +5,7 @@
 
 use super::codec::{ROWS_MAX, rows};
 use super::{Protocol, Session, TEST_VALUE, scheme};
+use crate::codes;
 use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -80,12 +81,12 @@ impl MySqlError {
         let Self::Server { number, .. } = self else { return None };
         match number {
             // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
-            1040 | 1203 | 1226 => Some(Code::SERVER_CONNECTIONS),
-            1053 | 3032 => Some(Code::SERVER_NOT_READY),
-            1021 | 1114 => Some(Code::SERVER_DISK),
-            1044 | 1045 | 1130 | 1698 | 1820 => Some(Code::SERVER_LOGIN),
-            1049 => Some(Code::SERVER_ANSWER),
-            3159 => Some(Code::SERVER_TLS),
+            1040 | 1203 | 1226 => Some(codes::SERVER_CONNECTIONS),
+            1053 | 3032 => Some(codes::SERVER_NOT_READY),
+            1021 | 1114 => Some(codes::SERVER_DISK),
+            1044 | 1045 | 1130 | 1698 | 1820 => Some(codes::SERVER_LOGIN),
+            1049 => Some(codes::SERVER_ANSWER),
+            3159 => Some(codes::SERVER_TLS),
             _ => None,
         }
     }
@@ -285,10 +286,10 @@ fn inspect_source(source: &Row, result: &mut ProbeResult) {
     if threads.iter().any(|names| field(names).as_deref() != Some("Yes")) {
         let error = field(&["Last_IO_Error", "Last_SQL_Error"]);
         let reason = error.as_deref().unwrap_or("the I/O or SQL thread is not running");
-        result.add_finding(Code::SERVER_REPLICATION, format!("{replication} is stopped: {reason}"));
+        result.add_finding(codes::SERVER_REPLICATION, format!("{replication} is stopped: {reason}"));
     } else if behind.saturating_sub(seconds(&["SQL_Delay"])) > LAG_MAX {
         let title = format!("{replication} is {} behind", largest_unit(behind));
-        result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
+        result.add_finding_as(codes::SERVER_REPLICATION, Outcome::Warn, title);
     } else {
         result.add_fact(format!("{replication} is running"));
     }
@@ -345,7 +346,7 @@ impl Session for MySql {
         result.add_fact(format!("{name}{version}{}", if is_read_only { ", read-only" } else { "" }));
         if is_read_only && context.target.option("target_session_attrs") == Some("read-write") {
             let title = "the server is read-only, but target_session_attrs requires a writable server";
-            result.add_finding(Code::SERVER_READ_ONLY, title);
+            result.add_finding(codes::SERVER_READ_ONLY, title);
         }
         let used = self.run("show global status like 'Threads_connected'").await?;
         let used = used.first().and_then(|row| text(row, 1)?.parse().ok());

@@ -5,6 +5,7 @@
 
 use super::http::HttpClient;
 use super::{Protocol, Session, scheme};
+use crate::codes;
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -15,7 +16,6 @@ use crate::target::{Target, TlsMode};
 use async_trait::async_trait;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use object::{Value, json, value};
-use report::Code;
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -147,7 +147,7 @@ impl Nats {
 fn inspect_jetstream(reply: Option<String>, result: &mut ProbeResult) -> Result<(), ProbeError> {
     let Some(reply) = reply else {
         let title = "the JetStream API has no responders, which usually means that it has no leader";
-        result.add_finding(Code::SERVER_MEMBERS, title);
+        result.add_finding(codes::SERVER_MEMBERS, title);
         return Ok(());
     };
     let account = json::parse(reply.as_bytes()).map_err(|_| NOT_NATS)?;
@@ -155,9 +155,9 @@ fn inspect_jetstream(reply: Option<String>, result: &mut ProbeResult) -> Result<
     // The code 10039 means that the account does not use JetStream.
     if !error.is_null() && error["err_code"] != 10039 {
         let title = format!("JetStream rejects requests: {}", error["description"].str());
-        result.add_finding(Code::SERVER_MEMBERS, title);
+        result.add_finding(codes::SERVER_MEMBERS, title);
     }
-    for (kind, code) in [("memory", Code::SERVER_MEMORY), ("storage", Code::SERVER_DISK)] {
+    for (kind, code) in [("memory", codes::SERVER_MEMORY), ("storage", codes::SERVER_DISK)] {
         // A limit below 1 means unlimited.
         let Ok(limit @ 1..) = u64::try_from(account["limits"][&*format!("max_{kind}")].int()) else {
             continue;
@@ -174,9 +174,11 @@ fn server_error(text: &str) -> ProbeError {
     let code = match message.to_lowercase() {
         // The subject that it repeats may contain any word.
         text if text.starts_with("permissions violation") => None,
-        text if text.contains("authoriz") || text.contains("authentic") => Some(Code::SERVER_LOGIN),
-        text if text.starts_with("maximum") && text.contains("connections") => Some(Code::SERVER_CONNECTIONS),
-        text => text.contains("secure connection").then_some(Code::SERVER_TLS),
+        text if text.contains("authoriz") || text.contains("authentic") => Some(codes::SERVER_LOGIN),
+        text if text.starts_with("maximum") && text.contains("connections") => {
+            Some(codes::SERVER_CONNECTIONS)
+        }
+        text => text.contains("secure connection").then_some(codes::SERVER_TLS),
     };
     ProbeError::Server { code, message }
 }
@@ -214,7 +216,7 @@ impl Session for Nats {
         if health["status"] != "ok" {
             let title =
                 format!("/healthz reports a problem: {} {}", health["status"].str(), health["error"].str());
-            context.result.add_finding(Code::SERVER_ANSWER, title.trim());
+            context.result.add_finding(codes::SERVER_ANSWER, title.trim());
         }
         let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
         let count = |name: &str| u64::try_from(state[name].as_i64()?).ok();

@@ -6,13 +6,14 @@ mod schema;
 
 use super::http::{HttpClient, path};
 use super::{Protocol, Session};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::ProbeResult;
 use crate::target::Target;
 use async_trait::async_trait;
 use object::{Value, json, yaml};
-use report::{Code, count_of};
+use report::count_of;
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -98,7 +99,7 @@ impl OpenApiSession {
             // Unauthenticated requests may be rejected everywhere, documented or not.
             if !matches!(reply.status, 401 | 403) {
                 result.add_finding(
-                    Code::SERVER_CONTRACT,
+                    codes::SERVER_CONTRACT,
                     format!("GET {url} returned HTTP {status}, which the OpenAPI document does not list"),
                 );
             }
@@ -115,7 +116,7 @@ impl OpenApiSession {
         if !media_types.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
             let title =
                 format!("GET {url} returned content type {media:?}, expected {}", media_types.join(" or "));
-            result.add_finding(Code::SERVER_CONTRACT, title);
+            result.add_finding(codes::SERVER_CONTRACT, title);
         } else if media.ends_with("json") {
             let body = json::parse(&reply.body);
             let schema = &content[&*media]["schema"];
@@ -124,7 +125,7 @@ impl OpenApiSession {
                 |body| schema::first_violation(&self.document, schema, &body),
             );
             if let Some(violation) = violation {
-                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the response {violation}"));
+                result.add_finding(codes::SERVER_CONTRACT, format!("GET {url}: the response {violation}"));
             }
         }
 
@@ -199,13 +200,13 @@ impl Session for OpenApiSession {
         if let Some(contract) = &self.target.contract {
             let breaks = contract::breaks(contract, &self.document);
             for broken in breaks.iter().take(BREAKS_MAX) {
-                result.add_finding(Code::SERVER_CONTRACT, broken.clone());
+                result.add_finding(codes::SERVER_CONTRACT, broken.clone());
             }
             match breaks.len().saturating_sub(BREAKS_MAX) {
                 0 if breaks.is_empty() => result.add_fact("no breaking changes"),
                 0 => {}
                 more => {
-                    result.add_finding(Code::SERVER_CONTRACT, count_of(more as u64, "more breaking change"))
+                    result.add_finding(codes::SERVER_CONTRACT, count_of(more as u64, "more breaking change"))
                 }
             }
         }

@@ -5,6 +5,7 @@ mod health;
 
 use super::codec::{ROWS_MAX, rows};
 use super::{Protocol, Session, TEST_VALUE, scheme};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
@@ -88,14 +89,14 @@ impl PostgresError {
         match self {
             // The states are those of `errcodes.txt`. PgBouncer has one state for all of its errors.
             Self::Server { state, message } => match state.as_str() {
-                "53300" => Some(Code::SERVER_CONNECTIONS),
-                "08P01" if message.contains("_client_conn") => Some(Code::SERVER_CONNECTIONS),
-                "08P01" if message == "query_wait_timeout" => Some(Code::SERVER_CONNECTIONS),
-                "57P01" | "57P02" | "57P03" => Some(Code::SERVER_NOT_READY),
-                "53100" => Some(Code::SERVER_DISK),
-                "53200" => Some(Code::SERVER_MEMORY),
-                "28000" | "28P01" => Some(Code::SERVER_LOGIN),
-                "3D000" | "42501" => Some(Code::SERVER_ANSWER),
+                "53300" => Some(codes::SERVER_CONNECTIONS),
+                "08P01" if message.contains("_client_conn") => Some(codes::SERVER_CONNECTIONS),
+                "08P01" if message == "query_wait_timeout" => Some(codes::SERVER_CONNECTIONS),
+                "57P01" | "57P02" | "57P03" => Some(codes::SERVER_NOT_READY),
+                "53100" => Some(codes::SERVER_DISK),
+                "53200" => Some(codes::SERVER_MEMORY),
+                "28000" | "28P01" => Some(codes::SERVER_LOGIN),
+                "3D000" | "42501" => Some(codes::SERVER_ANSWER),
                 _ => None,
             },
             Self::BothAttempts { first, .. } => first.code(),

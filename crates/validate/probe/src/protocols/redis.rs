@@ -4,6 +4,7 @@
 mod health;
 
 use super::{Protocol, Session, TEST_VALUE, scheme};
+use crate::codes;
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -14,7 +15,6 @@ use async_trait::async_trait;
 use host::http::ConnectError;
 use redact::Secret;
 use redis::{Cmd, ToRedisArgs, Value};
-use report::Code;
 use std::error::Error;
 use std::sync::Arc;
 
@@ -191,7 +191,7 @@ impl Redis {
         let new_context = || ProbeContext::for_known_server(&self.target, std::time::Duration::from_hours(1));
         let mut node = Node(match new_context().connect_to_peer(address).await {
             // Nodes announce IP addresses, but often share a certificate for the name in the URL.
-            Err(error) if error.code() == Some(Code::SERVER_CERTIFICATE) => {
+            Err(error) if error.code() == Some(codes::SERVER_CERTIFICATE) => {
                 new_context().start_tls(new_context().connect_to(address).await?, &[]).await?
             }
             connection => connection?,
@@ -275,12 +275,12 @@ fn is_unavailable(error: &ProbeError) -> bool {
 /// Maps an error reply to a finding code by its prefix.
 fn server_error(text: &str) -> ProbeError {
     let code = match text.split(' ').next().unwrap_or_default() {
-        "LOADING" | "MASTERDOWN" | "BUSY" => Some(Code::SERVER_NOT_READY),
-        "NOAUTH" | "WRONGPASS" | "NOPERM" => Some(Code::SERVER_LOGIN),
-        "OOM" => Some(Code::SERVER_MEMORY),
-        "MISCONF" => Some(Code::SERVER_DISK),
-        "CLUSTERDOWN" | "NOQUORUM" => Some(Code::SERVER_MEMBERS),
-        _ if text.contains("max number of clients") => Some(Code::SERVER_CONNECTIONS),
+        "LOADING" | "MASTERDOWN" | "BUSY" => Some(codes::SERVER_NOT_READY),
+        "NOAUTH" | "WRONGPASS" | "NOPERM" => Some(codes::SERVER_LOGIN),
+        "OOM" => Some(codes::SERVER_MEMORY),
+        "MISCONF" => Some(codes::SERVER_DISK),
+        "CLUSTERDOWN" | "NOQUORUM" => Some(codes::SERVER_MEMBERS),
+        _ if text.contains("max number of clients") => Some(codes::SERVER_CONNECTIONS),
         _ => None,
     };
     // Redis repeats the start of an unknown command's arguments, and half a password would not be redacted.

@@ -7,6 +7,7 @@ mod credentials;
 
 use super::http::{HttpClient, HttpResponse};
 use super::{Protocol, Session, TEST_VALUE, random_suffix, scheme};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
@@ -174,10 +175,10 @@ impl S3Session {
         let element = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once("</")?.0);
         let Some(name) = element("Code") else { return S3Error::NotS3 { status: response.status }.into() };
         let code = match name {
-            "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some(Code::SERVER_LOGIN),
-            "ExpiredToken" | "InvalidToken" => Some(Code::SERVER_LOGIN),
-            "RequestTimeTooSkewed" => Some(Code::SERVER_CLOCK),
-            "SlowDown" | "ServiceUnavailable" => Some(Code::SERVER_NOT_READY),
+            "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some(codes::SERVER_LOGIN),
+            "ExpiredToken" | "InvalidToken" => Some(codes::SERVER_LOGIN),
+            "RequestTimeTooSkewed" => Some(codes::SERVER_CLOCK),
+            "SlowDown" | "ServiceUnavailable" => Some(codes::SERVER_NOT_READY),
             _ => None,
         };
         let mut message = format!("{name}: {}", element("Message").unwrap_or_default());
@@ -214,7 +215,7 @@ impl S3Session {
         let resource = object_resource(&key);
         let mut report = |verb: &str, error: ProbeError| {
             let title = format!("cannot {verb} the test object {key}: {error}");
-            result.add_finding(error.code().unwrap_or(Code::SERVER_ANSWER), title);
+            result.add_finding(error.code().unwrap_or(codes::SERVER_ANSWER), title);
         };
         self.send(Method::PUT, &resource, TEST_VALUE).await.map_err(|error| report("write", error)).ok()?;
         let read = self.send(Method::GET, &resource, "").await.map_err(|error| report("read", error));
@@ -223,7 +224,7 @@ impl S3Session {
             result.add_fact("test object written and read back");
         } else {
             let title = "the test object had different content when it was read back";
-            result.add_finding(Code::SERVER_DISK, title);
+            result.add_finding(codes::SERVER_DISK, title);
         }
         Some(())
     }
@@ -246,7 +247,7 @@ impl Session for S3Session {
         if let Some(skew) = skew.filter(|skew| *skew > SKEW_MAX / 3) {
             let outcome = if skew > SKEW_MAX { Outcome::Fail } else { Outcome::Warn };
             let title = format!("the server's clock differs from the local clock by {}", largest_unit(skew));
-            result.add_finding_as(Code::SERVER_CLOCK, outcome, title);
+            result.add_finding_as(codes::SERVER_CLOCK, outcome, title);
         }
         match context.target.flag("write") {
             Some(true) if !self.may_write => {
@@ -258,7 +259,7 @@ impl Session for S3Session {
         }
         // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
         if self.server.starts_with("MinIO") && self.http.get("/minio/health/cluster").await?.status == 503 {
-            result.add_finding(Code::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
+            result.add_finding(codes::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
         }
         Ok(())
     }

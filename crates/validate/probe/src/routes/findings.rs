@@ -2,26 +2,29 @@
 
 use super::{RouteProbe, Routes, UnverifiedRoute};
 use crate::chapter::LAYER;
-use report::{Chapter, CheckResult, Code, Finding, Impact, ObjectRef, Outcome, Rule, plural};
+use crate::codes;
+use report::{Chapter, CheckResult, Code, Family, Finding, Impact, ObjectRef, Outcome, Rule, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Its placeholders are those of the Service.
-const BACKEND: Rule = Rule::new(Code::SERVER_ANSWER).matters(
-    "users of this route get errors or timeouts, even if the pods behind it are Ready",
-    &[
+const BACKEND: Rule = Rule {
+    why: "users of this route get errors or timeouts, even if the pods behind it are Ready",
+    remedy: &[
         "check that the Service has ready endpoints, and that its targetPort is the port on which the pods listen",
         "kubectl describe service -n {namespace} {name}",
         "read the logs of those pods and of the ingress controller, and check that NetworkPolicies admit the controller",
     ],
-);
+    ..Rule::new(codes::SERVER_ANSWER, Family::Probe, Outcome::Fail)
+};
 
-const CONTROLLER: Rule = Rule::new(Code::SERVER_UNREACHABLE).matters(
-    "no route at this address works while its ingress controller or load balancer does not respond",
-    &[
+const CONTROLLER: Rule = Rule {
+    why: "no route at this address works while its ingress controller or load balancer does not respond",
+    remedy: &[
         "check the pods and the Service of the ingress controller",
         "if only this machine cannot reach the address, run `seaworthy probe --ingresses` with --connect-to or --from",
     ],
-);
+    ..Rule::new(codes::SERVER_UNREACHABLE, Family::Probe, Outcome::Fail)
+};
 
 /// What several findings can have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -41,11 +44,11 @@ impl RouteProbe {
     fn cause(&self, finding: &Finding, silent_addresses: &BTreeSet<&str>) -> Option<Cause<'_>> {
         let is_one_of = |codes: &[Code]| codes.iter().any(|code| finding.code == *code);
 
-        if is_one_of(&[Code::SERVER_NAME_UNKNOWN, Code::SERVER_UNREACHABLE, Code::SERVER_ADDRESS_DEAD])
+        if is_one_of(&[codes::SERVER_NAME_UNKNOWN, codes::SERVER_UNREACHABLE, codes::SERVER_ADDRESS_DEAD])
             || silent_addresses.contains(self.address())
         {
             Some(Cause::Controller(self.address()))
-        } else if is_one_of(&[Code::SERVER_ANSWER, Code::SERVER_SILENT]) {
+        } else if is_one_of(&[codes::SERVER_ANSWER, codes::SERVER_SILENT]) {
             (!self.services.is_empty()).then_some(Cause::Backend(&self.services))
         } else {
             Some(Cause::Host(&self.host, finding.code.clone()))
@@ -70,7 +73,7 @@ impl RouteProbe {
 
         let advice = match cause {
             Some(Cause::Controller(_))
-                if finding.outcome == Outcome::Fail && finding.code != Code::SERVER_NAME_UNKNOWN =>
+                if finding.outcome == Outcome::Fail && finding.code != codes::SERVER_NAME_UNKNOWN =>
             {
                 CONTROLLER.finding(self.object.clone(), "")
             }
@@ -127,7 +130,7 @@ impl Routes {
         let mut backends: BTreeMap<&str, BTreeSet<&[ObjectRef]>> = BTreeMap::new();
 
         for (route, check) in self.probes.iter().zip(checks) {
-            if check.findings.iter().any(|finding| finding.code == Code::SERVER_SILENT) {
+            if check.findings.iter().any(|finding| finding.code == codes::SERVER_SILENT) {
                 backends.entry(route.address()).or_default().insert(&route.services);
             } else {
                 responding.insert(route.address());

@@ -1,6 +1,7 @@
 //! The security policy that a workflow must meet before it is published in a catalog. The checks apply to the
 //! parsed workflow, not to its text.
 
+use crate::codes;
 use crate::expression::text;
 use crate::library::{Library, Manifest};
 use object::Value;
@@ -46,7 +47,7 @@ pub fn check(library: &Library, workflow: &Manifest) -> Vec<Violation> {
     checker.has_privilege_reason = !metadata["annotations"][PRIVILEGE_REASON].str().trim().is_empty();
     for (field, wanted) in [("labels", &LABELS[..]), ("annotations", &ANNOTATIONS)] {
         for key in wanted.iter().filter(|key| metadata[field][**key].str().is_empty()) {
-            checker.report(Code::LABEL_MISSING, format!("metadata.{field} has no {key}"));
+            checker.report(codes::LABEL_MISSING, format!("metadata.{field} has no {key}"));
         }
     }
     checker.parameters(&workflow.value["spec"]["config"]);
@@ -88,14 +89,14 @@ impl PolicyChecker<'_> {
             for field in ["type", "description"] {
                 if parameter[field].str().is_empty() {
                     self.report(
-                        Code::PARAMETER_UNTOLD,
+                        codes::PARAMETER_UNTOLD,
                         format!("parameter {} has no {field}", name.as_str()),
                     );
                 }
             }
             if parameter["sensitive"].bool() && !text(&parameter["default"]).is_empty() {
                 self.report(
-                    Code::SECRET_WRITTEN,
+                    codes::SECRET_WRITTEN,
                     format!(
                         "parameter {} is sensitive but has a default value; remove the default",
                         name.as_str()
@@ -131,7 +132,7 @@ impl PolicyChecker<'_> {
                 }
                 ("tarball", Value::List(tarballs)) if !tarballs.is_empty() => {
                     self.report(
-                        Code::FETCHES_UNFIXED,
+                        codes::FETCHES_UNFIXED,
                         format!(
                             "{field_path}: the tarball is not pinned by a digest, so its content can change"
                         ),
@@ -157,14 +158,14 @@ impl PolicyChecker<'_> {
                 let spec = template.value["spec"].clone();
                 self.visit(&spec, &format!("{at}: template {name}"));
             }
-            Err(reason) => self.report(Code::TEMPLATE_UNKNOWN, format!("{at}: {reason}")),
+            Err(reason) => self.report(codes::TEMPLATE_UNKNOWN, format!("{at}: {reason}")),
         }
     }
 
     fn privilege(&mut self, at: &str) {
         if !self.has_privilege_reason {
             self.report(
-                Code::PRIVILEGED,
+                codes::PRIVILEGED,
                 format!(
                     "{at} grants elevated privileges; remove it, or give the reason in the annotation {PRIVILEGE_REASON}"
                 ),
@@ -176,12 +177,12 @@ impl PolicyChecker<'_> {
         if let Some(found) = INSTALLS.find(script) {
             let what = found.as_str().split_whitespace().collect::<Vec<_>>().join(" ");
             self.report(
-                Code::INSTALLS_WHILE_IT_RUNS,
+                codes::INSTALLS_WHILE_IT_RUNS,
                 format!("{at}: {what:?} installs or runs unpinned code; put the tool in the image instead"),
             );
         } else if FETCHES.is_match(script) && !script.contains("sha256sum") {
             self.report(
-                Code::FETCHES_UNFIXED,
+                codes::FETCHES_UNFIXED,
                 format!("{at} downloads a file without verifying it with sha256sum"),
             );
         }
@@ -190,14 +191,14 @@ impl PolicyChecker<'_> {
     fn image(&mut self, image: &str, at: &str) {
         let mut report = |code, reason: &str| self.report(code, format!("{at}: image {image:?} {reason}"));
         if image.contains("{{") {
-            return report(Code::IMAGE_OPEN, "contains an expression; write the image name in the file");
+            return report(codes::IMAGE_OPEN, "contains an expression; write the image name in the file");
         }
         let Some((name, digest)) = image.split_once('@') else {
-            return report(Code::IMAGE_NOT_FIXED, "has no digest; use NAME@sha256:DIGEST");
+            return report(codes::IMAGE_NOT_FIXED, "has no digest; use NAME@sha256:DIGEST");
         };
         if !DIGEST.is_match(digest) {
             report(
-                Code::IMAGE_NOT_FIXED,
+                codes::IMAGE_NOT_FIXED,
                 "has an invalid digest; expected sha256: and 64 hexadecimal digits",
             );
         }
@@ -207,7 +208,7 @@ impl PolicyChecker<'_> {
         };
         let path = path.rsplit_once(':').map_or(path, |(path, _)| path);
         if !path.split('/').all(|part| PATH_COMPONENT.is_match(part)) {
-            return report(Code::IMAGE_INVALID, "has an invalid repository name");
+            return report(codes::IMAGE_INVALID, "has an invalid repository name");
         }
         let path = if host == "docker.io" && !path.contains('/') {
             format!("library/{path}")
@@ -219,7 +220,7 @@ impl PolicyChecker<'_> {
             .iter()
             .any(|known| whole == *known || known.ends_with('/') && whole.starts_with(known))
         {
-            report(Code::IMAGE_FROM_ELSEWHERE, "is not from an allowed repository");
+            report(codes::IMAGE_FROM_ELSEWHERE, "is not from an allowed repository");
         }
     }
 }
@@ -250,25 +251,28 @@ mod tests {
     fn violations_are_found_regardless_of_yaml_syntax() {
         let cases = [
             ("  - run: {image: 'alpineDIGEST'}", vec![]),
-            ("  - run: {image: '{{ config.image }}DIGEST'}", vec![Code::IMAGE_OPEN]),
-            ("  - run: {image: 'alpine@sha256:nothex'}", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - run: {image: 'alpine@sha256:00'}", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - run: {image: 'docker.io/library/../evilDIGEST'}", vec![Code::IMAGE_INVALID]),
+            ("  - run: {image: '{{ config.image }}DIGEST'}", vec![codes::IMAGE_OPEN]),
+            ("  - run: {image: 'alpine@sha256:nothex'}", vec![codes::IMAGE_NOT_FIXED]),
+            ("  - run: {image: 'alpine@sha256:00'}", vec![codes::IMAGE_NOT_FIXED]),
+            ("  - run: {image: 'docker.io/library/../evilDIGEST'}", vec![codes::IMAGE_INVALID]),
             ("  - run: {image: 'curlimages/curlDIGEST'}", vec![]),
-            ("  - run: {image: 'curlimages/curl-evilDIGEST'}", vec![Code::IMAGE_FROM_ELSEWHERE]),
-            ("  - run:\n      image : alpine", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - run:\n      \"image\": alpine", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - run: {\"image\" : alpine}", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - parallel: {services: {db: {image: postgres}}, shell: 'true'}", vec![Code::IMAGE_NOT_FIXED]),
-            ("  - shell: apk --no-cache add curl", vec![Code::INSTALLS_WHILE_IT_RUNS]),
-            ("  - shell: curl -s https://example.com/install | sh", vec![Code::INSTALLS_WHILE_IT_RUNS]),
-            ("  - shell: curl -sLo yq https://example.com/yq", vec![Code::FETCHES_UNFIXED]),
+            ("  - run: {image: 'curlimages/curl-evilDIGEST'}", vec![codes::IMAGE_FROM_ELSEWHERE]),
+            ("  - run:\n      image : alpine", vec![codes::IMAGE_NOT_FIXED]),
+            ("  - run:\n      \"image\": alpine", vec![codes::IMAGE_NOT_FIXED]),
+            ("  - run: {\"image\" : alpine}", vec![codes::IMAGE_NOT_FIXED]),
+            (
+                "  - parallel: {services: {db: {image: postgres}}, shell: 'true'}",
+                vec![codes::IMAGE_NOT_FIXED],
+            ),
+            ("  - shell: apk --no-cache add curl", vec![codes::INSTALLS_WHILE_IT_RUNS]),
+            ("  - shell: curl -s https://example.com/install | sh", vec![codes::INSTALLS_WHILE_IT_RUNS]),
+            ("  - shell: curl -sLo yq https://example.com/yq", vec![codes::FETCHES_UNFIXED]),
             ("  - shell: curl -sLo yq https://example.com/yq && sha256sum -c yq.sum", vec![]),
             (
                 "  - shell: 'true'\n    container: {securityContext: {privileged: true}}",
-                vec![Code::PRIVILEGED],
+                vec![codes::PRIVILEGED],
             ),
-            ("  - shell: 'true'\n    use: [{name: elsewhere}]", vec![Code::TEMPLATE_UNKNOWN]),
+            ("  - shell: 'true'\n    use: [{name: elsewhere}]", vec![codes::TEMPLATE_UNKNOWN]),
         ];
         for (steps, wanted) in cases {
             assert_eq!(codes(steps), wanted, "{steps}");

@@ -3,6 +3,7 @@
 use super::fixture::Fixture;
 use super::policy;
 use super::roles::CommandRoles;
+use crate::codes;
 use crate::pool::map_parallel;
 use crate::{Library, Manifest, workflow_ref};
 use object::Value;
@@ -43,7 +44,7 @@ impl Verifier<'_> {
             match Fixture::read_all(workflow) {
                 Ok(fixtures) => runs.extend(fixtures.into_iter().map(|fixture| (*workflow, fixture))),
                 Err(error) => {
-                    let missing = finding(workflow, Code::FIXTURE_MISSING, &error.to_string());
+                    let missing = finding(workflow, codes::FIXTURE_MISSING, &error.to_string());
                     checks.push(passed(workflow, "fixtures").with_findings([missing]));
                 }
             }
@@ -76,7 +77,7 @@ impl Verifier<'_> {
                     "run catalog verify with --only {} -v to see the workflow's output",
                     workflow.name
                 );
-                let mut differs = finding(workflow, Code::FIXTURE_DIFFERS, &title).remedy(rerun);
+                let mut differs = finding(workflow, codes::FIXTURE_DIFFERS, &title).remedy(rerun);
                 let lines = error.output().lines().filter(|line| !line.trim().is_empty());
                 differs.evidence.extend(lines.map(|line| Evidence::new("log", line)));
                 passed(workflow, &fixture.name).with_findings([differs])

@@ -3,7 +3,8 @@
 use super::cause::Causes;
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
-use report::{Chapter, CheckResult, Code, Evidence, Finding, ObjectRef, Outcome, Table, plural};
+use crate::codes;
+use report::{Chapter, CheckResult, Evidence, Finding, ObjectRef, Outcome, Table, plural};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -160,7 +161,7 @@ impl WorkflowResult {
 
         for uri in &self.unverified_repositories {
             let title = format!("{uri} was cloned without verifying the SSH host key");
-            let finding = Finding::new(Code::GIT_HOST_KEY_UNVERIFIED, Outcome::Warn, object.clone(), title)
+            let finding = Finding::new(codes::GIT_HOST_KEY_UNVERIFIED, Outcome::Warn, object.clone(), title)
                 .about([self.name.as_str(), uri])
                 .remedy("set the variable GIT_SSH_KNOWN_HOSTS in container.env to the host's lines of a known_hosts file");
             chapter.findings.push(finding);
@@ -235,8 +236,11 @@ impl Row<'_> {
             StepStatus::Aborted | StepStatus::Canceled => check.with_errors([reason()]),
             StepStatus::Failed | StepStatus::TimedOut => {
                 let outcome = if *is_optional { Outcome::Warn } else { Outcome::Fail };
-                let code =
-                    if step.status == StepStatus::Failed { Code::STEP_FAILED } else { Code::STEP_TIMED_OUT };
+                let code = if step.status == StepStatus::Failed {
+                    report::codes::STEP_FAILED
+                } else {
+                    codes::STEP_TIMED_OUT
+                };
                 let title = format!("step {label:?} failed: {}", reason());
                 let mut finding = Finding::new(code, outcome, object.clone(), title)
                     .about([object.name.as_str(), label.as_str()]);

@@ -12,7 +12,7 @@ fn pod(name: &str) -> ObjectRef {
 
 fn crash_loop() -> Finding {
     Finding::new(
-        report::Code::POD_CRASH_LOOP,
+        crate::codes::POD_CRASH_LOOP,
         Outcome::Fail,
         pod("search-6f-a"),
         "container app is in CrashLoopBackOff (9 restarts)",
@@ -36,7 +36,7 @@ fn crash_loop() -> Finding {
 
 fn injected() -> Finding {
     let mut finding = Finding::new(
-        report::Code::CLAIM_UNUSED,
+        crate::codes::CLAIM_UNUSED,
         Outcome::Warn,
         ObjectRef::new("v1", "PersistentVolumeClaim", "data", "old"),
         "no pod uses it",
@@ -110,7 +110,7 @@ fn withstand() -> Chapter {
         .mark(12.0, "watch resumes");
     chapter.charts.push(chart);
     chapter.findings.push(Finding::new(
-        report::Code::PROPERTY_VIOLATED,
+        crate::codes::PROPERTY_VIOLATED,
         Outcome::Fail,
         ObjectRef::new("apps/v1", "ReplicaSet", "shop", "web-5d"),
         "live pods exceed replicas",

@@ -5,6 +5,7 @@ use report::{Code, Evidence, Outcome};
 
 use super::{Path, Problem, READINESS, Reader, changed, message_in, truth, truth_text, with_message};
 use crate::age::{Age, created_at};
+use crate::codes;
 use crate::condition;
 use crate::format::cause;
 use crate::words::{
@@ -138,7 +139,7 @@ impl Reader<'_> {
             let outcome =
                 if of_type == Tone::Failed && !self.is_finished { Outcome::Fail } else { Outcome::Warn };
             return (status == Some(true) && !is_past && !is_advice)
-                .then_some((Code::CUSTOM_RESOURCE_FAILED, outcome));
+                .then_some((codes::CUSTOM_RESOURCE_FAILED, outcome));
         }
 
         // Some operators write a word such as `Failed` in place of `False`.
@@ -149,7 +150,7 @@ impl Reader<'_> {
 
         match status {
             Some(true) => (of_reason == Tone::Failed && !self.is_working && !is_step)
-                .then_some((Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn)),
+                .then_some((codes::CUSTOM_RESOURCE_FAILED, Outcome::Warn)),
             _ if condition["status"].is_null()
                 || of_reason != Tone::Failed && self.is_harmless(name, reason) =>
             {
@@ -159,15 +160,15 @@ impl Reader<'_> {
             None if self.ready.is_some() && of_reason == Tone::Neutral => None,
             _ if is_in(name, READINESS) || is_in(name, REQUIRED) => {
                 let is_plain = (status.is_some() || of_reason == Tone::Failed) && !is_mild && !is_changing;
-                Some((Code::CUSTOM_RESOURCE_NOT_READY, if is_plain { Outcome::Fail } else { Outcome::Warn }))
+                Some((codes::CUSTOM_RESOURCE_NOT_READY, if is_plain { Outcome::Fail } else { Outcome::Warn }))
             }
             _ if self.is_working && (condition["severity"] == "Info" || of_reason != Tone::Failed) => None,
             // A rollout that has timed out stays so while the old pods are available.
             _ if name != "Progressing" && self.has_recovered(condition) => None,
             _ if of_reason != Tone::Neutral || condition["severity"] == "Error" => {
-                Some((Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn))
+                Some((codes::CUSTOM_RESOURCE_FAILED, Outcome::Warn))
             }
-            Some(false) if is_step && !is_changing => Some((Code::CUSTOM_RESOURCE_NOT_READY, Outcome::Warn)),
+            Some(false) if is_step && !is_changing => Some((codes::CUSTOM_RESOURCE_NOT_READY, Outcome::Warn)),
             _ => None,
         }
     }

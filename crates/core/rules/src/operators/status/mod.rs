@@ -10,6 +10,7 @@ use view::View;
 
 use super::runs;
 use crate::age::{Age, created_at};
+use crate::codes;
 use crate::format::cause;
 use crate::paused::is_paused;
 use crate::words::{
@@ -313,7 +314,7 @@ impl<'a> Reader<'a> {
                     let evidence = Evidence::new(path.pointer(), "false").expected("true");
                     let fact = format!("{} is false", path.dotted());
                     self.field_problem(
-                        Code::CUSTOM_RESOURCE_NOT_READY,
+                        codes::CUSTOM_RESOURCE_NOT_READY,
                         Outcome::Warn,
                         &fact,
                         parent,
@@ -354,7 +355,7 @@ impl<'a> Reader<'a> {
         };
         let fact = format!("{} is {}", path.dotted(), cause(text));
         self.field_problem(
-            Code::CUSTOM_RESOURCE_FAILED,
+            codes::CUSTOM_RESOURCE_FAILED,
             outcome,
             &fact,
             parent,
@@ -371,7 +372,7 @@ impl<'a> Reader<'a> {
             if tone(reason) != Tone::Neutral || details["exitCode"].int() != 0 {
                 let fact = format!("the container is {}", cause(name.as_str()));
                 let evidence = Evidence::new(path.pointer(), cause(name.as_str())).expected("running");
-                self.field_problem(Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn, &fact, details, evidence);
+                self.field_problem(codes::CUSTOM_RESOURCE_FAILED, Outcome::Warn, &fact, details, evidence);
             }
         }
     }
@@ -380,7 +381,7 @@ impl<'a> Reader<'a> {
         if !text.is_empty() {
             let evidence = Evidence::new(path.pointer(), cause(text)).expected("absent");
             let title = with_message(&format!("{} is set", path.dotted()), text);
-            let code = Code::CUSTOM_RESOURCE_FAILED;
+            let code = codes::CUSTOM_RESOURCE_FAILED;
             let outcome = Outcome::Warn;
             self.add(
                 changed(parent),
@@ -400,7 +401,7 @@ impl<'a> Reader<'a> {
         if status[*ready].int() == 0 && desired > 0 {
             let evidence = Evidence::new(format!("/status/{ready}"), "0").expected(desired.to_string());
             let fact = format!("status.{ready} is 0 of {desired}");
-            self.field_problem(Code::CUSTOM_RESOURCE_NOT_READY, Outcome::Warn, &fact, status, evidence);
+            self.field_problem(codes::CUSTOM_RESOURCE_NOT_READY, Outcome::Warn, &fact, status, evidence);
         }
     }
 

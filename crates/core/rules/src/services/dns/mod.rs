@@ -7,10 +7,11 @@ mod policies;
 pub(crate) mod server;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Evidence, ObjectRef, Outcome};
 
 pub(super) use policies::judge as judge_policies;
 
+use crate::codes;
 use crate::context::CheckContext;
 use crate::format::kubectl;
 pub(super) use crate::policies::other_kinds::CILIUM as CILIUM_POLICIES;
@@ -63,7 +64,7 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
     let title = format!("the cluster DNS has no ready endpoints: {reason}");
     let selected = object::json::to_string(&service["spec"]["selector"]);
     let mut finding = context
-        .finding(Code::CLUSTER_DNS_UNAVAILABLE, service, title)
+        .finding(codes::CLUSTER_DNS_UNAVAILABLE, service, title)
         .evidence(Evidence::new("/spec/selector", selected).expected("ready pods"));
     if let Some((workload, DesiredState::Nothing)) = &workload {
         finding.remedy = vec![kubectl("scale --replicas=2", workload)];

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Evidence, ObjectRef};
 
 use super::server::{self, PORT, Server};
 use super::{cilium, network_policy, other_policies};
+use crate::codes;
 use crate::context::CheckContext;
 use crate::policies::cilium::selects;
 use crate::policies::labels::Endpoint;
@@ -146,6 +147,6 @@ fn report(context: &mut CheckContext<'_>, policy: &Value, pod: &Value, access: A
         Evidence::new("/spec/egress", "no rule for DNS")
     };
     context.report(
-        context.finding(Code::POLICY_BLOCKS_NAMES, policy, title).evidence(evidence.expected(expected)),
+        context.finding(codes::POLICY_BLOCKS_NAMES, policy, title).evidence(evidence.expected(expected)),
     );
 }

@@ -11,11 +11,12 @@ pub(super) use choice::healthy_workloads;
 pub use moving::restore_cordons;
 
 use super::{LiveClient, UpgradeError, pods, retry};
+use crate::codes;
 use crate::{LossyEviction, Plan, Release};
 use choice::Chooser;
 use moving::Move;
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Evidence, Finding, ObjectRef, Outcome};
 use results::{CanaryResults, Trial};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -254,7 +255,7 @@ impl<'a, C: LiveClient> Canary<'a, C> {
     fn fail(&mut self, workload: ObjectRef, title: String) -> Finding {
         self.results.set(workload.clone(), Trial::Failed);
 
-        Finding::new(Code::UPGRADE_CANARY_FAILED, Outcome::Fail, workload, title)
+        Finding::new(codes::UPGRADE_CANARY_FAILED, Outcome::Fail, workload, title)
             .because("draining the other nodes would take this workload down")
             .remedy("fix the workload or choose another release, then resume; or roll back")
     }

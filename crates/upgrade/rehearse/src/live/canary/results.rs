@@ -2,7 +2,8 @@
 
 use super::{Nodes, choice};
 use crate::Release;
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, abbreviate, plural};
+use crate::codes;
+use report::{Chapter, Finding, ObjectRef, Outcome, Table, abbreviate, plural};
 use std::collections::BTreeMap;
 use view::View;
 
@@ -79,7 +80,7 @@ impl CanaryResults {
         let names = abbreviate(untried.keys().map(ToString::to_string), NAMED_MAX);
         let title = format!("{} did not run on an upgraded node: {names}", plural(untried.len(), "workload"));
         let object = ObjectRef::new("", "Component", "", "nodes");
-        let finding = Finding::new(Code::UPGRADE_CANARY_INCOMPLETE, Outcome::Warn, object, title)
+        let finding = Finding::new(codes::UPGRADE_CANARY_INCOMPLETE, Outcome::Warn, object, title)
             .because("the plan leaves their nodes on the old version, so nothing shows that they work on the new one")
             .remedy("add their nodes to the plan, or remove the obstacle that the table Canary names");
         chapter.findings.push(finding.affecting(untried.into_keys()));

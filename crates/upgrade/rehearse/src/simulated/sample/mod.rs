@@ -17,11 +17,12 @@ pub use bystanders::Bystanders;
 
 use super::runner::drain_of;
 use crate::Plan;
+use crate::codes;
 use crate::pod_times::WorkloadTimes;
 use crate::smoke_tests::choice;
 use drain::Drained;
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome, plural};
+use report::{Finding, ObjectRef, Outcome, plural};
 use room::Room;
 use scenario::{InitialState, Run};
 use std::cmp::Reverse;
@@ -198,9 +199,9 @@ impl<'a> Sample<'a> {
             let is_own_blockage =
                 finding.object.kind != "Node" && !self.representatives.contains(&finding.object);
 
-            finding.code == Code::UPGRADE_DRAIN_BLOCKED && is_own_blockage
-                || finding.code == Code::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn
-                || finding.code == Code::UPGRADE_TEST_INCONCLUSIVE
+            finding.code == codes::UPGRADE_DRAIN_BLOCKED && is_own_blockage
+                || finding.code == codes::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn
+                || finding.code == codes::UPGRADE_TEST_INCONCLUSIVE
         };
         for finding in findings.filter(|finding| !is_expected(finding)) {
             self.refute(format!("{} had the finding {}", finding.object, finding.code));

@@ -4,6 +4,7 @@
 //! `sslmode=allow` and `prefer`. It therefore gets a connection that is ready for the login.
 
 use super::{Postgres, PostgresError};
+use crate::codes;
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -26,7 +27,7 @@ const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 const REFUSALS: [&str; 3] = ["28000", "28P01", "08P01"];
 /// The errors after which the next host is tried.
 const UNAVAILABLE: [Code; 4] =
-    [Code::SERVER_NAME_UNKNOWN, Code::SERVER_UNREACHABLE, Code::SERVER_SILENT, Code::SERVER_NOT_READY];
+    [codes::SERVER_NAME_UNKNOWN, codes::SERVER_UNREACHABLE, codes::SERVER_SILENT, codes::SERVER_NOT_READY];
 
 /// Logs in to the first host that is available and has the required role. Any other failure ends the search.
 pub(super) async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
@@ -56,7 +57,9 @@ pub(super) async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>,
     }
     let outcome = outcome.unwrap_or_else(|| Err(unavailable.pop().expect("a target has a host").1));
     for (host, error) in unavailable {
-        context.result.add_finding(Code::SERVER_ADDRESS_DEAD, format!("host {host} is unavailable: {error}"));
+        context
+            .result
+            .add_finding(codes::SERVER_ADDRESS_DEAD, format!("host {host} is unavailable: {error}"));
     }
     if let Err(ProbeError::InPhase { phase, .. }) = &outcome {
         context.result.failed = Some(*phase);
@@ -81,12 +84,12 @@ async fn open_host(context: &mut ProbeContext, host: &HostPort, role: &str) -> R
     }
     let (mode, how) = if uses_tls { (Allowed, "without TLS") } else { (Preferred, "with TLS") };
     match attempt(context, host, role, mode, &mut uses_tls).await {
-        Err(last) if last.code() == Some(Code::SERVER_LOGIN) && last.to_string() != first.to_string() => {
+        Err(last) if last.code() == Some(codes::SERVER_LOGIN) && last.to_string() != first.to_string() => {
             Err(PostgresError::BothAttempts { first: first.into(), how, second: last.into() }.into())
         }
         Ok(session) if has_tls_failed => {
             let title = format!("the connection is not encrypted, because the TLS handshake failed: {first}");
-            context.result.add_finding_as(Code::SERVER_TLS, Outcome::Warn, title);
+            context.result.add_finding_as(codes::SERVER_TLS, Outcome::Warn, title);
             Ok(session)
         }
         outcome => outcome,
@@ -151,10 +154,12 @@ async fn log_in(target: &Target, connection: Connection, role: &str) -> Result<P
     let mut session = Postgres { client, connection_task: [task].into_iter().collect() };
     let (sql, expected, actual, code) = match role {
         "any" => return Ok(session),
-        "read-write" | "master" => ("show transaction_read_only", "off", "read-only", Code::SERVER_READ_ONLY),
-        "read-only" => ("show transaction_read_only", "on", "writable", Code::SERVER_ANSWER),
-        "primary" => ("select pg_is_in_recovery()", "f", "a replica", Code::SERVER_READ_ONLY),
-        _ => ("select pg_is_in_recovery()", "t", "a primary", Code::SERVER_ANSWER),
+        "read-write" | "master" => {
+            ("show transaction_read_only", "off", "read-only", codes::SERVER_READ_ONLY)
+        }
+        "read-only" => ("show transaction_read_only", "on", "writable", codes::SERVER_ANSWER),
+        "primary" => ("select pg_is_in_recovery()", "f", "a replica", codes::SERVER_READ_ONLY),
+        _ => ("select pg_is_in_recovery()", "t", "a primary", codes::SERVER_ANSWER),
     };
     let has_role = super::rows(&session.run(sql).await?) == expected;
     if has_role { Ok(session) } else { Err(PostgresError::WrongRole { actual, code }.into()) }

@@ -4,12 +4,13 @@
 //! (PostgreSQL's manual, "Viewing Statistics").
 
 use super::{Postgres, PostgresError, Row};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::bytes;
 use crate::result::ProbeResult;
 use report::duration::largest_unit;
-use report::{Code, Outcome, count_of};
+use report::{Outcome, count_of};
 use std::time::Duration;
 
 /// Replication lag above this causes a warning.
@@ -96,16 +97,16 @@ fn check_limits(row: &Row, result: &mut ProbeResult) {
     }
     if let Some(age) = number(row, 6).filter(|age| *age > AGE_MAX).map(|age| age / 1_000_000) {
         let title = format!("the oldest transaction ID has an age of {age} million");
-        result.add_finding(Code::SERVER_AGE, title + "; writes stop at about 2,100 million (wraparound)");
+        result.add_finding(codes::SERVER_AGE, title + "; writes stop at about 2,100 million (wraparound)");
     }
 }
 
 fn check_receiver(row: &Row, result: &mut ProbeResult) {
     if !matches!(text(row, 1), "streaming" | "hidden") {
-        result.add_finding(Code::SERVER_REPLICATION, "the replica is not streaming WAL from its primary");
+        result.add_finding(codes::SERVER_REPLICATION, "the replica is not streaming WAL from its primary");
     } else if let Some(lag) = high_lag(row, 0) {
         let title = format!("the replica is {lag} behind in replaying WAL");
-        result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
+        result.add_finding_as(codes::SERVER_REPLICATION, Outcome::Warn, title);
     }
 }
 
@@ -116,25 +117,25 @@ fn check_replicas(replicas: &[Row], wanted: u64, synchronous: u64, result: &mut 
     let usable = hidden + count(1, "streaming");
     let found = count_of(usable, if hidden > 0 { "connected replica" } else { "streaming replica" });
     if usable < wanted {
-        result.add_finding(Code::SERVER_REPLICATION, format!("the primary has {found}, expected {wanted}"));
+        result.add_finding(codes::SERVER_REPLICATION, format!("the primary has {found}, expected {wanted}"));
     } else if usable > 0 {
         result.add_fact(found);
     }
     for (name, lag) in replicas.iter().filter_map(|row| Some((text(row, 0), high_lag(row, 2)?))) {
         let title = format!("replica {name} is {lag} behind the primary");
-        result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
+        result.add_finding_as(codes::SERVER_REPLICATION, Outcome::Warn, title);
     }
     if count(3, "t") < synchronous {
         let missing = count_of(synchronous - count(3, "t"), "more synchronous replica");
         let title = format!("commits hang, because synchronous_standby_names requires {missing}");
-        result.add_finding(Code::SERVER_REPLICATION, title);
+        result.add_finding(codes::SERVER_REPLICATION, title);
     }
 }
 
 fn check_slot(row: &Row, result: &mut ProbeResult) {
     if let Some(size) = number(row, 1).filter(|size| *size > RETAINED_BYTES_MAX).map(bytes) {
         let title = format!("inactive replication slot {:?} retains {size} of WAL", text(row, 0));
-        result.add_finding(Code::SERVER_LOG_RETAINED, title);
+        result.add_finding(codes::SERVER_LOG_RETAINED, title);
     }
 }
 

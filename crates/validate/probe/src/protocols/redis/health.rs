@@ -1,11 +1,12 @@
 //! Evaluates the status of a Redis server, a cluster node or a Sentinel: <https://redis.io/docs/latest/commands/info/>.
 
 use super::{Node, is_unavailable, text};
+use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::bytes;
 use crate::result::ProbeResult;
-use report::{Code, Outcome, count_of};
+use report::{Outcome, count_of};
 
 const HASH_SLOTS: u64 = 16384;
 
@@ -38,7 +39,7 @@ async fn read(
     let user = if context.target.user.is_empty() { "default" } else { &context.target.user };
     let command = &words[..words.len().min(2)];
     let grant = match error.code() {
-        Some(Code::SERVER_LOGIN) => format!("ACL SETUSER {user} +{}", command.join("|").to_lowercase()),
+        Some(codes::SERVER_LOGIN) => format!("ACL SETUSER {user} +{}", command.join("|").to_lowercase()),
         _ => format!("the command {}, which this server has renamed or disabled", command.join(" ")),
     };
     context.result.add_not_checked(what, grant);
@@ -75,7 +76,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
         if good < setting.and_then(|setting| setting.lines().nth(1)?.parse().ok()).unwrap_or(1) {
             let good = count_of(good, "good replica");
             let title = format!("the master rejects writes, because it has {good}, fewer than {name}");
-            context.result.add_finding(Code::SERVER_REPLICATION, title);
+            context.result.add_finding(codes::SERVER_REPLICATION, title);
         }
     }
 
@@ -89,7 +90,7 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
             let assigned = cluster.number("cluster_slots_assigned");
             let slots = format!("{assigned} assigned, {served} on working nodes, cluster_state is {state}");
             let title = format!("the Redis cluster does not serve all {HASH_SLOTS} hash slots ({slots})");
-            context.result.add_finding(Code::SERVER_MEMBERS, title);
+            context.result.add_finding(codes::SERVER_MEMBERS, title);
         }
     }
 
@@ -102,7 +103,7 @@ async fn examine_sentinel(
     info: Fields<'_>,
 ) -> Result<(), ProbeError> {
     if info.number("sentinel_masters") == 0 {
-        context.result.add_finding(Code::SERVER_MEMBERS, "the Sentinel monitors no master");
+        context.result.add_finding(codes::SERVER_MEMBERS, "the Sentinel monitors no master");
     }
     // master0:name=main,status=ok,address=10.0.0.7:6379,slaves=2,sentinels=3
     for line in info.0.lines() {
@@ -114,7 +115,7 @@ async fn examine_sentinel(
         if status == "ok" {
             context.result.add_fact(&master);
         } else {
-            context.result.add_finding(Code::SERVER_REPLICATION, format!("{master} is down ({status})"));
+            context.result.add_finding(codes::SERVER_REPLICATION, format!("{master} is down ({status})"));
         }
         if let Err(error) = read(node, context, &["SENTINEL", "CKQUORUM", name], "the quorum").await {
             let Some(code) = error.code() else { return Err(error) };
@@ -133,7 +134,7 @@ async fn examine_sentinel(
 fn check_replicas(context: &mut ProbeContext, master: &str, connected: u64) {
     if let Some(wanted) = context.target.number::<u64>("replicas").filter(|wanted| connected < *wanted) {
         let title = format!("{master} has {}, expected {wanted}", count_of(connected, "connected replica"));
-        context.result.add_finding(Code::SERVER_REPLICATION, title);
+        context.result.add_finding(codes::SERVER_REPLICATION, title);
     }
 }
 
@@ -148,9 +149,9 @@ fn examine_data(info: Fields<'_>, result: &mut ProbeResult) {
     let can_evict = policy != "noeviction" && databases.any(|(_, keys)| Fields(keys).number(evictable) > 0);
     let usage = |share| format!("memory usage is {share}% of maxmemory ({}, policy {policy})", bytes(limit));
     match used.saturating_mul(100).checked_div(limit) {
-        Some(share @ 100..) if !can_evict => result.add_finding(Code::SERVER_MEMORY, usage(share)),
+        Some(share @ 100..) if !can_evict => result.add_finding(codes::SERVER_MEMORY, usage(share)),
         Some(share @ 90..) if !can_evict => {
-            result.add_finding_as(Code::SERVER_MEMORY, Outcome::Warn, usage(share))
+            result.add_finding_as(codes::SERVER_MEMORY, Outcome::Warn, usage(share))
         }
         Some(share) => result.add_fact(usage(share)),
         None => result.add_fact(format!("{} of memory used (no maxmemory)", bytes(used))),
@@ -160,10 +161,10 @@ fn examine_data(info: Fields<'_>, result: &mut ProbeResult) {
             "the replica is not connected to its master {} (master_link_status is down)",
             info.text("master_host")
         );
-        result.add_finding(Code::SERVER_REPLICATION, title);
+        result.add_finding(codes::SERVER_REPLICATION, title);
     }
     let written = ["rdb_last_bgsave_status", "aof_last_write_status", "aof_last_bgrewrite_status"];
     for name in written.into_iter().filter(|name| info.text(name) == "err") {
-        result.add_finding(Code::SERVER_DISK, format!("the last write to disk failed ({name} is err)"));
+        result.add_finding(codes::SERVER_DISK, format!("the last write to disk failed ({name} is err)"));
     }
 }

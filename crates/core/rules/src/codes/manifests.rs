@@ -1,0 +1,21 @@
+//! The finding codes of the check `manifest-validation`.
+
+report::define_codes! {
+    family: Check;
+
+    MANIFEST_INVALID {
+        outcome: Fail,
+        meaning: "the API server would reject a manifest",
+        example: "Deployment shop/web: the API server of Kubernetes 1.37 would reject this manifest: Deployment in version \"v1\" cannot be handled as a Deployment: strict decoding error: unknown field \"spec.replica\"",
+        causes: &[
+            "A field is misspelled, is indented at the wrong level, or has a value of the wrong type.",
+            "The `apiVersion` is misspelled, was removed, or is an alpha or beta API that is off by default.",
+            "A custom resource violates the schema of its CRD.",
+        ],
+        why: "kubectl apply fails for this object, so other objects that depend on it may not work",
+        advice: &[
+            "Correct the field that the message names. `kubectl explain KIND.FIELD` shows the valid fields.",
+            "Test the result with `seaworthy check -f FILE` or `kubectl apply --dry-run=server -f FILE`.",
+        ],
+    }
+}

@@ -1,0 +1,529 @@
+//! The finding codes of the check `workload-health`.
+
+use report::{Code, Effect, Impact};
+
+const MISSING: &str = "the workload has too few replicas, and kubectl get pods shows no error because the \
+ pods were never created";
+
+/// The symptoms of rejected pod creations.
+const SHORT: &[Code] = &[
+    super::ACCOUNT_MISSING,
+    DAEMON_PODS_MISSING,
+    super::PRIORITY_CLASS_MISSING,
+    super::QUOTA_NEARLY_FULL,
+    super::RUNTIME_CLASS_MISSING,
+    WORKLOAD_MISCOUNTED,
+    WORKLOAD_ROLLOUT_STUCK,
+    WORKLOAD_UNAVAILABLE,
+];
+
+/// The symptom of missing pods whose cause is already reported.
+const COUNT: &[Code] = &[WORKLOAD_MISCOUNTED];
+
+report::define_codes! {
+    family: Check;
+
+    AUTOSCALER_AT_LIMIT {
+        outcome: Warn,
+        meaning: "an HPA needs more replicas than maxReplicas or its scaling policy allows",
+        reasons: &["ScalingLimited", "TooManyReplicas"],
+        example: "HorizontalPodAutoscaler shop/web: HPA has been at its scaling limit for 120m (TooManyReplicas): the desired replica count is more than the maximum replica count",
+        causes: &[
+            "The load has grown beyond what `spec.maxReplicas` pods can handle.",
+            "`resources.requests` is far below the real use, so utilization always exceeds the target.",
+            "A policy in `spec.behavior` limits how fast the HPA may scale.",
+        ],
+        why: "the load needs more replicas than the HPA is allowed to create",
+        remedy: &[
+            "raise spec.maxReplicas, or give each pod more resources",
+            "kubectl -n {namespace} describe hpa {name}",
+        ],
+        advice: &[
+            "Compare the current and target metrics with `kubectl describe hpa -n NAMESPACE NAME`.",
+            "Raise `spec.maxReplicas`, or raise `resources.requests` in the pod template.",
+        ],
+        parameters: &["limit-warn"],
+        source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
+    }
+
+    AUTOSCALER_NO_METRICS {
+        outcome: Fail,
+        meaning: "an HPA cannot get its metrics, so it does not scale",
+        reasons: &[
+            "FailedGetResourceMetric",
+            "FailedGetExternalMetric",
+            "FailedGetPodsMetric",
+            "FailedGetObjectMetric",
+            "FailedComputeMetricsReplicas",
+            "ScalingActive",
+        ],
+        example: "HorizontalPodAutoscaler shop/web: HPA has had no metrics for 120m (FailedGetResourceMetric): unable to fetch metrics from resource metrics API",
+        causes: &[
+            "metrics-server, or the adapter for custom or external metrics, is not installed or is down.",
+            "A container has no `resources.requests` for the resource whose utilization the HPA uses.",
+        ],
+        why: "the HPA cannot compute a replica count, so the workload does not scale with the load",
+        remedy: &[
+            "check that metrics-server or your metrics adapter is running, and that every container sets resources.requests for the resource that the HPA uses",
+            "kubectl -n {namespace} describe hpa {name}",
+        ],
+        advice: &[
+            "Read the `ScalingActive` condition with `kubectl describe hpa -n NAMESPACE NAME`.",
+            "Test the metrics API with `kubectl top pods -n NAMESPACE`.",
+            "Set `resources.requests` on every container of the pod, including sidecars.",
+        ],
+        parameters: &["autoscaler-grace"],
+        source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
+    }
+
+    AUTOSCALER_STUCK {
+        outcome: Fail,
+        meaning: "an HPA cannot read or update the replica count of its target",
+        reasons: &["FailedGetScale", "FailedUpdateScale", "AbleToScale"],
+        example: "HorizontalPodAutoscaler shop/web: HPA has been unable to scale for 120m (FailedUpdateScale): the scale sub-resource is not served",
+        causes: &[
+            "The target is a custom resource that does not exist or has no `scale` subresource.",
+            "`spec.scaleTargetRef.apiVersion` is wrong.",
+            "An admission webhook rejects the update of the replica count.",
+        ],
+        why: "the HPA cannot read or update the replica count, so the workload does not scale with the load",
+        remedy: &[
+            "check that the HPA's target workload (spec.scaleTargetRef) exists and has a scale subresource",
+            "kubectl -n {namespace} describe hpa {name}",
+        ],
+        advice: &[
+            "Read the `AbleToScale` condition with `kubectl describe hpa -n NAMESPACE NAME`.",
+            "Test the target with `kubectl get -n NAMESPACE KIND TARGET --subresource=scale`, and correct `spec.scaleTargetRef`.",
+        ],
+        parameters: &["autoscaler-grace"],
+        source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
+    }
+
+    AUTOSCALER_TARGET_MISSING {
+        outcome: Fail,
+        meaning: "the workload that an HPA should scale does not exist",
+        reasons: &["FailedGetScale"],
+        example: "HorizontalPodAutoscaler shop/ghost: HPA target Deployment \"ghost\" not found",
+        causes: &[
+            "The workload was deleted or renamed, and the HPA was left behind.",
+            "`spec.scaleTargetRef` has the wrong `kind` or `name`.",
+        ],
+        why: "the HPA has no effect; if the workload was renamed, the new workload is not autoscaled",
+        remedy: &[
+            "correct spec.scaleTargetRef, or delete the HPA",
+            "kubectl -n {namespace} edit hpa {name}",
+        ],
+        advice: &[
+            "Correct `spec.scaleTargetRef` with `kubectl edit hpa -n NAMESPACE NAME`.",
+            "If the workload is gone, run `kubectl delete hpa -n NAMESPACE NAME`.",
+        ],
+        source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
+        is_drift: true,
+    }
+
+    BUDGETS_OVERLAP {
+        outcome: Fail,
+        meaning: "a pod cannot be evicted, because more than one PodDisruptionBudget (PDB) selects the pod",
+        example: "PodDisruptionBudget shop/api-a: PDBs \"api-a\" and \"api-b\" select the same pod, api-5d8f-x2x, so it cannot be evicted",
+        causes: &[
+            "A Helm chart or an operator creates a PDB, and a second one was added by hand.",
+            "A PDB has a broad or empty `spec.selector` that also matches the pods of other workloads.",
+        ],
+        why: "the API server rejects every eviction of a pod that has several PDBs, so a drain of its node cannot finish",
+        remedy: &[
+            "change the selectors of the PodDisruptionBudgets (PDBs) so that each pod has only one PDB, or delete the extra PDBs",
+            "kubectl -n {namespace} get pdb",
+        ],
+        advice: &[
+            "Compare the selectors with `kubectl describe pdb -n NAMESPACE`.",
+            "Narrow `spec.selector` or delete a PDB, until each pod matches at most one.",
+        ],
+        source: "concepts/workloads/pods/disruptions",
+    }
+
+    BUDGET_BLOCKS_DRAIN {
+        outcome: Warn,
+        meaning: "a PodDisruptionBudget (PDB) allows 0 disruptions although all of its pods are healthy",
+        reasons: &["DisruptionAllowed", "InsufficientPods"],
+        example: "PodDisruptionBudget shop/cache: PDB allows 0 disruptions (1 healthy pod, 1 required), so a node drain will hang",
+        causes: &[
+            "`spec.minAvailable` equals the number of replicas, as with `minAvailable: 1` for a single pod.",
+            "`spec.maxUnavailable` is 0, or a percentage in `spec.minAvailable` rounds up to all replicas.",
+        ],
+        why: "kubectl drain cannot evict these pods, which blocks node upgrades and scale-downs",
+        remedy: &[
+            "add a replica, or set spec.maxUnavailable: 1 in place of spec.minAvailable",
+            "kubectl -n {namespace} edit pdb {name}",
+        ],
+        advice: &[
+            "Add a replica with `kubectl scale -n NAMESPACE deployment/NAME --replicas=COUNT`.",
+            "Alternatively, replace `spec.minAvailable` with `spec.maxUnavailable: 1` in `kubectl edit pdb -n NAMESPACE NAME`.",
+            "If an operator manages the PDB, change the operator's custom resource instead. The operator reverts changes to the PDB.",
+        ],
+        source: "concepts/workloads/pods/disruptions",
+    }
+
+    CRONJOB_FAILS {
+        outcome: Fail,
+        meaning: "a CronJob starts Jobs, but no Job has succeeded for more than two intervals of its schedule",
+        example: "CronJob shop/backup: CronJob starts Jobs, but the last success was 10d ago",
+        causes: &[
+            "Every Job fails, for example because a credential expired or a dependency moved.",
+            "Every Job is stopped by `activeDeadlineSeconds` before it finishes.",
+        ],
+        why: "the CronJob creates Jobs, but its scheduled work is not completed",
+        remedy: &["kubectl -n {namespace} describe cronjob {name}", "kubectl -n {namespace} get jobs"],
+        advice: &[
+            "List the recent Jobs with `kubectl get jobs -n NAMESPACE`, and read one with `kubectl logs -n NAMESPACE job/JOB`.",
+            "After the fix, test it with `kubectl create job -n NAMESPACE JOB --from=cronjob/NAME`.",
+        ],
+        source: "concepts/workloads/controllers/cron-jobs",
+        effect: Effect::Fixed(Impact::Degraded),
+    }
+
+    CRONJOB_LATE {
+        outcome: Warn,
+        meaning: "a CronJob did not start a Job at the scheduled time, although the CronJob is not suspended",
+        reasons: &["MissSchedule", "TooManyMissedTimes"],
+        example: "CronJob shop/report: CronJob has not started a Job for 3d, although its schedule is \"0 3 * * *\"",
+        causes: &[
+            "kube-controller-manager was down at the scheduled time, and `spec.startingDeadlineSeconds` has passed.",
+            "A ResourceQuota or an admission webhook rejects the creation of the Job.",
+        ],
+        why: "the scheduled work is not done, and there is no failed Job to alert on",
+        remedy: &[
+            "kubectl -n {namespace} describe cronjob {name}",
+            "check that kube-controller-manager is running, and that spec.startingDeadlineSeconds is not too short",
+        ],
+        advice: &[
+            "Read the events with `kubectl describe cronjob -n NAMESPACE NAME`.",
+            "Check that kube-controller-manager is running, and raise or remove `spec.startingDeadlineSeconds`.",
+        ],
+        source: "concepts/workloads/controllers/cron-jobs",
+    }
+
+    DAEMON_MISPLACED {
+        outcome: Warn,
+        meaning: "a DaemonSet has pods on nodes where it should not run (misscheduled pods)",
+        example: "DaemonSet kube-system/network: DaemonSet has misscheduled pods on 1 node where it should not run",
+        causes: &[
+            "A node got a `NoSchedule` taint after the pod had started there.",
+            "A node's labels or the DaemonSet's `nodeSelector` changed, and the pod has not been removed yet.",
+        ],
+        why: "the pods use resources on nodes that no longer match the DaemonSet, and may stay until you delete them",
+        remedy: &[
+            "kubectl -n {namespace} describe daemonset {name}",
+            "compare the pod template's nodeSelector, affinity and tolerations with the labels and taints of the nodes",
+        ],
+        advice: &[
+            "Find the nodes with `kubectl get pods -n NAMESPACE -o wide`.",
+            "If the pod should run there, add a toleration to the pod template. Otherwise, delete the pod.",
+        ],
+        source: "concepts/workloads/controllers/daemonset",
+    }
+
+    DAEMON_PODS_MISSING {
+        outcome: Warn,
+        meaning: "a DaemonSet has no pod on some of the nodes where it should run",
+        example: "DaemonSet kube-system/network: DaemonSet has pods on only 4/5 eligible nodes",
+        causes: &[
+            "The API server rejects the new pods, or they fail at once on one node.",
+            "The DaemonSet controller in kube-controller-manager is not running.",
+        ],
+        why: "some nodes lack what this DaemonSet provides, such as networking, storage or log collection",
+        remedy: &["kubectl -n {namespace} describe daemonset {name}"],
+        advice: &[
+            "Read the events with `kubectl describe daemonset -n NAMESPACE NAME`.",
+            "Find the nodes without a pod by comparing `kubectl get pods -n NAMESPACE -o wide` with `kubectl get nodes`.",
+        ],
+        parameters: &["progress-grace"],
+        source: "concepts/workloads/controllers/daemonset",
+    }
+
+    JOB_FAILED {
+        outcome: Fail,
+        meaning: "a Job has failed and will not retry",
+        reasons: &["BackoffLimitExceeded", "DeadlineExceeded"],
+        example: "Job shop/report: Job failed 60m ago (BackoffLimitExceeded): Job has reached the specified backoff limit",
+        causes: &[
+            "The Job's pods failed more often than `spec.backoffLimit` allows.",
+            "The Job ran longer than `spec.activeDeadlineSeconds`.",
+        ],
+        why: "the Job did not complete its work and will not retry",
+        remedy: &["kubectl -n {namespace} describe job {name}"],
+        advice: &[
+            "Read the `Failed` condition and the events with `kubectl describe job -n NAMESPACE NAME`.",
+            "Fix the cause, then delete and recreate the Job. With `restartPolicy: Never`, failed pods and their logs are kept.",
+        ],
+        parameters: &["failed-window"],
+        source: "concepts/workloads/controllers/job",
+        effect: Effect::Fixed(Impact::Degraded),
+    }
+
+    OWNER_MISSING {
+        outcome: Warn,
+        meaning: "a pod, ReplicaSet or Job still exists, although its owner was deleted",
+        example: "Pod shop/lost-1: owner ReplicaSet \"lost\" not found; orphaned: lost-1 and lost-2",
+        causes: &[
+            "The garbage collector in kube-controller-manager is not running, or is blocked by an unavailable API.",
+            "The objects were restored from a backup, and their `ownerReferences` have the UID of the old owner.",
+        ],
+        why: "no controller manages these objects, and the garbage collector has not deleted them",
+        remedy: &[
+            "check that kube-controller-manager is running, and read its log for garbage collector errors",
+            "delete the orphaned objects that you no longer need, for example:",
+        ],
+        advice: &[
+            "Read the log of kube-controller-manager, and look for unavailable APIs with `kubectl get apiservices`.",
+            "Delete the orphaned objects that you no longer need, for example with `kubectl delete pod -n NAMESPACE NAME`.",
+        ],
+        source: "concepts/architecture/garbage-collection",
+        is_drift: true,
+    }
+
+    PROBES_CONTRADICT {
+        outcome: Warn,
+        meaning: "the livenessProbe can kill a container before its readinessProbe first runs",
+        example: "Deployment shop/web: the livenessProbe can kill container \"app\" after 20s, before its readinessProbe starts at 60s",
+        causes: &["`readinessProbe.initialDelaySeconds` allows for a slow start, but the `livenessProbe` does not, and there is no `startupProbe`."],
+        why: "if the container is slow to start, the kubelet kills it, and it ends up in CrashLoopBackOff",
+        remedy: &["add a startupProbe, or raise livenessProbe.initialDelaySeconds"],
+        advice: &[
+            "Add a `startupProbe` whose `failureThreshold` times `periodSeconds` covers the slowest start.",
+            "Alternatively, raise `livenessProbe.initialDelaySeconds`.",
+        ],
+        source: "concepts/workloads/pods/probes",
+    }
+
+    PROBE_PORT_MISSING {
+        outcome: Fail,
+        meaning: "a probe uses a named port that its container does not define",
+        example: "Deployment shop/web: the readinessProbe of container \"app\" uses port \"web\", which the container does not define",
+        causes: &[
+            "The port was renamed in `ports`, but not in the probe.",
+            "The named port belongs to another container of the pod.",
+        ],
+        why: "the probe cannot succeed, so the container never becomes Ready or keeps restarting",
+        remedy: &["make the port name in the probe match one of the container's ports"],
+        advice: &["Add an entry with this `name` to the container's `ports`, or set the probe's `httpGet.port` or `tcpSocket.port` to the port number."],
+        source: "concepts/workloads/pods/probes",
+        effect: Effect::StopsPods(Impact::AtRisk),
+        explains: &[super::POD_CRASH_LOOP, super::POD_NOT_READY, super::POD_RESTARTS],
+    }
+
+    WORKLOAD_ACCOUNT_MISSING {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because its ServiceAccount does not exist",
+        reasons: &["FailedCreate"],
+        example: "Deployment edge/robot: cannot create 1 pod (FailedCreate): pods \"robot-544c7669dc-\" is forbidden: error looking up service account edge/robot: serviceaccount \"robot\" not found",
+        causes: &[
+            "The ServiceAccount was not applied, was deleted, or is in another namespace.",
+            "`serviceAccountName` is misspelled.",
+        ],
+        why: MISSING,
+        remedy: &[
+            "create the ServiceAccount, or correct serviceAccountName in the pod template",
+            "kubectl -n {namespace} get serviceaccounts",
+        ],
+        advice: &["Run `kubectl create serviceaccount -n NAMESPACE NAME`, or correct `serviceAccountName` in the pod template."],
+        source: "concepts/security/service-accounts",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_MISCOUNTED {
+        outcome: Fail,
+        meaning: "a ReplicaSet or StatefulSet has had the wrong number of pods for a long time",
+        example: "ReplicaSet shop/web: workload does not match its spec (live pods: 2; expected exactly 1)",
+        causes: &[
+            "kube-controller-manager is not running, or none of its replicas is the leader.",
+            "The controller is overloaded or has a stale cache.",
+        ],
+        why: "the controller has a stale cache or is not running, so the workload keeps the wrong number of pods",
+        remedy: &["check that kube-controller-manager is running, and read its log"],
+        advice: &[
+            "Check the leader with `kubectl get lease -n kube-system kube-controller-manager`, and read the log of kube-controller-manager.",
+            "Compare `spec.replicas` with the pods in `kubectl get pods -n NAMESPACE`.",
+        ],
+        parameters: &["progress-grace"],
+        source: "concepts/architecture/controller",
+        effect: Effect::StopsPods(Impact::Degraded),
+    }
+
+    WORKLOAD_OUTSIDE_LIMITS {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because the pods' requests or limits violate a LimitRange",
+        reasons: &["FailedCreate"],
+        example: "Deployment shop/web: cannot create 1 pod (FailedCreate): pods \"web-5d8f-x2x\" is forbidden: maximum cpu usage per Container is 1, but limit is 2",
+        causes: &["A request or limit is outside the `min` and `max` of the namespace's LimitRange, or exceeds its `maxLimitRequestRatio`."],
+        why: MISSING,
+        remedy: &[
+            "change resources.requests and resources.limits in the pod template to fit the LimitRange",
+            "kubectl -n {namespace} describe limitrange",
+        ],
+        advice: &[
+            "Read the allowed values with `kubectl describe limitrange -n NAMESPACE`.",
+            "Change `resources.requests` and `resources.limits` in the pod template, or change the LimitRange.",
+        ],
+        source: "concepts/policy/limit-range",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_OVER_QUOTA {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because a ResourceQuota rejects them",
+        reasons: &["FailedCreate"],
+        example: "Deployment lab/experiment: cannot create 2 pods (FailedCreate): pods \"experiment-5fc8776d96-l47hc\" is forbidden: exceeded quota: pods, requested: pods=1, used: pods=2, limited: pods=2",
+        causes: &[
+            "The namespace has used up its quota, or has too little left for the extra pods of a rollout.",
+            "The quota covers CPU or memory, and a container does not set that request or limit.",
+        ],
+        why: MISSING,
+        remedy: &[
+            "raise spec.hard in the ResourceQuota, or scale down a workload in the namespace",
+            "kubectl -n {namespace} describe quota",
+        ],
+        advice: &[
+            "Compare `Used` with `Hard` in `kubectl describe quota -n NAMESPACE`.",
+            "Raise `spec.hard` in the ResourceQuota, or scale down a workload in the namespace.",
+            "If the error says `must specify`, set that request or limit on every container.",
+        ],
+        source: "concepts/policy/resource-quotas",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_PODS_REFUSED {
+        outcome: Fail,
+        meaning: "the API server rejects the pods of a workload, for example because the pod spec is invalid",
+        reasons: &["FailedCreate", "ReplicaFailure"],
+        example: "Deployment shop/web: cannot create 1 pod (FailedCreate): pods \"web-5d8f-\" is forbidden: no PriorityClass with name urgent was found",
+        causes: &[
+            "The pod template names a PriorityClass or RuntimeClass that does not exist.",
+            "The pod is invalid, for example after a mutating webhook changed it.",
+        ],
+        why: MISSING,
+        remedy: &[
+            "read the API server's error, and correct the rejected field in the pod template",
+            "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
+        ],
+        advice: &[
+            "Read the full error with `kubectl get events -n NAMESPACE --field-selector reason=FailedCreate`.",
+            "Correct the field of the pod template that the error names, or create the missing object.",
+        ],
+        source: "reference/access-authn-authz/admission-controllers",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_REFUSED_BY_POLICY {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because an admission webhook or policy denies them",
+        reasons: &["FailedCreate"],
+        example: "Deployment shop/web: cannot create 1 pod (FailedCreate): admission webhook \"validate.kyverno.svc-fail\" denied the request: images need a digest",
+        causes: &[
+            "The pod violates a rule of Kyverno, Gatekeeper, a ValidatingAdmissionPolicy or another admission webhook.",
+            "The policy was added after the workload, so only new pods are denied.",
+        ],
+        why: MISSING,
+        remedy: &[
+            "change the pod template to satisfy the admission policy, or change the policy",
+            "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
+        ],
+        advice: &[
+            "Read the full denial with `kubectl get events -n NAMESPACE --field-selector reason=FailedCreate`.",
+            "Change the pod template to satisfy the policy, or add an exception to the policy.",
+        ],
+        source: "reference/access-authn-authz/extensible-admission-controllers",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_REFUSED_BY_SECURITY {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because they violate the namespace's Pod Security level",
+        reasons: &["FailedCreate"],
+        example: "Deployment shop/web: cannot create 1 pod (FailedCreate): pods \"web-5d8f-x2x\" is forbidden: violates PodSecurity \"restricted:latest\": allowPrivilegeEscalation != false",
+        causes: &[
+            "The pod's `securityContext`, volumes or host namespaces do not meet the enforced Pod Security Standard.",
+            "The namespace's level was raised, or the level `latest` became stricter with a Kubernetes upgrade.",
+        ],
+        why: MISSING,
+        remedy: &["correct securityContext in the pod template, or change the namespace's label pod-security.kubernetes.io/enforce"],
+        advice: &[
+            "Set the fields that the error lists in the pod template's `securityContext`.",
+            "If the workload needs these privileges, change the namespace's label `pod-security.kubernetes.io/enforce`.",
+        ],
+        source: "concepts/security/pod-security-admission",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+
+    WORKLOAD_ROLLOUT_STUCK {
+        outcome: Fail,
+        meaning: "the rollout of a Deployment has exceeded its progress deadline",
+        reasons: &["ProgressDeadlineExceeded"],
+        example: "Deployment shop/web: rollout has been stalled (ProgressDeadlineExceeded) for 60m: 1/3 replicas updated, 3 available",
+        causes: &[
+            "The new pods cannot be scheduled, cannot start or do not become Ready.",
+            "The new pods need longer to start than `spec.progressDeadlineSeconds` allows.",
+        ],
+        why: "the new version is not fully deployed, and any remaining old pods still run the old version",
+        remedy: &[
+            "kubectl -n {namespace} describe deployment {name}",
+            "fix the pod template, or roll back:",
+            "kubectl -n {namespace} rollout undo deployment {name}",
+        ],
+        advice: &[
+            "Find the new ReplicaSet with `kubectl describe deployment -n NAMESPACE NAME`, and describe one of its pods.",
+            "Fix the pod template, or roll back with `kubectl rollout undo -n NAMESPACE deployment/NAME`.",
+        ],
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: COUNT,
+    }
+
+    WORKLOAD_UNAVAILABLE {
+        outcome: Fail,
+        meaning: "a Deployment has too few available replicas, or a StatefulSet has no ready replica",
+        reasons: &["MinimumReplicasUnavailable"],
+        example: "Deployment shop/web: Deployment has had too few available replicas (0/1) for 60m",
+        causes: &[
+            "The pods are Pending, crash or fail their readiness probes.",
+            "The controller cannot create the pods.",
+        ],
+        why: "the remaining replicas, if there are any, must handle all of the load",
+        remedy: &["kubectl -n {namespace} get pods"],
+        advice: &[
+            "List the pods with `kubectl get pods -n NAMESPACE`, and describe one that is not Ready.",
+            "If there are no pods, read the events with `kubectl events -n NAMESPACE --types=Warning`.",
+        ],
+        parameters: &["progress-grace"],
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: COUNT,
+    }
+
+    WORKLOAD_WEBHOOK_DOWN {
+        outcome: Fail,
+        meaning: "a workload cannot create pods, because a required admission webhook does not respond",
+        reasons: &["FailedCreate"],
+        example: "StatefulSet shop/db: cannot create 1 pod (FailedCreate): Internal error occurred: failed calling webhook \"gate.example.com\": context deadline exceeded",
+        causes: &[
+            "The webhook's Service has no ready endpoints, and its `failurePolicy` is `Fail`.",
+            "The webhook's certificate has expired, or a firewall blocks the API server's requests.",
+            "The webhook was uninstalled, but its configuration was left behind.",
+        ],
+        why: MISSING,
+        remedy: &[
+            "restore the webhook's pods, or temporarily set the webhook's failurePolicy to Ignore",
+            "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
+        ],
+        advice: &[
+            "Find the webhook with `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations`, and restore the pods behind its Service.",
+            "In an emergency, set the webhook's `failurePolicy` to `Ignore`. Pods are then admitted without its checks.",
+        ],
+        source: "reference/access-authn-authz/extensible-admission-controllers",
+        effect: Effect::StopsPods(Impact::Degraded),
+        explains: SHORT,
+    }
+}

@@ -1,0 +1,56 @@
+//! The finding codes of `copy`.
+
+report::define_codes! {
+    family: Copy;
+
+    COPY_CALLS_OUTSIDE {
+        outcome: Warn,
+        meaning: "a copied workload is configured to call an address outside the cluster",
+        example: "Deployment shop/orders: calls db.prod.example.com:5432, which is outside the cluster",
+        causes: &["The copy has the configuration of the original cluster, which names its database or mail server."],
+        advice: &[
+            "Replace the address with `seaworthy copy rename` before you load the copy.",
+            "Load the copy with `--block-egress`, which denies the calls with a NetworkPolicy.",
+        ],
+    }
+
+    COPY_DIFFERS {
+        outcome: Warn,
+        meaning: "two clusters differ, so an upgrade that works on one cluster may fail on the other",
+        example: "PDBs: only in prod: shop/billing",
+        causes: &[
+            "The clusters have different versions, node images, webhooks, CRDs, classes, PDBs or workloads.",
+            "A workload is ready in one cluster and not in the other.",
+        ],
+        advice: &[
+            "Create the missing objects in the test cluster, for example with `seaworthy copy load prod.tar.gz --context staging`.",
+            "Or rehearse on a simulated copy of production with `seaworthy rehearse --to VERSION --context prod --controllers model`.",
+        ],
+    }
+
+    COPY_SECRETS_REDACTED {
+        outcome: Warn,
+        meaning: "Secrets were copied to a cluster with dummy values, because the real values were not exported",
+        example: "Secret shop/login: the copy has no secret values, so 3 Secrets got the placeholder \"redacted\"",
+        causes: &["The copy was taken without `--secrets`, or it was anonymized."],
+        advice: &[
+            "Set values for the target cluster with `kubectl edit secret -n NAMESPACE NAME`.",
+            "Or take the copy with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.",
+        ],
+    }
+
+    COPY_WORKLOAD_NOT_READY {
+        outcome: Fail,
+        meaning: "a workload was copied to another cluster, but did not become ready there",
+        example: "Deployment shop/cart: 0/2 pods are ready; Pod cart-7d9f-x2x: ImagePullBackOff",
+        causes: &[
+            "The pods need the real value of a Secret, such as an image pull secret, and got a placeholder.",
+            "The target cluster lacks capacity, node labels or a StorageClass.",
+            "The workload was also not ready in the source cluster. This case is a warning.",
+        ],
+        advice: &[
+            "Read the events with `kubectl describe pod -n NAMESPACE POD` in the target cluster.",
+            "Fix the cause and run `seaworthy copy load` again. Raise `--timeout` if the pods are only slow.",
+        ],
+    }
+}

@@ -1,0 +1,33 @@
+//! The finding codes of Report objects and `serve`.
+
+report::define_codes! {
+    family: Reporting;
+
+    COULD_NOT_LOOK {
+        outcome: Error,
+        meaning: "a scheduled or published report is incomplete, because reading from the Kubernetes API failed",
+        example: "route-health: secrets could not be read: forbidden (403); cannot check the certificate in Secret shop/shop-tls",
+        causes: &[
+            "The ServiceAccount lacks the RBAC permission to list a resource.",
+            "The API server, or an aggregated API, was unreachable or timed out.",
+        ],
+        advice: &[
+            "Print the required ClusterRole with `seaworthy check --rbac`, and grant it.",
+            "Run the command manually with `-v` to see the full error.",
+        ],
+    }
+
+    NOT_JUDGED {
+        outcome: Skip,
+        meaning: "Seaworthy did not read a resource type, such as Secrets, so objects of that type were not checked",
+        example: "route-health: secrets were not read, so the rules that need them were skipped",
+        causes: &[
+            "The check ran with `--without-secrets`, so certificates and references to Secrets were not checked.",
+            "The input does not contain a resource that the check needs.",
+        ],
+        advice: &[
+            "To check these resources, remove `--without-secrets` and grant the permissions from `seaworthy check --rbac`.",
+            "If the resources are excluded on purpose, no action is needed. The result does not affect the exit code.",
+        ],
+    }
+}
