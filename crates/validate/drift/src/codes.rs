@@ -13,10 +13,7 @@ report::define_codes! {
         ],
         why: "RBAC permissions that are granted outside the manifests skip review and are easily forgotten",
         remedy: &["remove the extra permissions, or add them to the source manifest"],
-        advice: &[
-            "Inspect the object with `kubectl get KIND NAME -o yaml --show-managed-fields`.",
-            "Remove the extra rules or subjects, or add them to the source manifest.",
-        ],
+        advice: &["Before you change the object, inspect its rules or subjects with `kubectl get KIND NAME -o yaml --show-managed-fields`."],
     }
 
     POLICY_WEAKENED {
@@ -30,7 +27,7 @@ report::define_codes! {
         why: "requests or traffic that this policy blocked may now be allowed, and no error shows it",
         remedy: &["apply the source manifest again, or update it if the change is intended"],
         advice: &[
-            "Restore the policy with `kubectl apply -f FILE`, or update the manifest if the change is intended.",
+            "To restore the policy, run `kubectl apply -f FILE`.",
             "Check what was admitted while the policy was weaker.",
         ],
     }
@@ -43,8 +40,8 @@ report::define_codes! {
         why: "new objects that do not name a class get a different default",
         remedy: &["apply the source manifest again, or update it with the new default"],
         advice: &[
-            "Restore the default with `kubectl apply -f FILE`, or update the manifest.",
-            "Check which class the objects that were created since then have received.",
+            "To restore the default, run `kubectl apply -f FILE`.",
+            "Check the class of the objects that were created since the default changed.",
         ],
     }
 
@@ -61,10 +58,7 @@ report::define_codes! {
             "apply the source manifest again, or remove the object from it",
             "to find out who deleted the object, search the audit log",
         ],
-        advice: &[
-            "Create the object with `kubectl apply -f FILE`, or remove it from the manifests.",
-            "To find out who deleted it, search the API server's audit log.",
-        ],
+        advice: &["To recreate the object, run `kubectl apply -f FILE`."],
     }
 
     OBJECT_CHANGED {
@@ -77,10 +71,7 @@ report::define_codes! {
         ],
         why: "the cluster runs a configuration that is not in the manifests, and the next deployment may revert it",
         remedy: &["add the change to the source manifest, or apply the manifest again to revert it"],
-        advice: &[
-            "To keep the change, add it to the source manifest.",
-            "To revert it, run `kubectl apply -f FILE`. A field that was added by hand may have to be removed with `kubectl edit`.",
-        ],
+        advice: &["After `kubectl apply -f FILE`, a field that was added by hand may still have to be removed with `kubectl edit`."],
     }
 
     OBJECT_NEW {
@@ -91,7 +82,7 @@ report::define_codes! {
         why: "an object without a manifest is lost when the cluster is rebuilt",
         remedy: &["add the object to your manifests, or delete it"],
         advice: &[
-            "Add the object to your manifests, or delete it with `kubectl delete KIND -n NAMESPACE NAME`.",
+            "To delete it, run `kubectl delete KIND -n NAMESPACE NAME`.",
             "Take a new snapshot with `seaworthy copy take -o FILE.tar.gz`.",
         ],
     }

@@ -17,8 +17,8 @@ report::define_codes! {
             "kubectl edit service -n {namespace} {name}",
         ],
         advice: &[
-            "Correct the annotation that the finding names.",
-            "Grant `get` on the Secret to the account that runs the probes.",
+            "The finding names the annotation to correct.",
+            "The account that runs the probes needs the verb `get` on the Secret.",
         ],
     }
 
@@ -36,10 +36,7 @@ report::define_codes! {
             "check the spelling of the host name",
             "for a name in cluster DNS, probe from inside the cluster with --from NAMESPACE",
         ],
-        advice: &[
-            "Check the name with `seaworthy probe dns:NAME`.",
-            "For a name in cluster DNS, probe from a pod with `--from NAMESPACE`.",
-        ],
+        advice: &["To test the name, run `seaworthy probe dns:NAME`."],
     }
 
     SERVER_UNREACHABLE {
@@ -80,7 +77,6 @@ report::define_codes! {
         ],
         advice: &[
             "Check the server's CPU usage, memory usage and log.",
-            "Check that the protocol and the port in the URL match.",
             "If the server is only slow, raise `--timeout`.",
         ],
     }
@@ -97,7 +93,7 @@ report::define_codes! {
         why: "clients that require TLS cannot connect",
         remedy: &["check that TLS 1.2 or 1.3 is enabled on this port"],
         advice: &[
-            "Enable TLS 1.2 or 1.3 on the server, or correct the protocol and port in the URL.",
+            "Check the protocol and the port in the URL.",
             "For mutual TLS, pass `--cert FILE --key FILE`.",
         ],
     }
@@ -116,10 +112,7 @@ report::define_codes! {
             "reissue the certificate for the host names that clients use",
             "if a private CA signed the certificate, pass the CA with --ca FILE",
         ],
-        advice: &[
-            "For a private CA, pass its certificate with `--ca FILE`.",
-            "Otherwise reissue the certificate for the host names that clients use, and reload the server.",
-        ],
+        advice: &["After you reissue the certificate, reload the server."],
     }
 
     SERVER_CERTIFICATE_EXPIRES {
@@ -136,9 +129,8 @@ report::define_codes! {
             "if renewal is automatic, find out why it did not run",
         ],
         advice: &[
-            "Renew the certificate. The finding is a warning 21 days before expiry and a failure 7 days before; short-lived certificates get less time.",
             "With cert-manager, check `kubectl describe certificate -n NAMESPACE NAME`.",
-            "Reload or restart the server.",
+            "The finding is a warning 21 days before expiry and a failure 7 days before; short-lived certificates get less time.",
         ],
     }
 
@@ -155,7 +147,7 @@ report::define_codes! {
         remedy: &["check the user name and password, and whether the password was rotated"],
         advice: &[
             "Pass the application's own password with `--password secret:NAMESPACE/NAME/KEY`.",
-            "Check the user and the access rules on the server, such as `pg_hba.conf`.",
+            "Check the access rules on the server, such as `pg_hba.conf`.",
         ],
     }
 
@@ -170,10 +162,7 @@ report::define_codes! {
         ],
         why: "the server is reachable, but requests do not get the expected response",
         remedy: &["check --query and --expect, then read the server's log"],
-        advice: &[
-            "Read the error in the finding, then the server's log.",
-            "Check `--query` against the syntax in `seaworthy probe --list`.",
-        ],
+        advice: &["The finding shows the error, and `seaworthy probe --list` shows the syntax of `--query`."],
     }
 
     SERVER_NOT_READY {
@@ -187,10 +176,7 @@ report::define_codes! {
         ],
         why: "the server rejects clients until it is ready",
         remedy: &["wait and probe again; if the server stays in this state, read its log"],
-        advice: &[
-            "Wait, then probe again.",
-            "If the state does not change, read the server's log with `kubectl logs -n NAMESPACE POD`.",
-        ],
+        advice: &["To see the log, run `kubectl logs -n NAMESPACE POD`."],
     }
 
     SERVER_ADDRESS_DEAD {
@@ -203,7 +189,6 @@ report::define_codes! {
         ],
         why: "clients that pick the unreachable address fail or wait for a timeout",
         remedy: &["restore the server at that address, or remove the address from DNS or the URL"],
-        advice: &["Restore the server at that address, or remove the address from DNS or from the URL."],
     }
 
     SERVER_CONNECTIONS {
@@ -220,8 +205,8 @@ report::define_codes! {
             "or raise the server's connection limit",
         ],
         advice: &[
-            "Find the clients with the most connections, for example in `pg_stat_activity`, and reduce their pool sizes.",
-            "Or raise the limit (`max_connections`, `maxclients`, `worker_connections`). The finding is a warning below 20% free and a failure below 5%.",
+            "Depending on the server, the limit is `max_connections`, `maxclients` or `worker_connections`. The finding is a warning below 20% free and a failure below 5%.",
+            "In PostgreSQL, `pg_stat_activity` lists the clients.",
         ],
     }
 
@@ -236,7 +221,7 @@ report::define_codes! {
         why: "reads succeed, but every write fails",
         remedy: &["point the host name at the primary; after a failover it may still point at a replica"],
         advice: &[
-            "Point the Service or the DNS record at the current primary.",
+            "To do so, change the Service or the DNS record.",
             "Check `default_transaction_read_only` (PostgreSQL) or `read_only` (MySQL).",
         ],
     }
@@ -253,8 +238,8 @@ report::define_codes! {
         why: "replicas return stale data, and a failover loses writes that were not replicated",
         remedy: &["read the replica's log, and check the network between the replica and the primary"],
         advice: &[
-            "Read the replica's log with `kubectl logs -n NAMESPACE POD`.",
-            "Check the network and the replication credentials between the replica and the primary.",
+            "To see the log, run `kubectl logs -n NAMESPACE POD`.",
+            "Also check the replication credentials.",
         ],
     }
 
@@ -266,8 +251,7 @@ report::define_codes! {
         why: "the WAL grows until the disk is full, and then PostgreSQL stops",
         remedy: &["restart the consumer of the slot, or drop the slot with pg_drop_replication_slot()"],
         advice: &[
-            "Restart the consumer of the slot.",
-            "If the slot is no longer needed, run `SELECT pg_drop_replication_slot('NAME')`.",
+            "Before you run `SELECT pg_drop_replication_slot('NAME')`, make sure that the slot is no longer needed.",
             "Set `max_slot_wal_keep_size` to limit the retained WAL.",
         ],
     }
@@ -283,8 +267,8 @@ report::define_codes! {
         why: "PostgreSQL stops accepting writes before transaction IDs wrap around",
         remedy: &["end long-running and prepared transactions, drop unused replication slots, then run VACUUM"],
         advice: &[
-            "Look for blockers in `pg_stat_activity`, `pg_prepared_xacts` and `pg_replication_slots`, and end them.",
-            "Run `VACUUM` on the database with the highest `age(datfrozenxid)`.",
+            "To find these transactions and slots, query `pg_stat_activity`, `pg_prepared_xacts` and `pg_replication_slots`.",
+            "The database that needs `VACUUM` is the one with the highest `age(datfrozenxid)`.",
         ],
     }
 
@@ -302,10 +286,6 @@ report::define_codes! {
             "raise the memory limit, or delete data that is not needed",
             "for a Redis cache, set a maxmemory-policy that evicts keys, such as allkeys-lru",
         ],
-        advice: &[
-            "Raise the memory limit, or delete data that is not needed.",
-            "If Redis is used as a cache, set `maxmemory-policy` to a policy that evicts keys, such as `allkeys-lru`.",
-        ],
     }
 
     SERVER_DISK {
@@ -320,10 +300,7 @@ report::define_codes! {
         ],
         why: "writes hang or fail, although the server still accepts connections",
         remedy: &["free disk space or enlarge the disk, and check the server's log for I/O errors"],
-        advice: &[
-            "Free disk space, or raise `spec.resources.requests.storage` of the PVC.",
-            "Check the server's log for I/O errors.",
-        ],
+        advice: &["To enlarge a PVC, raise its `spec.resources.requests.storage`."],
     }
 
     SERVER_PARTITIONS {
@@ -333,10 +310,7 @@ report::define_codes! {
         causes: &["A broker is down, or its disk is full.", "A broker cannot keep up with replication."],
         why: "these partitions are unavailable, or will be if another broker fails",
         remedy: &["restart the missing brokers, and check their disks"],
-        advice: &[
-            "List the partitions with `kafka-topics.sh --bootstrap-server HOST:9092 --describe --under-replicated-partitions`.",
-            "Restart the missing brokers, and check their disks.",
-        ],
+        advice: &["List the partitions with `kafka-topics.sh --bootstrap-server HOST:9092 --describe --under-replicated-partitions`."],
     }
 
     SERVER_MEMBERS {
@@ -350,7 +324,7 @@ report::define_codes! {
         why: "the service is unavailable, or may be after one more failure",
         remedy: &["restart the missing members, and check the network between the members"],
         advice: &[
-            "Find the missing members with `kubectl get pods -n NAMESPACE -o wide`, and read their logs.",
+            "Before you restart them, find the missing members with `kubectl get pods -n NAMESPACE -o wide`, and read their logs.",
             "Check that NetworkPolicies allow traffic between the members.",
         ],
     }
@@ -362,7 +336,7 @@ report::define_codes! {
         causes: &["Time synchronization is not running on the client or on the server."],
         why: "S3 rejects signed requests when the clocks differ by more than 15 minutes",
         remedy: &["synchronize the clocks of the client and the server with NTP"],
-        advice: &["Check both machines with `timedatectl`, and enable NTP. S3 rejects signed requests when the difference exceeds 15 minutes."],
+        advice: &["Check both machines with `timedatectl`. S3 rejects signed requests when the difference exceeds 15 minutes."],
     }
 
     SERVER_CONTRACT {
@@ -375,10 +349,7 @@ report::define_codes! {
         ],
         why: "clients that rely on the documented API can fail",
         remedy: &["revert the breaking change, or publish it as a new API version"],
-        advice: &[
-            "Revert the change, or publish it as a new API version.",
-            "If all clients have been updated, replace the file that you pass to `--contract`.",
-        ],
+        advice: &["If all clients have been updated, replace the file that you pass to `--contract`."],
     }
 
     SERVER_SLOWER {
@@ -391,10 +362,7 @@ report::define_codes! {
         ],
         why: "users get slower responses or more errors than with the baseline",
         remedy: &["profile both versions under the same load, and compare the results"],
-        advice: &[
-            "See the comparison table for the size of the change. Up to 10% more latency and 0.1 percentage points more errors are tolerated.",
-            "Profile both versions under the same load.",
-        ],
+        advice: &["See the comparison table for the size of the change. Up to 10% more latency and 0.1 percentage points more errors are tolerated."],
     }
 
     SERVER_WRITES_LOST {
@@ -404,10 +372,7 @@ report::define_codes! {
         causes: &["Replication is asynchronous, and the failover promoted a replica that was behind."],
         why: "applications treat acknowledged writes as saved, so this is silent data loss",
         remedy: &["enable synchronous replication, or fail over only to a replica that is fully caught up"],
-        advice: &[
-            "Enable synchronous replication, for example with `synchronous_standby_names` in PostgreSQL.",
-            "Or allow failover only to a replica that is fully caught up.",
-        ],
+        advice: &["In PostgreSQL, `synchronous_standby_names` enables synchronous replication."],
     }
 
     SERVER_WRITES_PAUSED {
@@ -441,9 +406,8 @@ report::define_codes! {
             "reset the GPU, reinstall the driver, or replace the GPU",
         ],
         advice: &[
-            "Run `nvidia-smi -q` on the node, and search the kernel log for Xid errors.",
-            "Check `nvidia.com/gpu` in the pod's `resources.limits`.",
-            "Drain the node, then reset or replace the GPU.",
+            "Before you reset or replace the GPU, drain the node.",
+            "To find the cause, search the kernel log for Xid errors, and check `nvidia.com/gpu` in the pod's `resources.limits`.",
         ],
     }
 
@@ -457,7 +421,7 @@ report::define_codes! {
         ],
         why: "jobs that use several GPUs wait for the slowest one",
         remedy: &["check the temperature, the power limit and other processes with nvidia-smi -q"],
-        advice: &["Check throttling and running processes with `nvidia-smi -q -d PERFORMANCE,TEMPERATURE,PIDS`."],
+        advice: &["To focus on throttling and running processes, run `nvidia-smi -q -d PERFORMANCE,TEMPERATURE,PIDS`."],
     }
 
     DEVICE_WRONG {
@@ -468,8 +432,8 @@ report::define_codes! {
         why: "jobs on this GPU can produce wrong results without any error",
         remedy: &["drain the node, and replace the GPU"],
         advice: &[
-            "Stop using the node with `kubectl drain NODE --ignore-daemonsets`.",
-            "Replace the GPU, and repeat important jobs that ran on it.",
+            "To drain the node, run `kubectl drain NODE --ignore-daemonsets`.",
+            "Repeat important jobs that ran on the faulty GPU.",
         ],
     }
 }

@@ -13,7 +13,7 @@ report::define_codes! {
         ],
         why: "anyone who can create a ServiceAccount with this name gains the role's permissions",
         remedy: &["correct the ServiceAccount names in the binding's subjects, or delete the binding:"],
-        advice: &["Correct `subjects`, or run `kubectl delete rolebinding -n NAMESPACE NAME` or `kubectl delete clusterrolebinding NAME`."],
+        advice: &["To delete it, run `kubectl delete rolebinding -n NAMESPACE NAME` or `kubectl delete clusterrolebinding NAME`."],
         source: "reference/access-authn-authz/rbac",
         is_drift: true,
     }
@@ -25,7 +25,7 @@ report::define_codes! {
         causes: &["Neither the container nor the pod sets `runAsNonRoot: true` or a nonzero `runAsUser`, so the image decides the user."],
         why: "an attacker who escapes from a root container is root on the node",
         remedy: &["set securityContext.runAsNonRoot: true"],
-        advice: &["Set `securityContext.runAsNonRoot: true`. If the image has no numeric `USER`, also set `securityContext.runAsUser`."],
+        advice: &["If the image has no numeric `USER`, also set `securityContext.runAsUser`."],
         source: "concepts/security/pod-security-standards",
     }
 
@@ -37,8 +37,8 @@ report::define_codes! {
         why: "a memory leak in the container can use up the node's memory and get other pods evicted",
         remedy: &["set resources.limits.memory above the container's peak memory use"],
         advice: &[
-            "Measure the memory use with `kubectl top pods -n NAMESPACE --containers`.",
-            "Set a limit above the peak with `kubectl set resources -n NAMESPACE deployment/NAME -c CONTAINER --limits=memory=SIZE`.",
+            "To choose the limit, measure the memory use with `kubectl top pods -n NAMESPACE --containers`.",
+            "To apply it, run `kubectl set resources -n NAMESPACE deployment/NAME -c CONTAINER --limits=memory=SIZE`.",
         ],
         source: "concepts/configuration/manage-resources-containers",
     }
@@ -50,7 +50,7 @@ report::define_codes! {
         causes: &["The pod template has no `readinessProbe`, so the container counts as Ready as soon as it starts."],
         why: "during every rollout, the pod receives traffic before it can serve requests",
         remedy: &["add a readinessProbe to the container"],
-        advice: &["Add a `readinessProbe` that succeeds only when the application can serve requests."],
+        advice: &["The probe should succeed only when the application can serve requests."],
         source: "concepts/workloads/pods/probes",
     }
 
@@ -62,8 +62,8 @@ report::define_codes! {
         why: "the scheduler may place the pod on an overloaded node, and the pod is among the first to be evicted",
         remedy: &["set resources.requests.cpu and resources.requests.memory"],
         advice: &[
-            "Measure the usual use with `kubectl top pods -n NAMESPACE --containers`.",
-            "Set both requests with `kubectl set resources -n NAMESPACE deployment/NAME -c CONTAINER --requests=cpu=100m,memory=128Mi`, using your own values.",
+            "To choose the values, measure the usual use with `kubectl top pods -n NAMESPACE --containers`.",
+            "To apply them, run `kubectl set resources -n NAMESPACE deployment/NAME -c CONTAINER --requests=cpu=100m,memory=128Mi` with your own values.",
         ],
         source: "concepts/configuration/manage-resources-containers",
     }
@@ -75,10 +75,7 @@ report::define_codes! {
         causes: &["The container sets `securityContext.privileged: true`, often for a task that needs only one capability."],
         why: "an attacker who compromises a privileged container has full control of the node",
         remedy: &["remove securityContext.privileged, and list what the container needs in securityContext.capabilities.add"],
-        advice: &[
-            "Remove `privileged`, and list what the container needs in `securityContext.capabilities.add`.",
-            "If the container must be privileged, as CNI and CSI plugins often must, waive the finding.",
-        ],
+        advice: &["If the container must be privileged, as CNI and CSI plugins often must, waive the finding instead."],
         source: "concepts/security/pod-security-standards",
     }
 
@@ -89,7 +86,7 @@ report::define_codes! {
         causes: &["`image` has neither a digest nor a tag other than `latest`, so each pull may get a different build."],
         why: "pods of the same workload may run different builds, and a rollback does not restore the previous image",
         remedy: &["pin image to a version tag or a digest"],
-        advice: &["Pin a version or digest with `kubectl set image -n NAMESPACE deployment/NAME CONTAINER=IMAGE:VERSION`."],
+        advice: &["To change the image, run `kubectl set image -n NAMESPACE deployment/NAME CONTAINER=IMAGE:VERSION`."],
         source: "concepts/containers/images",
     }
 
@@ -101,8 +98,8 @@ report::define_codes! {
         why: "every pod that uses the default ServiceAccount gets all permissions that are granted to it",
         remedy: &["set serviceAccountName to a dedicated ServiceAccount, or set automountServiceAccountToken: false"],
         advice: &[
-            "If the application does not call the Kubernetes API, set `automountServiceAccountToken: false` in the pod template.",
-            "Otherwise, run `kubectl create serviceaccount -n NAMESPACE NAME` and set `serviceAccountName`.",
+            "Disable the token in the pod template only if the application does not call the Kubernetes API.",
+            "To create a ServiceAccount, run `kubectl create serviceaccount -n NAMESPACE NAME`.",
         ],
         source: "concepts/security/service-accounts",
     }
@@ -115,8 +112,8 @@ report::define_codes! {
         why: "the pods can access the node's network, processes or shared memory, and NetworkPolicies usually do not apply with hostNetwork",
         remedy: &["remove hostNetwork, hostPID and hostIPC from the pod template"],
         advice: &[
-            "Remove these fields. To expose a port, use a Service.",
-            "If the pod is a node agent that needs them, waive the finding.",
+            "If the pod is a node agent that needs these fields, keep them and waive the finding.",
+            "To expose a port, use a Service.",
         ],
         source: "concepts/security/pod-security-standards",
     }
@@ -128,7 +125,6 @@ report::define_codes! {
         causes: &["One probe was copied from the other, so overload or a failed dependency restarts the container."],
         why: "an overloaded container is restarted instead of only being removed from its Service, which overloads the other pods",
         remedy: &["remove the livenessProbe, or change it to fail only when the container needs a restart"],
-        advice: &["Point the `livenessProbe` at an endpoint that fails only when a restart helps, or remove the probe."],
         source: "concepts/workloads/pods/probes",
     }
 
@@ -139,7 +135,7 @@ report::define_codes! {
         causes: &["No PDB was created, or the PDB's `spec.selector` does not match the labels of the pod template."],
         why: "a drain of several nodes may evict all pods of the workload at once",
         remedy: &["create a PodDisruptionBudget with maxUnavailable: 1 and the workload's selector"],
-        advice: &["Run `kubectl create pdb -n NAMESPACE NAME --selector=KEY=VALUE --max-unavailable=1` with a label of the pods."],
+        advice: &["For example, run `kubectl create pdb -n NAMESPACE NAME --selector=KEY=VALUE --max-unavailable=1` with a label of the pods."],
         source: "concepts/workloads/pods/disruptions",
     }
 
@@ -153,7 +149,7 @@ report::define_codes! {
         ],
         why: "if this node fails, all replicas go down together",
         remedy: &["add topologySpreadConstraints with topologyKey: kubernetes.io/hostname, or a podAntiAffinity"],
-        advice: &["Add `topologySpreadConstraints` with `topologyKey: kubernetes.io/hostname`, or a `podAntiAffinity`, to the pod template."],
+        advice: &["Both settings belong in the pod template."],
         source: "concepts/scheduling-eviction/topology-spread-constraints",
     }
 }

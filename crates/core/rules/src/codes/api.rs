@@ -25,8 +25,8 @@ report::define_codes! {
         why: CERTIFICATE,
         remedy: RENEW,
         advice: &[
-            "Renew the CA and the serving certificate, then write the new CA to `caBundle`.",
-            "If cert-manager manages the certificate, check that cainjector is running with `kubectl -n cert-manager get pods`.",
+            "To check cainjector, run `kubectl -n cert-manager get pods`.",
+            "When you renew the CA, also renew the serving certificate before you update `caBundle`.",
         ],
         parameters: &["expiry-warn"],
         is_drift: true,
@@ -43,8 +43,8 @@ report::define_codes! {
         why: CERTIFICATE,
         remedy: RENEW,
         advice: &[
-            "Renew the CA and the serving certificate, then write the new CA to `caBundle`.",
-            "If cert-manager manages the certificate, check that cainjector is running with `kubectl -n cert-manager get pods`.",
+            "To check cainjector, run `kubectl -n cert-manager get pods`.",
+            "When you renew the CA, also renew the serving certificate before you update `caBundle`.",
         ],
         effect: Effect::Fixed(Impact::Outage),
     }
@@ -65,8 +65,7 @@ report::define_codes! {
             "fix the pods that serve the APIService (see its spec.service), or delete the APIService if it is no longer used",
         ],
         advice: &[
-            "Read the Available condition with `kubectl describe apiservice NAME`.",
-            "Fix the pods behind the Service in `spec.service`.",
+            "To find the cause, read the `Available` condition of the APIService.",
             "If the add-on is no longer installed, run `kubectl delete apiservice NAME`.",
         ],
         parameters: &["grace"],
@@ -89,8 +88,8 @@ report::define_codes! {
             "check that kube-controller-manager and kube-scheduler are running on the control plane nodes",
         ],
         advice: &[
-            "Check its pods with `kubectl -n kube-system get pods -l component=NAME`.",
-            "Read its log with `kubectl -n kube-system logs -l component=NAME`, or with `crictl logs` on a control plane node.",
+            "List the component's pods with `kubectl -n kube-system get pods -l component=NAME`.",
+            "You can also read the log with `crictl logs` on a control plane node.",
             "On a managed cluster, contact your provider.",
         ],
         parameters: &["deletion-warn"],
@@ -110,7 +109,7 @@ report::define_codes! {
         why: "requests to read or write the custom resources of this CRD fail",
         remedy: &["kubectl describe crd {name}"],
         advice: &[
-            "Read the NamesAccepted and Established conditions with `kubectl describe crd NAME`.",
+            "In the output, read the `NamesAccepted` and `Established` conditions.",
             "Change the conflicting name in `spec.names`, or restore the Service in `spec.conversion.webhook.clientConfig`.",
         ],
         parameters: &["grace"],
@@ -129,9 +128,9 @@ report::define_codes! {
         why: "objects may still be stored in that version, so removing it from the CRD is rejected or makes them unreadable",
         remedy: &["set served: true for the old CRD version; migrate all objects to the storage version; then remove the old version from status.storedVersions"],
         advice: &[
-            "Set `served: true` for the old version in `spec.versions`.",
-            "Rewrite every object in the storage version, for example with `kubectl get RESOURCE -A -o json | kubectl replace -f -`.",
-            "Remove the old version with `kubectl patch crd NAME --subresource=status --type=merge -p '{\"status\":{\"storedVersions\":[\"VERSION\"]}}'`, where VERSION is the storage version.",
+            "The `served` field is in `spec.versions`.",
+            "To migrate the objects, rewrite them, for example with `kubectl get RESOURCE -A -o json | kubectl replace -f -`.",
+            "To remove the old version afterward, run `kubectl patch crd NAME --subresource=status --type=merge -p '{\"status\":{\"storedVersions\":[\"VERSION\"]}}'`, where VERSION is the storage version.",
         ],
         source: "tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning",
     }
@@ -156,9 +155,8 @@ report::define_codes! {
             "check that the controllers that own the remaining finalizers are running",
         ],
         advice: &[
-            "Find the remaining resources and finalizers with `kubectl describe namespace NAME`.",
-            "Restore the controller that owns the finalizers, or fix the unavailable APIService.",
-            "As a last resort, remove `metadata.finalizers` from the remaining objects. This skips their cleanup.",
+            "If an APIService is unavailable, fix it.",
+            "As a last resort, remove `metadata.finalizers` from the remaining objects, whose resource types `kubectl describe` lists. This skips their cleanup.",
         ],
         parameters: &["deletion-warn", "deletion-fail"],
         source: "concepts/overview/working-with-objects/finalizers",
@@ -174,10 +172,7 @@ report::define_codes! {
         ],
         why: "without the certificate, the node cannot join the cluster, or kubectl logs and kubectl exec fail for its pods",
         remedy: &["kubectl describe csr {name}", "kubectl certificate approve {name}"],
-        advice: &[
-            "Check the requesting user and the requested names with `kubectl describe csr NAME`.",
-            "If the request is from one of your nodes, run `kubectl certificate approve NAME`.",
-        ],
+        advice: &["Before you approve the request, check the requesting user and the requested names. Approve it only if it is from one of your nodes."],
         parameters: &["deletion-warn"],
         source: "reference/access-authn-authz/certificate-signing-requests",
     }
@@ -194,7 +189,7 @@ report::define_codes! {
         why: "failurePolicy is Fail, so the API server rejects every request that matches this webhook",
         remedy: &["restore the webhook's Service and pods, or temporarily delete the webhook configuration"],
         advice: &[
-            "Check the webhook's pods with `kubectl -n NAMESPACE get pods`, and fix them.",
+            "Check the webhook's pods with `kubectl -n NAMESPACE get pods`.",
             "If the add-on is no longer installed, run `kubectl delete validatingwebhookconfiguration NAME` or `kubectl delete mutatingwebhookconfiguration NAME`.",
             "If the webhook blocks its own pods, exclude its namespace with `namespaceSelector`.",
         ],
@@ -214,7 +209,7 @@ report::define_codes! {
         why: "failurePolicy is Ignore, so matching requests are admitted without this webhook, possibly after a timeout",
         remedy: &["restore the webhook's Service and pods, or delete the webhook configuration"],
         advice: &[
-            "Restore the Service in `clientConfig.service` and its pods, or delete the webhook configuration.",
+            "The webhook names its Service in `clientConfig.service`.",
             "Review the objects that were created in the meantime, because the webhook did not validate or mutate them.",
         ],
         parameters: &["grace"],

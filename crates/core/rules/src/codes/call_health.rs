@@ -50,7 +50,7 @@ report::define_codes! {
         causes: &["With `internalTrafficPolicy` set to `Local`, kube-proxy drops requests from nodes that have no endpoint."],
         why: WHY,
         remedy: &["set the Service's internalTrafficPolicy to Cluster, or run one of its pods on every node"],
-        advice: &["Set `spec.internalTrafficPolicy` to `Cluster`, or run a pod of the Service on every node with a DaemonSet."],
+        advice: &["For a pod on every node, use a DaemonSet."],
         parameters: &["grace"],
         source: "concepts/services-networking/service-traffic-policy",
         effect: Effect::Fixed(Impact::Outage),

@@ -13,10 +13,7 @@ report::define_codes! {
         causes: &["The node's `spec.podCIDR` has fewer addresses than the kubelet's `maxPods` allows pods."],
         why: "when the node runs out of pod IP addresses, new pods on it get stuck in ContainerCreating",
         remedy: &["lower the kubelet's maxPods, or give new nodes more pod IP addresses (kube-controller-manager flag --node-cidr-mask-size)"],
-        advice: &[
-            "Lower `maxPods` in the kubelet configuration, so that the scheduler uses other nodes first.",
-            "To give new nodes a larger range, change `--node-cidr-mask-size` of kube-controller-manager. The range of an existing node cannot be changed.",
-        ],
+        advice: &["The range of an existing node cannot be changed, but a lower `maxPods` makes the scheduler use other nodes first."],
         parameters: &["nearly"],
         source: "concepts/cluster-administration/networking",
         is_drift: true,
@@ -32,10 +29,7 @@ report::define_codes! {
         ],
         why: "if the node fails or is drained, some of its pods stay Pending",
         remedy: ADD,
-        advice: &[
-            "Compare `Allocated resources` in `kubectl describe nodes` with the real use in `kubectl top nodes`.",
-            "Add a node, or lower `resources.requests` of pods that request more than they use.",
-        ],
+        advice: &["Compare `Allocated resources` in the output with the real use in `kubectl top nodes`."],
     }
 
     NODE_VOLUMES_FULL {
@@ -51,10 +45,7 @@ report::define_codes! {
             "add a node, or use an instance type with a higher volume attach limit",
             "kubectl describe csinode {name}",
         ],
-        advice: &[
-            "Read the limit with `kubectl describe csinode NODE`, and list the attachments with `kubectl get volumeattachments`.",
-            "Add a node, or use an instance type with a higher limit.",
-        ],
+        advice: &["Compare the limit in the output with the attachments in `kubectl get volumeattachments`."],
         parameters: &["nearly"],
         source: "concepts/storage/storage-limits",
     }
@@ -69,10 +60,7 @@ report::define_codes! {
             "raise spec.hard in the ResourceQuota, or scale down a workload in the namespace",
             "kubectl -n {namespace} describe quota {name}",
         ],
-        advice: &[
-            "Compare `Used` with `Hard` in `kubectl describe quota -n NAMESPACE NAME`.",
-            "Raise `spec.hard`, or scale down a workload. Leave enough for the extra pods of a rolling update.",
-        ],
+        advice: &["In the output, compare `Used` with `Hard`. Leave enough for the extra pods of a rolling update."],
         parameters: &["nearly"],
         source: "concepts/policy/resource-quotas",
         is_drift: true,
@@ -86,8 +74,8 @@ report::define_codes! {
         why: "a rolling update starts a new pod before it stops an old one, and the new pod would stay Pending",
         remedy: &["add a node, or set spec.strategy.rollingUpdate.maxUnavailable: 1 so that an old pod stops first"],
         advice: &[
-            "Add a node, or lower the pod's `resources.requests`.",
-            "Alternatively, set `spec.strategy.rollingUpdate.maxUnavailable: 1`. With one replica, this causes downtime during a rollout.",
+            "Before you set `maxUnavailable: 1`, check the replica count. With one replica, this setting causes downtime during a rollout.",
+            "Alternatively, lower the pod's `resources.requests`.",
         ],
         source: "concepts/workloads/controllers/deployment",
     }
@@ -99,10 +87,7 @@ report::define_codes! {
         causes: &["The cluster was created with a small Service IP range, or many unused Services exist."],
         why: "when the range is full, no Service that needs a ClusterIP can be created",
         remedy: &["create another ServiceCIDR with a new range in spec.cidrs", "kubectl get servicecidrs"],
-        advice: &[
-            "List the ranges with `kubectl get servicecidrs`, and create another ServiceCIDR with a new range in `spec.cidrs`.",
-            "Delete the Services that you no longer need.",
-        ],
+        advice: &["Delete the Services that you no longer need."],
         parameters: &["nearly"],
         source: "tasks/network/extend-service-ip-ranges",
         is_drift: true,
@@ -115,10 +100,7 @@ report::define_codes! {
         causes: &["Most nodes are in one zone, or the cluster has spare capacity for one node but not for a whole zone."],
         why: "if the zone fails, some of its pods stay Pending",
         remedy: ADD,
-        advice: &[
-            "List the nodes by zone with `kubectl get nodes -L topology.kubernetes.io/zone`.",
-            "Add nodes in the other zones, or lower `resources.requests` of pods that request more than they use.",
-        ],
+        advice: &["New nodes must be in the other zones. List the nodes by zone with `kubectl get nodes -L topology.kubernetes.io/zone`."],
         source: "setup/best-practices/multiple-zones",
     }
 }

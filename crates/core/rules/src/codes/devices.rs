@@ -19,8 +19,8 @@ report::define_codes! {
             "read the device plugin's log on the node, and check the driver (for NVIDIA GPUs, with nvidia-smi)",
         ],
         advice: &[
-            "Compare `Capacity` with `Allocatable` in `kubectl describe node NODE`, and read the log of the device plugin on the node.",
-            "Check the driver on the node, for example with `nvidia-smi`. Drain the node before you reset or replace the device.",
+            "Compare the node's `Capacity` with its `Allocatable`.",
+            "Drain the node before you reset or replace the device.",
         ],
         effect: Effect::Fixed(Impact::Degraded),
     }
@@ -39,8 +39,8 @@ report::define_codes! {
             "check that the NVIDIA device plugin is running on the node",
         ],
         advice: &[
-            "Compare the label `nvidia.com/gpu.count` with `Capacity` in `kubectl describe node NODE`.",
             "Find the device plugin with `kubectl get pods -A --field-selector spec.nodeName=NODE`, and read its log.",
+            "Compare the node's label `nvidia.com/gpu.count` with its `Capacity`.",
         ],
         parameters: &["grace"],
         source: "tasks/manage-gpus/scheduling-gpus",
@@ -58,8 +58,8 @@ report::define_codes! {
             "kubectl -n {namespace} describe pod {name}",
         ],
         advice: &[
-            "Move the small pods onto fewer nodes, or add a node.",
-            "To prevent this, configure the scheduler's `NodeResourcesFit` plugin with the scoring strategy `MostAllocated`.",
+            "Instead of moving pods, you can add a node.",
+            "To prevent the problem, configure the scheduler's `NodeResourcesFit` plugin with the scoring strategy `MostAllocated`.",
         ],
         effect: Effect::StopsPods(Impact::Degraded),
         explains: &[super::POD_UNSCHEDULABLE],
@@ -75,10 +75,7 @@ report::define_codes! {
             "kubectl get nodes -L nvidia.com/cuda.driver-version.full",
             "upgrade the remaining nodes to the same driver version",
         ],
-        advice: &[
-            "List the versions with `kubectl get nodes -L nvidia.com/cuda.driver-version.full`.",
-            "Upgrade or replace the outdated nodes.",
-        ],
+        advice: &["Alternatively, replace the outdated nodes."],
         source: "tasks/manage-gpus/scheduling-gpus",
         is_drift: true,
     }
@@ -96,10 +93,7 @@ report::define_codes! {
             "kubectl describe node {name}",
             "read the log of the nvidia-mig-manager pod on the node, and check the label nvidia.com/mig.config",
         ],
-        advice: &[
-            "Read the log of the `nvidia-mig-manager` pod on the node.",
-            "Stop the GPU workloads on the node, then set a valid profile with `kubectl label node NODE nvidia.com/mig.config=PROFILE --overwrite`.",
-        ],
+        advice: &["Stop the GPU workloads on the node, then set a valid profile with `kubectl label node NODE nvidia.com/mig.config=PROFILE --overwrite`."],
         source: "https://docs.nvidia.com/datacenter/cloud-native/gpu-operator/latest/gpu-operator-mig.html",
         effect: Effect::Fixed(Impact::Degraded),
     }
@@ -111,10 +105,7 @@ report::define_codes! {
         causes: &["A driver, toolkit or validator pod is failing on at least one node, often after a kernel upgrade."],
         why: "GPUs on some nodes cannot be used",
         remedy: &["kubectl describe clusterpolicies.nvidia.com {name}"],
-        advice: &[
-            "Read the status with `kubectl describe clusterpolicies.nvidia.com NAME`.",
-            "Find the failing pod with `kubectl get pods -n gpu-operator` (or the namespace of your operator), and read its log.",
-        ],
+        advice: &["Find the failing pod with `kubectl get pods -n gpu-operator` (or the namespace of your operator), and read its log."],
         parameters: &["grace"],
         source: "tasks/manage-gpus/scheduling-gpus",
         effect: Effect::Fixed(Impact::Degraded),
@@ -127,10 +118,7 @@ report::define_codes! {
         causes: &["The Dynamic Resource Allocation (DRA) driver crashed while it updated the pool, or the API server rejects one of its slices."],
         why: "the scheduler allocates no devices from an incomplete pool to ResourceClaims",
         remedy: &["read the log of the DRA driver that publishes the pool", "kubectl get resourceslices"],
-        advice: &[
-            "List the slices with `kubectl get resourceslices`.",
-            "Read the log of the driver's pod for that pool, and restart the pod.",
-        ],
+        advice: &["Restart the driver's pod for that pool."],
         parameters: &["grace"],
         source: "concepts/scheduling-eviction/dynamic-resource-allocation",
     }
@@ -145,10 +133,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe pod {name}",
             "move the pod to another node, then reset or replace the device",
         ],
-        advice: &[
-            "Find the device in `status.containerStatuses[].allocatedResourcesStatus` with `kubectl get pod -n NAMESPACE POD -o yaml`.",
-            "Run `kubectl cordon NODE` and recreate the pod on another node. Then reset or replace the device.",
-        ],
+        advice: &["Before you recreate the pod on another node, run `kubectl cordon NODE`, and find the device in `status.containerStatuses[].allocatedResourcesStatus` with `kubectl get pod -n NAMESPACE POD -o yaml`."],
         effect: Effect::Fixed(Impact::Degraded),
     }
 
@@ -163,8 +148,8 @@ report::define_codes! {
         why: "the pod stays Pending until its ResourceClaim is allocated",
         remedy: &["kubectl -n {namespace} describe resourceclaim {name}", "kubectl get resourceslices"],
         advice: &[
-            "Read the request with `kubectl describe resourceclaim -n NAMESPACE NAME`, and the scheduler's reason with `kubectl describe pod -n NAMESPACE POD`.",
-            "Compare the request with `kubectl get deviceclasses,resourceslices`.",
+            "Compare the claim's request with the ResourceSlices and with `kubectl get deviceclasses`.",
+            "Read the scheduler's reason with `kubectl describe pod -n NAMESPACE POD`.",
         ],
         parameters: &["grace"],
         source: "concepts/scheduling-eviction/dynamic-resource-allocation",

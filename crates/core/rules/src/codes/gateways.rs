@@ -15,10 +15,7 @@ report::define_codes! {
             "kubectl get gatewayclasses",
             "set the Gateway's spec.gatewayClassName to an existing GatewayClass",
         ],
-        advice: &[
-            "List the classes with `kubectl get gatewayclasses`.",
-            "Correct `spec.gatewayClassName`, or install the controller and create its GatewayClass.",
-        ],
+        advice: &["Alternatively, install the controller and create its GatewayClass."],
         effect: Effect::Fixed(Impact::Outage),
     }
 
@@ -34,7 +31,7 @@ report::define_codes! {
         why: "Gateways that use this GatewayClass are not programmed",
         remedy: &["kubectl describe gatewayclass {name}"],
         advice: &[
-            "Read the Accepted condition with `kubectl describe gatewayclass NAME`.",
+            "In the output, read the `Accepted` condition.",
             "Correct `spec.parametersRef`, or install the CRD version that the controller supports.",
         ],
         parameters: &["grace"],
@@ -50,7 +47,7 @@ report::define_codes! {
         causes: &["The Service's namespace has no ReferenceGrant, or its grant lists another route kind, namespace or Service."],
         why: "requests to this backend fail",
         remedy: &["create a ReferenceGrant in the Service's namespace that allows routes from namespace {namespace}"],
-        advice: &["Create a ReferenceGrant in the Service's namespace. List the route's kind and namespace in `spec.from`, and the Service in `spec.to`."],
+        advice: &["List the route's kind and namespace in `spec.from`, and the Service in `spec.to`."],
         effect: Effect::Fixed(Impact::Outage),
     }
 
@@ -66,7 +63,7 @@ report::define_codes! {
         why: "the listener may not serve traffic on its port",
         remedy: &["kubectl -n {namespace} describe gateway {name}"],
         advice: &[
-            "Read `status.listeners` with `kubectl -n NAMESPACE describe gateway NAME`.",
+            "In the output, read `status.listeners`.",
             "Correct the listener in `spec.listeners`, or create the missing Secret.",
         ],
         parameters: &["grace"],
@@ -85,7 +82,7 @@ report::define_codes! {
         why: "the Gateway serves no traffic",
         remedy: &["kubectl -n {namespace} describe gateway {name}"],
         advice: &[
-            "Read the conditions with `kubectl -n NAMESPACE describe gateway NAME`.",
+            "In the output, read the conditions.",
             "Check the Gateway's LoadBalancer Service and the log of the Gateway controller.",
         ],
         parameters: &["grace"],
@@ -102,10 +99,7 @@ report::define_codes! {
         ],
         why: "the route receives no traffic from a Gateway that does not exist",
         remedy: &["kubectl get gateways -A", "set the route's spec.parentRefs to an existing Gateway"],
-        advice: &[
-            "List the Gateways with `kubectl get gateways -A`.",
-            "Correct `name` and `namespace` in `spec.parentRefs`.",
-        ],
+        advice: &["Check both the `name` and the `namespace` of the reference."],
         effect: Effect::Fixed(Impact::Outage),
     }
 
@@ -116,7 +110,6 @@ report::define_codes! {
         causes: &["The route uses the container port (`targetPort`) instead of the Service's `port`."],
         why: "requests to this backend fail",
         remedy: &["correct the port in backendRefs, or add the port to spec.ports of the Service"],
-        advice: &["Correct `backendRefs[].port` in the route, or add the port to `spec.ports` of the Service."],
         effect: Effect::Fixed(Impact::Outage),
     }
 
@@ -132,7 +125,7 @@ report::define_codes! {
         why: "the Gateway does not serve this route, or returns errors for it",
         remedy: &["read status.parents of the route, and fix the problem that it reports"],
         advice: &[
-            "Read `status.parents` with `kubectl -n NAMESPACE describe httproute NAME`.",
+            "To see the status, run `kubectl -n NAMESPACE describe httproute NAME`.",
             "Correct `spec.hostnames` or `spec.parentRefs` in the route, or `allowedRoutes` in the Gateway's listener.",
         ],
         parameters: &["grace"],
@@ -149,7 +142,7 @@ report::define_codes! {
         remedy: &["correct the Service name in the route's backendRefs, recreate the Service, or remove the route's rule"],
         advice: &[
             "List the Services with `kubectl -n NAMESPACE get services`.",
-            "Correct `name` and `namespace` in `backendRefs`, recreate the Service, or remove the rule.",
+            "Also check `namespace` in `backendRefs`.",
         ],
         effect: Effect::Fixed(Impact::Outage),
     }

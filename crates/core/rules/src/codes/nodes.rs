@@ -16,10 +16,7 @@ report::define_codes! {
         ],
         why: "no new pods are scheduled on the node, so its capacity is not available when another node fails",
         remedy: &["kubectl uncordon {name}"],
-        advice: &[
-            "If the node is healthy, run `kubectl uncordon NODE`.",
-            "Otherwise, finish the drain with `kubectl drain --ignore-daemonsets NODE`, and remove the node.",
-        ],
+        advice: &["Before you uncordon the node, check that it is healthy. If it is not, finish the drain with `kubectl drain --ignore-daemonsets NAME` instead, and remove the node."],
         parameters: &["cordon-warn"],
         source: "tasks/administer-cluster/safely-drain-node",
         is_drift: true,
@@ -42,9 +39,9 @@ report::define_codes! {
             "if no pod blocks the drain, read the log of the autoscaler",
         ],
         advice: &[
+            "Depending on who owns the finalizer, that is the log of Karpenter, Cluster Autoscaler or another controller.",
             "List the remaining pods with `kubectl get pods -A --field-selector spec.nodeName=NODE`.",
-            "Look for a PDB that allows 0 disruptions with `kubectl get pdb -A`.",
-            "If no pod blocks the drain, read the log of Karpenter, Cluster Autoscaler or the controller that owns the finalizer.",
+            "To find a PDB that allows 0 disruptions, run `kubectl get pdb -A`.",
         ],
         parameters: &["deletion-grace"],
         source: "concepts/cluster-administration/node-autoscaling",
@@ -63,8 +60,8 @@ report::define_codes! {
             "free disk space on the node (unused images, logs, emptyDir volumes), or give it a larger disk",
         ],
         advice: &[
-            "Check the node's disks with `df -h` and `df -i`, and remove unused images with `crictl rmi --prune`.",
-            "Set `resources.limits.ephemeral-storage` on pods that write a lot of data, or give the node a larger disk.",
+            "On the node, `df -h` and `df -i` show the disk usage, and `crictl rmi --prune` removes unused images.",
+            "Set `resources.limits.ephemeral-storage` on pods that write a lot of data.",
         ],
         parameters: &["ready-grace"],
         source: "concepts/scheduling-eviction/node-pressure-eviction",
@@ -80,7 +77,6 @@ report::define_codes! {
         ],
         why: "at its pod limit, the node accepts no more pods, even if it has free CPU and memory",
         remedy: &["add a node, or raise maxPods in the kubelet configuration if the node's pod CIDR has enough addresses"],
-        advice: &["Add a node, or raise `maxPods` in the kubelet configuration if the node has enough pod IP addresses."],
         source: "setup/best-practices/cluster-large",
     }
 
@@ -94,10 +90,7 @@ report::define_codes! {
             "upgrade the control plane, or replace the node with one that runs the API server's version",
             "kubectl get nodes",
         ],
-        advice: &[
-            "Compare the versions with `kubectl version` and `kubectl get nodes`.",
-            "Upgrade the control plane, or replace the node with one whose kubelet has the same version as the API server.",
-        ],
+        advice: &["Compare the versions in the output with the API server's version in `kubectl version`."],
         source: "https://kubernetes.io/releases/version-skew-policy/",
     }
 
@@ -111,7 +104,6 @@ report::define_codes! {
             "drain the node, then upgrade its kubelet or replace the node:",
             "kubectl drain --ignore-daemonsets {name}",
         ],
-        advice: &["Run `kubectl drain --ignore-daemonsets NODE`, then upgrade the kubelet or replace the node."],
         source: "https://kubernetes.io/releases/version-skew-policy/",
     }
 
@@ -129,10 +121,7 @@ report::define_codes! {
             "kubectl describe node {name}",
             "add a node, or raise the memory requests of pods to match their real usage",
         ],
-        advice: &[
-            "Find the largest pods with `kubectl top pods -A --sort-by=memory`.",
-            "Raise their `resources.requests.memory` and set `resources.limits.memory`, or add a node.",
-        ],
+        advice: &["Find the largest pods with `kubectl top pods -A --sort-by=memory`, and also set their `resources.limits.memory`."],
         parameters: &["ready-grace"],
         source: "concepts/scheduling-eviction/node-pressure-eviction",
     }
@@ -151,10 +140,7 @@ report::define_codes! {
             "kubectl describe node {name}",
             "check the CNI plugin's pod on the node, and the cloud provider's routes to the node",
         ],
-        advice: &[
-            "Read the condition's message with `kubectl describe node NODE`.",
-            "Find the CNI pod with `kubectl get pods -A --field-selector spec.nodeName=NODE`, and read its log and that of cloud-controller-manager.",
-        ],
+        advice: &["Find the CNI pod with `kubectl get pods -A --field-selector spec.nodeName=NODE`, and read its log and that of cloud-controller-manager."],
         parameters: &["ready-grace"],
         effect: Effect::StopsPods(Impact::Degraded),
     }
@@ -174,8 +160,8 @@ report::define_codes! {
             "check the kubelet and the container runtime on the node, for example with journalctl -u kubelet",
         ],
         advice: &[
-            "Read the message of the `Ready` condition with `kubectl describe node NODE`.",
-            "On the node, read `journalctl -u kubelet` and check the container runtime with `crictl info`.",
+            "For the status of the container runtime, run `crictl info` on the node.",
+            "Also read the message of the node's `Ready` condition.",
         ],
         parameters: &["ready-grace"],
         effect: Effect::StopsPods(Impact::Degraded),
@@ -192,10 +178,7 @@ report::define_codes! {
             "kubectl describe node {name}",
             "find the pod that creates too many processes, and set podPidsLimit in the kubelet configuration",
         ],
-        advice: &[
-            "On the node, find the process with the most threads with `ps -eo nlwp,pid,cmd --sort=-nlwp`, and restart its pod.",
-            "Set `podPidsLimit` in the kubelet configuration.",
-        ],
+        advice: &["On the node, find the process with the most threads with `ps -eo nlwp,pid,cmd --sort=-nlwp`, and restart its pod."],
         parameters: &["ready-grace"],
         source: "concepts/scheduling-eviction/node-pressure-eviction",
     }
@@ -229,10 +212,7 @@ report::define_codes! {
         ],
         why: "pods on the node may fail, hang or lose data",
         remedy: &["kubectl describe node {name}", "drain the node, then repair or replace it"],
-        advice: &[
-            "Read the condition's message with `kubectl describe node NODE`.",
-            "Run `kubectl drain --ignore-daemonsets NODE`, then reboot, repair or replace the node.",
-        ],
+        advice: &["To drain the node, run `kubectl drain --ignore-daemonsets NAME`. Depending on the condition's message, a reboot may then be enough."],
         parameters: &["ready-grace"],
         source: "tasks/debug/debug-cluster/monitor-node-health",
     }
@@ -250,10 +230,7 @@ report::define_codes! {
             "finish the upgrade of the node pool, or replace the outdated nodes",
             "kubectl get nodes -o wide",
         ],
-        advice: &[
-            "Compare the versions with `kubectl get nodes -o wide`.",
-            "Finish the upgrade of the pool, or drain and replace the outdated nodes.",
-        ],
+        advice: &["Before you replace a node, drain it."],
         parameters: &["cordon-warn"],
         source: "tasks/administer-cluster/cluster-upgrade",
         is_drift: true,
@@ -271,7 +248,7 @@ report::define_codes! {
             "read the log of the kubelet or container runtime on the node, for example with journalctl -u kubelet",
         ],
         advice: &[
-            "On the node, read `journalctl -u kubelet` or `journalctl -u containerd`.",
+            "For containerd, run `journalctl -u containerd`.",
             "If the service runs out of memory, raise `kubeReserved` in the kubelet configuration.",
         ],
         parameters: &["ready-grace"],
@@ -293,8 +270,8 @@ report::define_codes! {
             "restore the machine and its kubelet; delete the Node only if the machine is powered off",
         ],
         advice: &[
-            "Check the machine, then run `systemctl status kubelet` on it.",
-            "Only if the machine is powered off, run `kubectl delete node NODE` to release its pods and volumes.",
+            "To check the kubelet, run `systemctl status kubelet` on the machine.",
+            "Once you are sure that the machine is powered off, `kubectl delete node NAME` releases its pods and volumes.",
             "If the node is still shown as Ready, also check that kube-controller-manager is running.",
         ],
         parameters: &["ready-grace", "silent-grace"],
@@ -315,7 +292,7 @@ report::define_codes! {
             "kubectl describe node {name}",
         ],
         advice: &[
-            "Look for the taint `node.cloudprovider.kubernetes.io/uninitialized` with `kubectl describe node NODE`.",
+            "In the output, look for the taint `node.cloudprovider.kubernetes.io/uninitialized`.",
             "Read the log of cloud-controller-manager, and check its cloud credentials.",
         ],
         parameters: &["ready-grace"],

@@ -200,7 +200,7 @@ report::define_codes! {
         why: "the operator reports an error on this object",
         remedy: READ_LOG,
         advice: &[
-            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`, and read the log of the operator.",
+            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`.",
             "If this status is normal for the kind, list the kind under `replacesConventions` in a rule file.",
         ],
         parameters: &["grace"],
@@ -217,7 +217,7 @@ report::define_codes! {
         why: "applications that depend on this object may fail",
         remedy: READ_LOG,
         advice: &[
-            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`, and read the log of the operator.",
+            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`.",
             "If this status is normal for the kind, list the kind under `replacesConventions` in a rule file.",
         ],
         parameters: &["grace"],
@@ -234,10 +234,7 @@ report::define_codes! {
         ],
         why: "the spec is not applied, and the status does not show whether the object works",
         remedy: &["check that the operator of this kind is running and watches this object, and read its log"],
-        advice: &[
-            "Check that the pods of the operator are Ready, and read their log.",
-            "Compare the namespace and the labels of the object with those that the operator watches.",
-        ],
+        advice: &["Compare the namespace and the labels of the object with those that the operator watches."],
         parameters: &["grace"],
     }
 
@@ -252,7 +249,7 @@ report::define_codes! {
         why: "the object cannot be recreated, and its namespace cannot be deleted",
         remedy: &["check that the operator that owns the finalizer is running, and read its log"],
         advice: &[
-            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`, and read the log of the operator.",
+            "Read the status and the events with `kubectl -n NAMESPACE describe RESOURCE NAME`.",
             "Remove the finalizer from `metadata.finalizers` only if the operator is gone. The external resource then stays.",
         ],
         parameters: &["deletion-grace"],

@@ -166,10 +166,7 @@ report::define_codes! {
             "compare spec.podCIDR of the pods' nodes, and read the log of the CNI plugin",
             "kubectl -n {namespace} delete pod {name}",
         ],
-        advice: &[
-            "Compare `spec.podCIDR` of the nodes, and read the log of the CNI plugin.",
-            "Delete one of the pods, so that its replacement gets another address.",
-        ],
+        advice: &["You need to delete only one of the pods. Its replacement gets another address."],
         parameters: &["node-grace"],
         source: "concepts/cluster-administration/networking",
         effect: Effect::Fixed(Impact::Degraded),

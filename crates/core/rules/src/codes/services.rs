@@ -16,8 +16,8 @@ report::define_codes! {
             "reinstall CoreDNS, or the DNS add-on of your cluster",
         ],
         advice: &[
-            "List the DNS pods with `kubectl -n kube-system get pods -l k8s-app=kube-dns`.",
-            "If the Deployment is scaled to zero, run `kubectl -n kube-system scale deployment coredns --replicas=2`.",
+            "Before you reinstall it, list the DNS pods with `kubectl -n kube-system get pods -l k8s-app=kube-dns`.",
+            "If the Deployment is only scaled to zero, run `kubectl -n kube-system scale deployment coredns --replicas=2` instead.",
             "If your pods use a DNS server outside the cluster, such as Cloud DNS for GKE, waive the finding.",
         ],
         parameters: &["grace"],
@@ -37,7 +37,7 @@ report::define_codes! {
         why: "DNS lookups fail in the selected pods, so they cannot reach any Service or host by name",
         remedy: &["add a rule to spec.egress that allows UDP and TCP port 53 to the cluster DNS (CoreDNS)"],
         advice: &[
-            "Add a rule to `spec.egress` that allows UDP and TCP port 53 to the cluster DNS (CoreDNS), usually in the namespace `kube-system`.",
+            "The cluster DNS usually runs in the namespace `kube-system`.",
             "If a Cilium policy, a Calico policy or an AdminNetworkPolicy allows DNS, include that policy in the input, or let Seaworthy list it.",
             "If the pods do not need DNS, waive the finding.",
         ],
@@ -57,10 +57,6 @@ report::define_codes! {
             "kubectl -n {namespace} get pods --show-labels",
             "correct the NetworkPolicy's spec.podSelector, or delete the NetworkPolicy if it is no longer needed",
         ],
-        advice: &[
-            "Compare the selector with `kubectl -n NAMESPACE get pods --show-labels`.",
-            "Correct `spec.podSelector`, or delete the NetworkPolicy.",
-        ],
         parameters: &["grace"],
         source: "concepts/services-networking/network-policies",
         is_drift: true,
@@ -79,10 +75,7 @@ report::define_codes! {
             "kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}",
             "restart kube-controller-manager; its EndpointSlice controller can stall, for example after an etcd restore",
         ],
-        advice: &[
-            "Compare the pods with `kubectl -n NAMESPACE get endpointslices -l kubernetes.io/service-name=NAME`.",
-            "Check the log of kube-controller-manager, and restart it if it has stalled.",
-        ],
+        advice: &["Before you restart kube-controller-manager, check in its log that it has stalled."],
         parameters: &["grace"],
         effect: Effect::Fixed(Impact::Degraded),
     }
@@ -120,10 +113,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe service {name}",
             "check that a load balancer controller is running; a cluster without a cloud provider needs one such as MetalLB",
         ],
-        advice: &[
-            "Read the events with `kubectl -n NAMESPACE describe service NAME`.",
-            "Install or fix the load balancer controller, such as cloud-controller-manager or MetalLB.",
-        ],
+        advice: &["Read the Service's events, then install or fix the controller, such as cloud-controller-manager."],
         parameters: &["address-grace"],
         source: "concepts/services-networking/service",
         effect: Effect::Fixed(Impact::Outage),
@@ -139,10 +129,7 @@ report::define_codes! {
         ],
         why: "connections to this Service are refused",
         remedy: &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
-        advice: &[
-            "Read the events with `kubectl -n NAMESPACE describe service NAME`.",
-            "Check the log of kube-controller-manager for errors of the EndpointSlice controller.",
-        ],
+        advice: &["Read the events with `kubectl -n NAMESPACE describe service NAME`."],
         parameters: &["grace"],
         effect: Effect::Fixed(Impact::Outage),
     }
@@ -157,10 +144,7 @@ report::define_codes! {
         ],
         why: "if the container does not listen on the targetPort, connections are refused although its pod is Ready",
         remedy: &["correct the Service's targetPort, or declare the port in the container if it does listen there"],
-        advice: &[
-            "Set `spec.ports[].targetPort` to the port on which the container listens.",
-            "If the Service is right, add the port to the container's `ports`.",
-        ],
+        advice: &["The Service's `spec.ports[].targetPort` must be the port on which the container listens. The container declares it in `ports`."],
         parameters: &["grace"],
     }
 
@@ -171,7 +155,7 @@ report::define_codes! {
         causes: &["The `targetPort` is a name that no container declares in `ports`."],
         why: "connections to this port of the Service are refused",
         remedy: &["make the Service's targetPort match the name of a container port in its pods"],
-        advice: &["Correct `spec.ports[].targetPort` in the Service, or add a port with that name to the container."],
+        advice: &["You can change either `spec.ports[].targetPort` in the Service or the ports of the container."],
         parameters: &["grace"],
         effect: Effect::Fixed(Impact::Outage),
     }
@@ -189,10 +173,6 @@ report::define_codes! {
             "kubectl -n {namespace} get pods --show-labels",
             "correct spec.selector, or delete the Service if it is no longer needed",
         ],
-        advice: &[
-            "Compare the selector with `kubectl -n NAMESPACE get pods --show-labels`.",
-            "Correct `spec.selector`, or delete the Service.",
-        ],
         parameters: &["grace"],
         is_drift: true,
     }
@@ -208,8 +188,8 @@ report::define_codes! {
             "add a label that only the right pods have to spec.selector",
         ],
         advice: &[
-            "Add a label that only the right pods have to `spec.selector`, or change the labels of the other pods.",
-            "If the other pods do serve the port, add it to their container's `ports`.",
+            "Alternatively, change the labels of the other pods.",
+            "If the other pods do serve the port, add it to their container's `ports` instead.",
         ],
         parameters: &["grace"],
     }

@@ -14,7 +14,7 @@ report::define_codes! {
         causes: &["The ServiceAccount was deleted, is in another namespace, or was not applied with the workload."],
         why: NO_NEW_PODS,
         remedy: &["create the ServiceAccount, or correct serviceAccountName in the pod template"],
-        advice: &["Run `kubectl -n NAMESPACE create serviceaccount NAME`, or correct `serviceAccountName` in the pod template."],
+        advice: &["To create the ServiceAccount, run `kubectl -n NAMESPACE create serviceaccount NAME`."],
         source: "concepts/security/service-accounts",
     }
 
@@ -28,10 +28,7 @@ report::define_codes! {
         ],
         why: "the subjects of the binding lack the intended RBAC permissions, and will get those of any role that is later created with this name",
         remedy: &["create the missing Role or ClusterRole (see the binding's roleRef), or delete the binding"],
-        advice: &[
-            "Create the role, or delete the binding.",
-            "To use another role, recreate the binding. `roleRef` cannot be changed.",
-        ],
+        advice: &["To use another role, recreate the binding. `roleRef` cannot be changed."],
         source: "reference/access-authn-authz/rbac",
         is_drift: true,
     }
@@ -46,10 +43,7 @@ report::define_codes! {
             "kubectl -n {namespace} get configmap {name} -o yaml",
             "copy the ConfigMap's manual change into its manifest, or apply the manifest again to undo the change",
         ],
-        advice: &[
-            "Compare the ConfigMap with `kubectl -n NAMESPACE apply view-last-applied configmap NAME`.",
-            "Add the change to the source manifest, or apply the manifest again to revert changed values.",
-        ],
+        advice: &["To see what was changed, first compare the ConfigMap with `kubectl -n NAMESPACE apply view-last-applied configmap NAME`."],
         source: "tasks/manage-kubernetes-objects/declarative-config",
         is_drift: true,
     }
@@ -67,10 +61,7 @@ report::define_codes! {
             "kubectl -n {namespace} get configmaps",
             "create the ConfigMap, or correct its name in the pod template",
         ],
-        advice: &[
-            "List the ConfigMaps with `kubectl -n NAMESPACE get configmaps`.",
-            "Create the ConfigMap, or correct its name in the pod template. If the pods do not need it, set `optional: true`.",
-        ],
+        advice: &["If the pods do not need the ConfigMap, set `optional: true` on the reference."],
     }
 
     LABEL_GONE {
@@ -80,7 +71,7 @@ report::define_codes! {
         causes: &["The manifest was written for an older Kubernetes version, which still set the label."],
         why: "no node has this label, so the selector matches no nodes",
         remedy: &["replace the deprecated label with its successor"],
-        advice: &["Replace the label in the `nodeSelector`, affinity or topology key with the one that the finding names."],
+        advice: &["The finding names the successor. Use it in the `nodeSelector`, affinity or topology key."],
         source: "reference/labels-annotations-taints",
         is_drift: true,
     }
@@ -92,10 +83,7 @@ report::define_codes! {
         causes: &["The controller that removes the finalizer is down, was uninstalled, or lacks the RBAC permission to update the object."],
         why: "the object cannot be recreated, and its namespace cannot be deleted",
         remedy: &["check that the controller that owns the finalizer is running and may update the object, and read its log"],
-        advice: &[
-            "Read the log of the controller that owns the finalizer.",
-            "Remove the finalizer from `metadata.finalizers` only if that controller is gone. Whatever it should clean up then stays.",
-        ],
+        advice: &["Remove the finalizer from `metadata.finalizers` only if that controller is gone. Whatever it should clean up then stays."],
         parameters: &["deletion-grace"],
         source: "concepts/overview/working-with-objects/finalizers",
     }
@@ -107,10 +95,7 @@ report::define_codes! {
         causes: &["The PriorityClass was deleted, or exists only in another cluster."],
         why: NO_NEW_PODS,
         remedy: &["create the PriorityClass, or correct priorityClassName in the pod template"],
-        advice: &[
-            "List the classes with `kubectl get priorityclasses`.",
-            "Create the PriorityClass, or correct `priorityClassName` in the pod template.",
-        ],
+        advice: &["To list the existing classes, run `kubectl get priorityclasses`."],
         source: "concepts/scheduling-eviction/pod-priority-preemption",
     }
 
@@ -123,8 +108,8 @@ report::define_codes! {
         why: "private images that need this Secret cannot be pulled, so new pods may end up in ImagePullBackOff",
         remedy: &["create the Secret, or remove it from imagePullSecrets in the pod template"],
         advice: &[
-            "Create the Secret with `kubectl -n NAMESPACE create secret docker-registry NAME --from-file=.dockerconfigjson=FILE`.",
-            "If the images do not need it, remove it from `imagePullSecrets`.",
+            "Before you remove the reference, check that the images do not need the Secret.",
+            "To create the Secret, run `kubectl -n NAMESPACE create secret docker-registry NAME --from-file=.dockerconfigjson=FILE`.",
         ],
         source: "concepts/containers/images",
     }
@@ -136,10 +121,7 @@ report::define_codes! {
         causes: &["The add-on that creates the RuntimeClass, such as the GPU operator or gVisor, is not installed."],
         why: NO_NEW_PODS,
         remedy: &["create the RuntimeClass, or correct runtimeClassName in the pod template"],
-        advice: &[
-            "List the classes with `kubectl get runtimeclasses`.",
-            "Create the RuntimeClass, or correct `runtimeClassName` in the pod template.",
-        ],
+        advice: &["To list the existing classes, run `kubectl get runtimeclasses`."],
         source: "concepts/containers/runtime-class",
     }
 
@@ -156,10 +138,7 @@ report::define_codes! {
             "kubectl -n {namespace} get secrets",
             "create the Secret, or correct its name in the pod template",
         ],
-        advice: &[
-            "List the Secrets with `kubectl -n NAMESPACE get secrets`.",
-            "Create the Secret, or correct its name in the pod template. If the pods do not need it, set `optional: true`.",
-        ],
+        advice: &["If the pods do not need the Secret, set `optional: true` on the reference."],
         source: "concepts/configuration/secret",
     }
 
@@ -170,7 +149,7 @@ report::define_codes! {
         causes: &["The Service was not applied with the StatefulSet, or has a different name."],
         why: "the pods of the StatefulSet have no stable DNS names, so they cannot find each other",
         remedy: &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's spec.serviceName"],
-        advice: &["Create a Service with the name in `spec.serviceName`, `clusterIP: None`, and a selector that matches the pods."],
+        advice: &["Give the Service a selector that matches the pods."],
         source: "concepts/workloads/controllers/statefulset",
     }
 
@@ -181,7 +160,7 @@ report::define_codes! {
         causes: &["A patch or a chart value appended a variable instead of replacing it."],
         why: "only the last value takes effect, and a later patch may remove both entries",
         remedy: &["remove the entry of env that is not meant"],
-        advice: &["Remove the entry of `env` that is not meant. The last one takes effect."],
+        advice: &["The last entry is the one that takes effect."],
         source: "tasks/inject-data-application/define-environment-variable-container",
     }
 }

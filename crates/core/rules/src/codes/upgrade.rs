@@ -18,8 +18,8 @@ report::define_codes! {
             "kubectl api-versions",
         ],
         advice: &[
-            "Find the client with `kubectl get KIND NAME -o yaml --show-managed-fields`.",
-            "Change `apiVersion` to a version that both Kubernetes versions serve, and apply the object again before the upgrade.",
+            "To find the client, run `kubectl get KIND NAME -o yaml --show-managed-fields`.",
+            "Apply the changed manifests before the upgrade.",
         ],
         parameters: &["target"],
         source: "reference/using-api/deprecation-guide",
@@ -37,10 +37,7 @@ report::define_codes! {
         ],
         why: "after the upgrade, these requests fail; the metric covers only one API server, since its last start",
         remedy: &["the API server's metric does not name the client; find it in the audit log by the annotation k8s.io/deprecated=true, and update it"],
-        advice: &[
-            "Find the client in the audit log. Its events have the annotation `k8s.io/deprecated` with the value `true`, and the fields `user` and `userAgent`.",
-            "Update the client before the upgrade.",
-        ],
+        advice: &["The fields `user` and `userAgent` of the audit events identify the client, which must be updated before the upgrade."],
         parameters: &["target"],
         source: "reference/using-api/deprecation-guide",
     }
@@ -53,8 +50,8 @@ report::define_codes! {
         why: "the upgraded component does not start with this feature gate setting",
         remedy: &["before the upgrade, remove the gate from the component's --feature-gates flag or featureGates field"],
         advice: &[
-            "For a control plane component, remove the gate from `--feature-gates` in its static pod manifest and in the kubeadm configuration.",
-            "For the kubelet or kube-proxy, remove it from `featureGates` with `kubectl edit configmap -n kube-system NAME`, and from the files on the nodes.",
+            "For a control plane component, change the flag in its static pod manifest and in the kubeadm configuration.",
+            "For the kubelet or kube-proxy, change `featureGates` with `kubectl edit configmap -n kube-system NAME`, and in the files on the nodes.",
         ],
         parameters: &["target"],
         source: "reference/command-line-tools-reference/feature-gates",
@@ -81,10 +78,7 @@ report::define_codes! {
         causes: &["A PrometheusRule or a dashboard in a ConfigMap was written for an older Kubernetes version."],
         why: "after the upgrade, alerts on this metric never fire and dashboards show no data",
         remedy: &["change the query to the replacement metric that the Kubernetes release notes name"],
-        advice: &[
-            "Find the replacement metric in the Kubernetes release notes, and change the query.",
-            "If the rule comes from a Helm chart such as kube-prometheus-stack, upgrade the chart.",
-        ],
+        advice: &["If the rule comes from a Helm chart such as kube-prometheus-stack, upgrade the chart."],
         parameters: &["target"],
         source: "reference/instrumentation/metrics",
     }
@@ -96,10 +90,7 @@ report::define_codes! {
         causes: &["The cluster uses an alpha API that the target version replaces with an incompatible one."],
         why: "after the upgrade, the API server can neither read nor delete these objects",
         remedy: &["before the upgrade, export and delete the affected objects; afterward, recreate them with the new apiVersion"],
-        advice: &[
-            "Save the objects with `kubectl get KIND -A -o yaml`, and delete them before the upgrade.",
-            "After the upgrade, convert them to the new `apiVersion` and create them again.",
-        ],
+        advice: &["Before you delete the objects, save the output of `kubectl get KIND -A -o yaml`. Convert the saved objects to the new API version before you recreate them."],
         parameters: &["target"],
         source: "reference/using-api/deprecation-guide",
     }
@@ -114,10 +105,7 @@ report::define_codes! {
             "before the upgrade, update the stored release with the Helm plugin mapkubeapis:",
             "helm mapkubeapis --namespace {namespace} {name}",
         ],
-        advice: &[
-            "If the cluster still serves the old API, run `helm upgrade` with a chart that uses the new one.",
-            "Otherwise, update the stored manifest with the mapkubeapis plugin: `helm mapkubeapis --namespace NAMESPACE RELEASE`.",
-        ],
+        advice: &["Before you use the plugin, check whether the cluster still serves the old API. If it does, run `helm upgrade` instead, with a chart that uses the new one."],
         parameters: &["target"],
         source: "https://helm.sh/docs/topics/kubernetes_apis/",
     }
@@ -130,8 +118,8 @@ report::define_codes! {
         why: "from 1.35, kubectl exec, attach and port-forward require the RBAC verb create; before, get was enough (kubernetes#134577)",
         remedy: &["add the verb create to the role's rules for pods/exec, pods/attach or pods/portforward"],
         advice: &[
-            "If the role's users need these commands, add `create` to `rules[].verbs` with `kubectl edit clusterrole NAME` or `kubectl edit role -n NAMESPACE NAME`.",
-            "If the role is meant to be read-only, change nothing: the upgrade removes access that you did not intend.",
+            "Before you add the verb, check that the role's users need these commands. If the role is meant to be read-only, change nothing: the upgrade removes access that you did not intend.",
+            "To change `rules[].verbs`, run `kubectl edit clusterrole NAME` or `kubectl edit role -n NAMESPACE NAME`.",
         ],
         parameters: &["target"],
         source: "reference/access-authn-authz/rbac",
@@ -145,7 +133,7 @@ report::define_codes! {
         why: "from 1.34, the kubelet rejects static pods that reference API objects; from 1.37, this cannot be turned off (kubernetes#131837, #140226)",
         remedy: &["move the data to files on the node, and mount them with a hostPath volume in the static pod's manifest"],
         advice: &[
-            "Move the data to files on the node, and mount them with a `hostPath` volume. Static pod manifests are usually in `/etc/kubernetes/manifests`.",
+            "Static pod manifests are usually in `/etc/kubernetes/manifests`.",
             "Alternatively, run the pod from a DaemonSet.",
         ],
         parameters: &["target"],
@@ -164,10 +152,6 @@ report::define_codes! {
             "after all objects are migrated, remove the old version from the CRD's status.storedVersions:",
             "kubectl edit crd --subresource=status {name}",
         ],
-        advice: &[
-            "Rewrite every object with `kubectl get CRD -A -o json | kubectl replace -f -`.",
-            "Then remove the old version from `status.storedVersions` with `kubectl edit crd CRD --subresource=status`.",
-        ],
         source: "tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning",
     }
 
@@ -185,8 +169,8 @@ report::define_codes! {
             "exclude the webhook's own namespace with webhooks[].namespaceSelector",
         ],
         advice: &[
-            "Run at least 2 replicas, spread them with `topologySpreadConstraints`, and add a PodDisruptionBudget.",
-            "Exclude the webhook's own namespace with `webhooks[].namespaceSelector`, so that its pods can always be recreated.",
+            "With that namespace excluded, the webhook's pods can always be recreated.",
+            "To spread the replicas, use `topologySpreadConstraints`.",
         ],
         source: "reference/access-authn-authz/extensible-admission-controllers",
     }
@@ -201,10 +185,7 @@ report::define_codes! {
         ],
         why: "the add-on may not work after the upgrade",
         remedy: &["look up the supported Kubernetes versions in the add-on's documentation"],
-        advice: &[
-            "Look up the supported Kubernetes versions in the add-on's documentation.",
-            "Pass a file of kind `UpgradeData` with a newer row to `--rules`.",
-        ],
+        advice: &["Pass a file of kind `UpgradeData` with a newer row to `--rules`."],
         parameters: &["target"],
         source: "tasks/administer-cluster/cluster-upgrade",
     }
@@ -260,8 +241,8 @@ report::define_codes! {
         why: "a component exits at startup if it has an unknown flag",
         remedy: &["before the upgrade, remove the flag from the component's manifest, and from extraArgs if you use kubeadm"],
         advice: &[
-            "Remove the flag from the manifest in `/etc/kubernetes/manifests`, and from the ConfigMap `kube-system/kubeadm-config`.",
-            "For K3s and RKE2, remove it from `config.yaml` in `/etc/rancher`, or from the systemd unit.",
+            "The manifest is in `/etc/kubernetes/manifests`, and `extraArgs` is in the ConfigMap `kube-system/kubeadm-config`.",
+            "For K3s and RKE2, remove the flag from `config.yaml` in `/etc/rancher`, or from the systemd unit.",
         ],
         parameters: &["target"],
         source: "reference/command-line-tools-reference",
@@ -305,10 +286,7 @@ report::define_codes! {
         ],
         why: "the new machines have empty disks, and a pod whose local PersistentVolume is gone stays Pending",
         remedy: &["move the data to network storage, or back it up and replace one node at a time"],
-        advice: &[
-            "Move the data to network storage.",
-            "If the application replicates its data, replace one node at a time, and delete the PVC of each replaced node.",
-        ],
+        advice: &["Before you replace the nodes one at a time, check that the application replicates its data. Only if it does, delete the PVC of each replaced node."],
         parameters: &["platform"],
         source: "concepts/storage/volumes",
     }
@@ -323,7 +301,6 @@ report::define_codes! {
         ],
         why: "after the nodes are replaced, the pods stay Pending",
         remedy: &["add the label to the definition of the node pool"],
-        advice: &["Add the label to the definition of the node pool."],
         parameters: &["platform"],
         source: "concepts/scheduling-eviction/assign-pod-node",
     }
@@ -373,7 +350,6 @@ report::define_codes! {
         causes: &["The pod template has `nodeName`, or selects the label `kubernetes.io/hostname`."],
         why: "after the node is replaced, the pods stay Pending",
         remedy: &["select the node by a label of its node pool instead of by its name"],
-        advice: &["Select the nodes by a label of their node pool."],
         parameters: &["platform"],
         source: "concepts/scheduling-eviction/assign-pod-node",
     }

@@ -205,10 +205,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe persistentvolumeclaim {name}",
             "set the PVC's spec.resources.requests.storage to a size that the storage backend can provide",
         ],
-        advice: &[
-            "Read the conditions with `kubectl -n NAMESPACE describe pvc NAME`.",
-            "Set `spec.resources.requests.storage` to a size that the backend can provide and that is larger than `status.capacity.storage`.",
-        ],
+        advice: &["The size must be larger than `status.capacity.storage`."],
     }
 
     CLAIM_RESIZE_STUCK {
@@ -225,10 +222,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe persistentvolumeclaim {name}",
             "restart the pod if the CSI driver does not support online expansion",
         ],
-        advice: &[
-            "Read the conditions with `kubectl -n NAMESPACE describe pvc NAME`.",
-            "For FileSystemResizePending, restart the pod. For Resizing, check the log of the external-resizer.",
-        ],
+        advice: &["Before you restart the pod, read the PVC's conditions. A restart helps with `FileSystemResizePending`. For `Resizing`, check the log of the external-resizer."],
         parameters: &["resize-grace"],
     }
 
@@ -310,7 +304,7 @@ report::define_codes! {
             "kubectl get storageclasses",
             "remove the annotation storageclass.kubernetes.io/is-default-class from all but one StorageClass",
         ],
-        advice: &["For all but one StorageClass, run `kubectl annotate storageclass NAME storageclass.kubernetes.io/is-default-class-`."],
+        advice: &["To remove it, run `kubectl annotate storageclass NAME storageclass.kubernetes.io/is-default-class-`."],
         source: "concepts/storage/storage-classes",
         is_drift: true,
     }
@@ -441,7 +435,6 @@ report::define_codes! {
         ],
         why: "deleting the PVC also deletes the volume and its data",
         remedy: &["kubectl patch pv {name} -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'"],
-        advice: &["Run `kubectl patch pv NAME -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'`."],
         is_drift: true,
     }
 

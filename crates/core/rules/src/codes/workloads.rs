@@ -39,8 +39,8 @@ report::define_codes! {
             "kubectl -n {namespace} describe hpa {name}",
         ],
         advice: &[
-            "Compare the current and target metrics with `kubectl describe hpa -n NAMESPACE NAME`.",
-            "Raise `spec.maxReplicas`, or raise `resources.requests` in the pod template.",
+            "In the output, compare the current and target metrics.",
+            "For larger pods, raise `resources.requests` in the pod template.",
         ],
         parameters: &["limit-warn"],
         source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
@@ -68,9 +68,9 @@ report::define_codes! {
             "kubectl -n {namespace} describe hpa {name}",
         ],
         advice: &[
-            "Read the `ScalingActive` condition with `kubectl describe hpa -n NAMESPACE NAME`.",
+            "In the output, read the `ScalingActive` condition.",
             "Test the metrics API with `kubectl top pods -n NAMESPACE`.",
-            "Set `resources.requests` on every container of the pod, including sidecars.",
+            "Sidecar containers need `resources.requests` too.",
         ],
         parameters: &["autoscaler-grace"],
         source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
@@ -92,7 +92,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe hpa {name}",
         ],
         advice: &[
-            "Read the `AbleToScale` condition with `kubectl describe hpa -n NAMESPACE NAME`.",
+            "In the output, read the `AbleToScale` condition.",
             "Test the target with `kubectl get -n NAMESPACE KIND TARGET --subresource=scale`, and correct `spec.scaleTargetRef`.",
         ],
         parameters: &["autoscaler-grace"],
@@ -113,10 +113,7 @@ report::define_codes! {
             "correct spec.scaleTargetRef, or delete the HPA",
             "kubectl -n {namespace} edit hpa {name}",
         ],
-        advice: &[
-            "Correct `spec.scaleTargetRef` with `kubectl edit hpa -n NAMESPACE NAME`.",
-            "If the workload is gone, run `kubectl delete hpa -n NAMESPACE NAME`.",
-        ],
+        advice: &["Before you delete the HPA with `kubectl delete hpa -n NAMESPACE NAME`, check that the workload is gone."],
         source: "concepts/workloads/autoscaling/horizontal-pod-autoscale",
         is_drift: true,
     }
@@ -134,10 +131,7 @@ report::define_codes! {
             "change the selectors of the PodDisruptionBudgets (PDBs) so that each pod has only one PDB, or delete the extra PDBs",
             "kubectl -n {namespace} get pdb",
         ],
-        advice: &[
-            "Compare the selectors with `kubectl describe pdb -n NAMESPACE`.",
-            "Narrow `spec.selector` or delete a PDB, until each pod matches at most one.",
-        ],
+        advice: &["To compare `spec.selector` of the PDBs, run `kubectl describe pdb -n NAMESPACE`."],
         source: "concepts/workloads/pods/disruptions",
     }
 
@@ -156,9 +150,8 @@ report::define_codes! {
             "kubectl -n {namespace} edit pdb {name}",
         ],
         advice: &[
-            "Add a replica with `kubectl scale -n NAMESPACE deployment/NAME --replicas=COUNT`.",
-            "Alternatively, replace `spec.minAvailable` with `spec.maxUnavailable: 1` in `kubectl edit pdb -n NAMESPACE NAME`.",
             "If an operator manages the PDB, change the operator's custom resource instead. The operator reverts changes to the PDB.",
+            "To add a replica, run `kubectl scale -n NAMESPACE deployment/NAME --replicas=COUNT`.",
         ],
         source: "concepts/workloads/pods/disruptions",
     }
@@ -174,8 +167,8 @@ report::define_codes! {
         why: "the CronJob creates Jobs, but its scheduled work is not completed",
         remedy: &["kubectl -n {namespace} describe cronjob {name}", "kubectl -n {namespace} get jobs"],
         advice: &[
-            "List the recent Jobs with `kubectl get jobs -n NAMESPACE`, and read one with `kubectl logs -n NAMESPACE job/JOB`.",
-            "After the fix, test it with `kubectl create job -n NAMESPACE JOB --from=cronjob/NAME`.",
+            "Read the log of a recent Job with `kubectl logs -n NAMESPACE job/JOB`.",
+            "After the fix, test the CronJob with `kubectl create job -n NAMESPACE JOB --from=cronjob/NAME`.",
         ],
         source: "concepts/workloads/controllers/cron-jobs",
         effect: Effect::Fixed(Impact::Degraded),
@@ -195,10 +188,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe cronjob {name}",
             "check that kube-controller-manager is running, and that spec.startingDeadlineSeconds is not too short",
         ],
-        advice: &[
-            "Read the events with `kubectl describe cronjob -n NAMESPACE NAME`.",
-            "Check that kube-controller-manager is running, and raise or remove `spec.startingDeadlineSeconds`.",
-        ],
+        advice: &["If the deadline is too short, raise or remove it."],
         source: "concepts/workloads/controllers/cron-jobs",
     }
 
@@ -233,7 +223,7 @@ report::define_codes! {
         why: "some nodes lack what this DaemonSet provides, such as networking, storage or log collection",
         remedy: &["kubectl -n {namespace} describe daemonset {name}"],
         advice: &[
-            "Read the events with `kubectl describe daemonset -n NAMESPACE NAME`.",
+            "In the output, read the events.",
             "Find the nodes without a pod by comparing `kubectl get pods -n NAMESPACE -o wide` with `kubectl get nodes`.",
         ],
         parameters: &["progress-grace"],
@@ -252,7 +242,7 @@ report::define_codes! {
         why: "the Job did not complete its work and will not retry",
         remedy: &["kubectl -n {namespace} describe job {name}"],
         advice: &[
-            "Read the `Failed` condition and the events with `kubectl describe job -n NAMESPACE NAME`.",
+            "In the output, read the `Failed` condition and the events.",
             "Fix the cause, then delete and recreate the Job. With `restartPolicy: Never`, failed pods and their logs are kept.",
         ],
         parameters: &["failed-window"],
@@ -274,8 +264,8 @@ report::define_codes! {
             "delete the orphaned objects that you no longer need, for example:",
         ],
         advice: &[
-            "Read the log of kube-controller-manager, and look for unavailable APIs with `kubectl get apiservices`.",
-            "Delete the orphaned objects that you no longer need, for example with `kubectl delete pod -n NAMESPACE NAME`.",
+            "To delete an orphaned pod, run `kubectl delete pod -n NAMESPACE NAME`.",
+            "Look for unavailable APIs with `kubectl get apiservices`.",
         ],
         source: "concepts/architecture/garbage-collection",
         is_drift: true,
@@ -288,10 +278,7 @@ report::define_codes! {
         causes: &["`readinessProbe.initialDelaySeconds` allows for a slow start, but the `livenessProbe` does not, and there is no `startupProbe`."],
         why: "if the container is slow to start, the kubelet kills it, and it ends up in CrashLoopBackOff",
         remedy: &["add a startupProbe, or raise livenessProbe.initialDelaySeconds"],
-        advice: &[
-            "Add a `startupProbe` whose `failureThreshold` times `periodSeconds` covers the slowest start.",
-            "Alternatively, raise `livenessProbe.initialDelaySeconds`.",
-        ],
+        advice: &["In a `startupProbe`, `failureThreshold` times `periodSeconds` must cover the slowest start."],
         source: "concepts/workloads/pods/probes",
     }
 
@@ -305,7 +292,7 @@ report::define_codes! {
         ],
         why: "the probe cannot succeed, so the container never becomes Ready or keeps restarting",
         remedy: &["make the port name in the probe match one of the container's ports"],
-        advice: &["Add an entry with this `name` to the container's `ports`, or set the probe's `httpGet.port` or `tcpSocket.port` to the port number."],
+        advice: &["Alternatively, set the probe's `httpGet.port` or `tcpSocket.port` to the port number."],
         source: "concepts/workloads/pods/probes",
         effect: Effect::StopsPods(Impact::AtRisk),
         explains: &[super::POD_CRASH_LOOP, super::POD_NOT_READY, super::POD_RESTARTS],
@@ -325,7 +312,7 @@ report::define_codes! {
             "create the ServiceAccount, or correct serviceAccountName in the pod template",
             "kubectl -n {namespace} get serviceaccounts",
         ],
-        advice: &["Run `kubectl create serviceaccount -n NAMESPACE NAME`, or correct `serviceAccountName` in the pod template."],
+        advice: &["To create the ServiceAccount, run `kubectl create serviceaccount -n NAMESPACE NAME`."],
         source: "concepts/security/service-accounts",
         effect: Effect::StopsPods(Impact::Degraded),
         explains: SHORT,
@@ -342,7 +329,7 @@ report::define_codes! {
         why: "the controller has a stale cache or is not running, so the workload keeps the wrong number of pods",
         remedy: &["check that kube-controller-manager is running, and read its log"],
         advice: &[
-            "Check the leader with `kubectl get lease -n kube-system kube-controller-manager`, and read the log of kube-controller-manager.",
+            "Check the leader with `kubectl get lease -n kube-system kube-controller-manager`.",
             "Compare `spec.replicas` with the pods in `kubectl get pods -n NAMESPACE`.",
         ],
         parameters: &["progress-grace"],
@@ -361,10 +348,7 @@ report::define_codes! {
             "change resources.requests and resources.limits in the pod template to fit the LimitRange",
             "kubectl -n {namespace} describe limitrange",
         ],
-        advice: &[
-            "Read the allowed values with `kubectl describe limitrange -n NAMESPACE`.",
-            "Change `resources.requests` and `resources.limits` in the pod template, or change the LimitRange.",
-        ],
+        advice: &["The output shows the allowed values. You can also change the LimitRange instead of the pod template."],
         source: "concepts/policy/limit-range",
         effect: Effect::StopsPods(Impact::Degraded),
         explains: SHORT,
@@ -385,8 +369,7 @@ report::define_codes! {
             "kubectl -n {namespace} describe quota",
         ],
         advice: &[
-            "Compare `Used` with `Hard` in `kubectl describe quota -n NAMESPACE`.",
-            "Raise `spec.hard` in the ResourceQuota, or scale down a workload in the namespace.",
+            "In the output, compare `Used` with `Hard`.",
             "If the error says `must specify`, set that request or limit on every container.",
         ],
         source: "concepts/policy/resource-quotas",
@@ -408,10 +391,7 @@ report::define_codes! {
             "read the API server's error, and correct the rejected field in the pod template",
             "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
         ],
-        advice: &[
-            "Read the full error with `kubectl get events -n NAMESPACE --field-selector reason=FailedCreate`.",
-            "Correct the field of the pod template that the error names, or create the missing object.",
-        ],
+        advice: &["The events have the full error. If it names a missing object, create that object."],
         source: "reference/access-authn-authz/admission-controllers",
         effect: Effect::StopsPods(Impact::Degraded),
         explains: SHORT,
@@ -431,10 +411,7 @@ report::define_codes! {
             "change the pod template to satisfy the admission policy, or change the policy",
             "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
         ],
-        advice: &[
-            "Read the full denial with `kubectl get events -n NAMESPACE --field-selector reason=FailedCreate`.",
-            "Change the pod template to satisfy the policy, or add an exception to the policy.",
-        ],
+        advice: &["The events have the full denial. To allow the pods as they are, add an exception to the policy."],
         source: "reference/access-authn-authz/extensible-admission-controllers",
         effect: Effect::StopsPods(Impact::Degraded),
         explains: SHORT,
@@ -452,8 +429,8 @@ report::define_codes! {
         why: MISSING,
         remedy: &["correct securityContext in the pod template, or change the namespace's label pod-security.kubernetes.io/enforce"],
         advice: &[
-            "Set the fields that the error lists in the pod template's `securityContext`.",
-            "If the workload needs these privileges, change the namespace's label `pod-security.kubernetes.io/enforce`.",
+            "The error lists the `securityContext` fields to set.",
+            "Before you change the label, check that the workload needs these privileges.",
         ],
         source: "concepts/security/pod-security-admission",
         effect: Effect::StopsPods(Impact::Degraded),
@@ -475,10 +452,7 @@ report::define_codes! {
             "fix the pod template, or roll back:",
             "kubectl -n {namespace} rollout undo deployment {name}",
         ],
-        advice: &[
-            "Find the new ReplicaSet with `kubectl describe deployment -n NAMESPACE NAME`, and describe one of its pods.",
-            "Fix the pod template, or roll back with `kubectl rollout undo -n NAMESPACE deployment/NAME`.",
-        ],
+        advice: &["To see the cause before you roll back, find the new ReplicaSet in the output of `kubectl describe`, and describe one of its pods."],
         effect: Effect::StopsPods(Impact::Degraded),
         explains: COUNT,
     }
@@ -495,7 +469,7 @@ report::define_codes! {
         why: "the remaining replicas, if there are any, must handle all of the load",
         remedy: &["kubectl -n {namespace} get pods"],
         advice: &[
-            "List the pods with `kubectl get pods -n NAMESPACE`, and describe one that is not Ready.",
+            "Describe a pod that is not Ready.",
             "If there are no pods, read the events with `kubectl events -n NAMESPACE --types=Warning`.",
         ],
         parameters: &["progress-grace"],
@@ -518,10 +492,7 @@ report::define_codes! {
             "restore the webhook's pods, or temporarily set the webhook's failurePolicy to Ignore",
             "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
         ],
-        advice: &[
-            "Find the webhook with `kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations`, and restore the pods behind its Service.",
-            "In an emergency, set the webhook's `failurePolicy` to `Ignore`. Pods are then admitted without its checks.",
-        ],
+        advice: &["Use `failurePolicy: Ignore` only in an emergency, because pods are then admitted without the webhook's checks."],
         source: "reference/access-authn-authz/extensible-admission-controllers",
         effect: Effect::StopsPods(Impact::Degraded),
         explains: SHORT,

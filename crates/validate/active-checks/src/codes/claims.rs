@@ -16,10 +16,7 @@ report::define_codes! {
             "check the storage backend and the CSI driver on the node",
             "restart the pod to mount the volume again",
         ],
-        advice: &[
-            "Check the storage backend, and the log of the CSI driver on the node.",
-            "Restart the pod that uses the PVC, so that the volume is mounted again.",
-        ],
+        advice: &["Also read the log of the CSI driver on the node."],
     }
 
     ACTIVE_CLAIM_FULL {
@@ -34,10 +31,6 @@ report::define_codes! {
         remedy: &[
             "raise spec.resources.requests.storage (the StorageClass needs allowVolumeExpansion), or delete unneeded files",
             "kubectl edit pvc -n {namespace} {name}",
-        ],
-        advice: &[
-            "Raise `spec.resources.requests.storage` with `kubectl edit pvc -n NAMESPACE NAME`. The StorageClass needs `allowVolumeExpansion: true`.",
-            "Or delete files that are not needed.",
         ],
     }
 }

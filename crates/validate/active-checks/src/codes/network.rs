@@ -14,10 +14,7 @@ report::define_codes! {
         ],
         why: "the node is Ready, but pods that are scheduled to it may not start",
         remedy: &["check the node's events and the kubelet log", "kubectl describe node {name}"],
-        advice: &[
-            "Read the node's events with `kubectl describe node NODE`, then the kubelet log.",
-            "If the node is only slow, raise `--step-timeout`.",
-        ],
+        advice: &["If the node is only slow, raise `--step-timeout`."],
     }
 
     ACTIVE_POD_UNREACHABLE {
@@ -30,10 +27,7 @@ report::define_codes! {
         ],
         why: "some requests to a Service fail, depending on where both pods run",
         remedy: &["check the CNI plugin on both nodes, and the firewalls and routes between them"],
-        advice: &[
-            "Find the CNI pods of both nodes with `kubectl get pods -A -o wide --field-selector spec.nodeName=NODE`, and read their logs.",
-            "Check the firewalls and routes between the nodes.",
-        ],
+        advice: &["Find the CNI pods of both nodes with `kubectl get pods -A -o wide --field-selector spec.nodeName=NODE`, and read their logs."],
     }
 
     ACTIVE_SERVICE_UNREACHABLE {
@@ -65,9 +59,6 @@ report::define_codes! {
             "check the CoreDNS pods, and that the affected nodes can reach them on port 53",
             "kubectl get pods -n kube-system -l k8s-app=kube-dns -o wide",
         ],
-        advice: &[
-            "Check CoreDNS with `kubectl get pods -n kube-system -l k8s-app=kube-dns -o wide`.",
-            "Read its log with `kubectl logs -n kube-system -l k8s-app=kube-dns`.",
-        ],
+        advice: &["Read the log of CoreDNS with `kubectl logs -n kube-system -l k8s-app=kube-dns`."],
     }
 }

@@ -14,7 +14,7 @@ report::define_codes! {
         why: "the cluster has NetworkPolicies, but they do not block traffic",
         remedy: &["use a CNI plugin that enforces NetworkPolicies, such as Calico or Cilium; Flannel alone does not"],
         advice: &[
-            "Enable policy enforcement in the CNI plugin, or install one that supports it, such as Calico or Cilium.",
+            "If your CNI plugin already supports policy enforcement, enable it.",
             "Verify the change with `seaworthy check --active=policies`.",
         ],
     }
@@ -26,10 +26,7 @@ report::define_codes! {
         causes: &["The CNI plugin does not support NetworkPolicies, or enforcement is turned off."],
         why: "the cluster has no NetworkPolicies now, but any that you add will have no effect",
         remedy: &["before you rely on NetworkPolicies, install a CNI plugin that enforces them, such as Calico or Cilium"],
-        advice: &[
-            "Before you rely on NetworkPolicies, install a CNI plugin that enforces them, such as Calico or Cilium.",
-            "If you do not need them, pass `--waive ACTIVE_POLICY_UNKNOWN_HERE=REASON`.",
-        ],
+        advice: &["If you do not need NetworkPolicies, pass `--waive ACTIVE_POLICY_UNKNOWN_HERE=REASON`."],
     }
 
     ACTIVE_POLICY_BLOCKS_ALLOWED {
@@ -42,6 +39,6 @@ report::define_codes! {
         ],
         why: "applications that use NetworkPolicies lose connections that they need",
         remedy: &["check the logs of the CNI plugin's agents"],
-        advice: &["Read the logs of the CNI plugin's agents, and restart those that report errors."],
+        advice: &["Restart the agents that report errors."],
     }
 }

@@ -16,10 +16,7 @@ report::define_codes! {
             "check the provisioner's log, and that its CSI driver is registered on the nodes",
             "kubectl describe csinodes",
         ],
-        advice: &[
-            "Find the provisioner with `kubectl describe storageclass NAME`, and read its log.",
-            "List the drivers of each node with `kubectl describe csinodes`.",
-        ],
+        advice: &["To find the provisioner, run `kubectl describe storageclass NAME`."],
     }
 
     ACTIVE_VOLUME_NOT_WRITTEN {
@@ -32,10 +29,7 @@ report::define_codes! {
         ],
         why: "applications cannot store data on new volumes of this StorageClass",
         remedy: &["check the free space of the storage backend, and that the driver applies fsGroup"],
-        advice: &[
-            "Check the free space of the storage backend.",
-            "Check `spec.fsGroupPolicy` with `kubectl get csidriver NAME -o yaml`.",
-        ],
+        advice: &["Check `spec.fsGroupPolicy` with `kubectl get csidriver NAME -o yaml`."],
     }
 
     ACTIVE_VOLUME_LOST {
@@ -48,9 +42,6 @@ report::define_codes! {
         ],
         why: "applications can lose their data when a pod is replaced",
         remedy: &["check how the CSI driver mounts volumes, and do not use this StorageClass for persistent data until it is fixed"],
-        advice: &[
-            "Check `kubectl get volumeattachments` and the log of the CSI driver.",
-            "Do not use this StorageClass for persistent data until it is fixed.",
-        ],
+        advice: &["Check `kubectl get volumeattachments` and the log of the CSI driver."],
     }
 }
