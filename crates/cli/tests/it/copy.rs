@@ -33,7 +33,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata: {name: bills, namespace: shop}
 spec:
-  schedule: '0 3 1 1 *'
+  schedule: '@every 24h'
   jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: bills, image: 'registry.shop.example/bills:1'}]}}}}
 ---
 apiVersion: v1

@@ -148,13 +148,19 @@ status: {{phase: Running, containerStatuses: [{{name: app, ready: true, restartC
 "
         )
     };
-    cli.write("pod.yaml", pod("running: {}"));
+    // The file is replaced in one step, because the command may read it at any moment.
+    let set_state = |state: &str| {
+        let written = cli.write("next.yaml", pod(state));
+        std::fs::rename(written, cli.directory().join("pod.yaml")).expect("the file is replaced");
+    };
+
+    set_state("running: {}");
     let watching = ["check", "--watch", "50ms", "--at", "2026-01-31T09:30:00Z", "-f", "pod.yaml"];
     let mut watching = cli.spawn(watching);
     watching.wait_for_stdout("No problems found in 1 pod");
-    cli.write("pod.yaml", pod("waiting: {reason: CrashLoopBackOff}"));
+    set_state("waiting: {reason: CrashLoopBackOff}");
     watching.wait_for_stdout("new  POD_CRASH_LOOP  Pod shop web");
-    cli.write("pod.yaml", pod("running: {}"));
+    set_state("running: {}");
     watching.wait_for_stdout("gone  POD_CRASH_LOOP");
     let ended = watching.terminate();
     assert_eq!(ended.stdout.matches("POD_CRASH_LOOP").count(), 2, "{}", ended.transcript());

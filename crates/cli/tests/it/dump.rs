@@ -65,7 +65,9 @@ fn a_state_directory_of_the_first_release_loads_completely() {
 fn exported_objects_are_loaded_and_stay_unchanged() {
     let cli = cli();
     cli.write("dump.yaml", DUMP);
-    let running = up(&cli, &["--manifests", "dump.yaml", "--state", "state", "--speed", "100x"]);
+    // At the time of the dump, its CronJob has missed one run and the next is a year away.
+    let running =
+        up(&cli, &["--manifests", "dump.yaml", "--clock", "dump", "--state", "state", "--speed", "100x"]);
     // The crashing container restarts after three simulated minutes.
     let crashing = ("pods".to_owned(), "shop/crashing".to_owned());
     let restarts = |held: &BTreeMap<_, Value>| {

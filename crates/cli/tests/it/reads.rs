@@ -154,15 +154,13 @@ fn light_reads_find_what_a_whole_copy_shows() {
     let _cluster = start(&cli, "calm");
     cli.run(["copy", "take", "-o", "all.tar.gz"]).exits(0);
 
-    let live = check(&cli, &[]);
+    // Titles contain ages, so the cluster is checked as of the time of the copy.
+    let whole = check(&cli, &["-f", "all.tar.gz"]);
+    let at = format!("--at={}", json(&whole.stdout)["now"].as_str().expect("the time of the copy"));
+
+    let live = check(&cli, &[&at]);
     let found = findings(&live);
-    assert_eq!(
-        found,
-        findings(&check(&cli, &["-f", "all.tar.gz"]))
-            .iter()
-            .map(|line| line.replace(MARKER, "*****"))
-            .collect()
-    );
+    assert_eq!(found, findings(&whole).iter().map(|line| line.replace(MARKER, "*****")).collect());
     for expected in
         ["colour", "phrase", "CONFIG_EDITED", "ROUTE_TLS_INVALID", "HELM_RELEASE_FAILED", "rejected: *****"]
     {
@@ -171,7 +169,7 @@ fn light_reads_find_what_a_whole_copy_shows() {
     assert!(traffic(&live).0 < 1.0, "{}", live.stderr);
 
     for object in ["pod/cart", "ingress/shop", "configmap/edited"] {
-        let live = check(&cli, &[object, "-n", "shop"]);
+        let live = check(&cli, &[object, "-n", "shop", &at]);
         let of_copy = findings(&check(&cli, &[object, "-n", "shop", "-f", "all.tar.gz"]));
         assert!(!of_copy.is_empty(), "{object}");
         assert_eq!(findings(&live), of_copy, "{object}");

@@ -377,9 +377,10 @@ fn status_429_is_retried_but_an_unavailable_aggregated_api_is_not() {
         "/apis/z.io/v1/ships" => list("ShipList", &["x/ship"]),
         _ => refuse(503, "service unavailable").with_header("Retry-After", "5"),
     });
-    let begun = std::time::Instant::now();
     let loaded = read(&server);
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    for path in ["/apis/a.io/v1/metrics", "/apis/a.io/v1/nodes"] {
+        assert!(lists_of(&server, path) <= 1, "{path} was retried");
+    }
     assert_eq!((loaded.objects, lists_of(&server, "/api/v1/pods")), (3, 2));
     let down = "could not be read: service unavailable (503): service unavailable";
     assert_eq!(unread(&loaded), [format!("metrics.a.io {down}"), format!("nodes.a.io {down}")]);
