@@ -162,6 +162,7 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
         state,
         streams_max: args.http2_max_streams_per_connection,
         objects: plan.manifests.restored.len(),
+        holds_clock: !plan.manifests.to_create.is_empty(),
     };
     let server_plan = plan.clone();
     let mut server =

@@ -75,7 +75,7 @@ pub(crate) async fn create(frontend: &Frontend, schema: &Schema, objects: &[Valu
         if left.is_empty() {
             break;
         }
-        tokio::time::sleep(PAUSE).await;
+        frontend.pause(PAUSE).await;
     }
     refused.sort_by_key(|one| one.index);
     refused

@@ -21,6 +21,8 @@ use tokio::sync::oneshot;
 /// The maximum virtual time to simulate between checks for commands, so that a lagging simulation
 /// still responds.
 const SLICE: Duration = Duration::from_millis(5);
+/// A faster clock is not held, because simulating each pause in full would delay the start.
+const HELD_SPEED_MAX: f64 = 100.0;
 /// The longest that the thread sleeps.
 const SLEEP_MAX: Duration = Duration::from_secs(60);
 /// How long open requests may take during shutdown. A real server allows a minute (`ShutdownTimeout` in
@@ -59,6 +61,13 @@ pub(crate) enum Command {
         time: Duration,
         passed: oneshot::Sender<()>,
     },
+    /// Lets a held clock advance by the virtual time that corresponds to a real one.
+    CatchUp {
+        real: Duration,
+        passed: oneshot::Sender<()>,
+    },
+    /// Lets a held clock follow the real one.
+    ReleaseClock,
     Stop,
 }
 
@@ -86,6 +95,8 @@ pub(crate) struct Engine {
     /// How far virtual time is ahead of its pace, and the target of the current fast-forward.
     ahead: Duration,
     passing: Option<(sim::Instant, oneshot::Sender<()>)>,
+    /// The pace of a clock that is held, and so advances only while a request is pending.
+    held: Option<Pace>,
     /// The nodes that have not registered, and the channel to signal when all have.
     awaited: Option<(Vec<Text>, oneshot::Sender<()>)>,
 }
@@ -135,8 +146,18 @@ impl Engine {
             has_responded: Rc::default(),
             ahead: Duration::ZERO,
             passing: None,
+            held: None,
         };
         (engine, sender, on_registered)
+    }
+
+    /// Holds a clock that would follow the real one, until [`Command::ReleaseClock`].
+    pub(crate) fn hold_clock(&mut self, speed: Speed) {
+        if let Speed::Times(times) = speed
+            && times <= HELD_SPEED_MAX
+        {
+            self.held = Some(Pace::new(times));
+        }
     }
 
     /// Runs until it is stopped and has finished the open requests, or until all command senders are dropped.
@@ -162,6 +183,9 @@ impl Engine {
                 continue;
             }
             let sleep = match speed {
+                Speed::Times(times) if self.held.is_some() => {
+                    self.follow_requests(Pace::new(times), began)?
+                }
                 Speed::Times(times) => self.keep_pace(Pace::new(times), began)?,
                 Speed::Max => self.jump(|_| true)?,
                 Speed::Step => self.jump(Self::has_waiters)?,
@@ -233,6 +257,22 @@ impl Engine {
         Ok(next.saturating_sub(began.elapsed()))
     }
 
+    /// Like [`Self::keep_pace`], but stops at the instant of the last response. The next request then arrives at that
+    /// instant, however slow the machine is.
+    fn follow_requests(&mut self, pace: Pace, began: Instant) -> Result<Duration, Outcome> {
+        let sim = &mut self.cluster.sim;
+        advance(sim, sim.now())?;
+        let Some(next) = sim.next_event().filter(|_| !self.pending.borrow().is_empty()) else {
+            return Ok(SLEEP_MAX);
+        };
+
+        let sleep = pace.real_at(next).saturating_sub(began.elapsed());
+        if sleep.is_zero() {
+            advance(sim, next)?;
+        }
+        Ok(sleep)
+    }
+
     /// Finishes the current instant and, if allowed, jumps to the next event. Returns how long to sleep.
     fn jump(&mut self, may_move: fn(&Self) -> bool) -> Result<Duration, Outcome> {
         let now = self.cluster.sim.now();
@@ -266,6 +306,12 @@ impl Engine {
                 self.ahead += time;
                 self.passing = Some((self.cluster.sim.now() + time, passed));
             }
+            Command::CatchUp { real, passed } => {
+                if let Some(pace) = self.held {
+                    self.passing = Some((self.cluster.sim.now() + pace.virtual_at(real).elapsed(), passed));
+                }
+            }
+            Command::ReleaseClock => self.held = None,
             Command::Request { id, program, request, answer } => {
                 self.pending.borrow_mut().insert(id);
                 let mut waiting =

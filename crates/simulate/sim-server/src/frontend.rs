@@ -39,6 +39,16 @@ impl Frontend {
         let _ = self.commands.send(command);
     }
 
+    /// Sleeps before a retry. A held clock advances by exactly that long, even if the sleep takes longer.
+    pub(crate) async fn pause(&self, real: Duration) {
+        tokio::time::sleep(real).await;
+
+        let (passed, done) = oneshot::channel();
+        self.send(Command::CatchUp { real, passed });
+        // The sender is dropped if the clock is not held.
+        let _ = done.await;
+    }
+
     /// Handles a request. `certificate_user` is the user of the client certificate, if there was one.
     pub(crate) async fn handle(
         &self,

@@ -47,6 +47,9 @@ pub struct ServeOptions {
     pub streams_max: u32,
     /// The number of initial objects, which extends the startup timeout.
     pub objects: usize,
+    /// Whether the clock advances only for requests until [`SimServer::create`] returns. Where the pods of those objects
+    /// run then does not depend on the speed of the machine.
+    pub holds_clock: bool,
 }
 
 /// The default of `--http2-max-streams-per-connection` (`k8s.io/apiserver/pkg/server/secure_serving.go`).
@@ -61,6 +64,7 @@ impl Default for ServeOptions {
             state: None,
             streams_max: STREAMS_MAX,
             objects: 0,
+            holds_clock: false,
         }
     }
 }
@@ -146,6 +150,9 @@ impl SimServer {
                 StateWriter::follow(state_sender, &cluster.world);
             }
             let (mut engine, commands, registered) = Engine::new(cluster, call_sender);
+            if options.holds_clock {
+                engine.hold_clock(speed);
+            }
             // The caller may have given up.
             let _ = started.send((commands, registered));
             let outcome = engine.run(speed, began).map_err(ServeError::Aborted);
@@ -207,7 +214,9 @@ impl SimServer {
 
     /// Creates objects through the API, leaving existing ones unchanged. Returns the failures.
     pub fn create(&self, schema: &Schema, objects: &[Value]) -> Vec<CreateFailure> {
-        self.runtime.block_on(create(&self.frontend, schema, objects))
+        let failures = self.runtime.block_on(create(&self.frontend, schema, objects));
+        self.frontend.send(Command::ReleaseClock);
+        failures
     }
 
     /// Waits until every node with a kubelet has registered; false on timeout, for example because of a
@@ -286,7 +295,7 @@ async fn is_ready(frontend: &Frontend, stop: &StopHandle) -> bool {
                     return;
                 }
             }
-            tokio::time::sleep(READY_POLL).await;
+            frontend.pause(READY_POLL).await;
         }
     };
     tokio::select! {

@@ -287,3 +287,25 @@ fn simulated_time_runs_at_the_requested_speed() {
         stop(server);
     }
 }
+
+#[test]
+fn initial_objects_are_created_at_the_same_instant_on_a_slow_machine() {
+    let created_after = |delay| {
+        let options =
+            ServeOptions { speed: Speed::Times(100.0), holds_clock: true, ..ServeOptions::default() };
+        let server = SimServer::start(RUNTIME.handle(), options, || bare(None)).expect("up");
+        std::thread::sleep(delay);
+        let schema = schema::Schema::for_version(KubernetesVersion::V1_36);
+        assert!(server.create(schema, &[config_map("first", "1")]).is_empty());
+
+        let (code, first) = block_on(async {
+            let mut client = Client::new(&server, Protocol::Http1).await;
+            client.ask("GET", &format!("{MAPS}/first"), None).await
+        });
+        assert_eq!(code, 200);
+        stop(server);
+        first
+    };
+
+    assert_eq!(created_after(Duration::ZERO), created_after(Duration::from_millis(200)));
+}
