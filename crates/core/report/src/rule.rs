@@ -89,7 +89,8 @@ impl Rule {
             {
                 sentences.push(sentence(&format!("{step} `{command}`")));
             } else {
-                sentences.push(sentence(&step));
+                // Findings add their own command after a last step that ends with a colon.
+                sentences.push(sentence(step.trim_end_matches(':')));
             }
         }
 

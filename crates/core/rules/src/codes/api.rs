@@ -171,8 +171,7 @@ report::define_codes! {
             "The RBAC bindings that allow automatic approval of kubelet client certificates are missing.",
         ],
         why: "without the certificate, the node cannot join the cluster, or kubectl logs and kubectl exec fail for its pods",
-        remedy: &["kubectl describe csr {name}", "kubectl certificate approve {name}"],
-        advice: &["Before you approve the request, check the requesting user and the requested names. Approve it only if it is from one of your nodes."],
+        remedy: &["kubectl describe csr {name}", "if the requesting user and the requested names are those of one of your nodes:", "kubectl certificate approve {name}"],
         parameters: &["deletion-warn"],
         source: "reference/access-authn-authz/certificate-signing-requests",
     }

@@ -261,7 +261,7 @@ report::define_codes! {
         why: "no controller manages these objects, and the garbage collector has not deleted them",
         remedy: &[
             "check that kube-controller-manager is running, and read its log for garbage collector errors",
-            "delete the orphaned objects that you no longer need, for example:",
+            "delete the orphaned objects that you no longer need:",
         ],
         advice: &[
             "To delete an orphaned pod, run `kubectl delete pod -n NAMESPACE NAME`.",
