@@ -14,8 +14,7 @@ const RELEASES: [&str; 4] = ["1.35.4", "1.36.3", "1.37.1", "1.37.2"];
 /// The features that enable the tests of real controllers.
 pub(crate) const FEATURES: &str = "seaworthy/real-controllers,seaworthy-guest/real-controllers";
 
-const TESTS: &str =
-    "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^(go_operators|operator_health)::/))";
+const TESTS: &str = "binary(/^real_/) | test(/^external::(go_operators|operator_health)::/)";
 
 /// Builds the missing versions and runs the tests. With arguments, only rebuilds those versions.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
@@ -39,6 +38,6 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         return Ok(());
     }
 
-    let selection = ["--features", FEATURES, "--test", "external", "--test", "real_*", "-E", TESTS];
+    let selection = ["--features", FEATURES, "--test", "it", "--test", "real_*", "-E", TESTS];
     tier::run(&Nextest::find_or_install()?, "guests", &selection)
 }

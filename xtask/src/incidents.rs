@@ -5,5 +5,5 @@
 use crate::{Failure, tier};
 
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    tier::run_on_clusters("incidents", &["1.34.3"], "test(/^incidents::check_/)", arguments)
+    tier::run_on_clusters("incidents", &["1.34.3"], "test(/^external::incidents::check_/)", arguments)
 }

@@ -31,7 +31,7 @@ pub(crate) fn run_on_clusters(
     }
 
     let nextest = Nextest::find_or_install()?.with_env("SEAWORTHY_TEST_REAL_CLUSTERS", "true");
-    let mut arguments = vec!["--test", "external", "-E", filter];
+    let mut arguments = vec!["--test", "it", "-E", filter];
     arguments.extend(names.iter().map(String::as_str));
     run(&nextest, profile, &arguments)
 }

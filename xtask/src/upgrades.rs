@@ -8,7 +8,7 @@ use crate::{Failure, tier};
 const VERSIONS: [&str; 3] = ["1.32.3", "1.33.4", "1.34.0"];
 
 /// The unit test of `comparison` needs no cluster, and would make a run pass in which all others were skipped.
-const TESTS: &str = "test(/^real_upgrade::/) - test(/^real_upgrade::comparison::/)";
+const TESTS: &str = "test(/^external::real_upgrade::/) - test(/^external::real_upgrade::comparison::/)";
 
 /// Runs the tests, or those whose names contain an argument.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {

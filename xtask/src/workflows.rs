@@ -13,5 +13,5 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let versions: &[&str] =
         if is_downloaded { &[release::DEFAULT] } else { &[release::DEFAULT, build::VERSION] };
 
-    tier::run_on_clusters("workflows", versions, "test(/^cluster_workflows::/)", arguments)
+    tier::run_on_clusters("workflows", versions, "test(/^external::cluster_workflows::/)", arguments)
 }

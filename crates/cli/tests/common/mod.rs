@@ -1,4 +1,4 @@
-//! Helpers that both test binaries use.
+//! Helpers for the tests with and without external tools.
 
 pub mod probe;
 pub mod workflow;

@@ -1,6 +1,6 @@
 //! The GitHub Action and the repository's workflows.
 
-use crate::tools::conda_program;
+use crate::external::tools::conda_program;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use testkit::{Cli, CratePath, HttpReply, HttpServer, with_tools};

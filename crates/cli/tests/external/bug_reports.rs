@@ -1,6 +1,6 @@
 //! `seaworthy explore` names, groups and ranks the bugs of an operator.
 
-use crate::go_operators::cli_with_go;
+use crate::external::go_operators::cli_with_go;
 use testkit::Cli;
 
 const SCENARIO: &str = r#"

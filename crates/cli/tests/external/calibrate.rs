@@ -1,8 +1,8 @@
 //! `seaworthy calibrate` with a real kube-apiserver and etcd. Its accuracy needs an idle machine, and is not tested.
 
 use crate::common::cli;
-use crate::real_control_plane::installed;
-use crate::tools::{install_once, run_tool, system_program};
+use crate::external::real_control_plane::installed;
+use crate::external::tools::{install_once, run_tool, system_program};
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::time::Duration;

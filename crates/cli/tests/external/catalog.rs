@@ -1,7 +1,7 @@
 //! Runs the catalog's workflows for databases, brokers, object stores and monitoring against the real servers.
 
 use crate::common::probe::PASSWORD;
-use crate::servers::{self, Kafka, Postgres, directory};
+use crate::external::servers::{self, Kafka, Postgres, directory};
 use std::time::Duration;
 use testkit::{Cli, RunOutput, Unavailable, free_port, poll};
 

@@ -1,6 +1,6 @@
 //! `trial --with` renders charts and Kustomize directories with the real tools.
 
-use crate::tools::conda_program;
+use crate::external::tools::conda_program;
 use std::process::Command;
 use testkit::{Cli, CratePath, Unavailable, with_tools};
 
@@ -46,7 +46,9 @@ fn a_chart_is_rendered_for_the_cluster_and_its_values_are_not_shown() {
         assert!(text.contains("Secret shop/web-34-true"), "{text}");
 
         let mut package = Command::new(conda_program("helm", "kubernetes-helm")?);
-        crate::real_cluster::succeed(package.args(["package", "./-a $(chart)"]).current_dir(cli.directory()));
+        crate::external::real_cluster::succeed(
+            package.args(["package", "./-a $(chart)"]).current_dir(cli.directory()),
+        );
         for (mode, code) in [("mode=invalid", 1), ("mode=fail", 2)] {
             for values in ["--values=a,b.yaml", "--set=phrase=Sesame4Opens"] {
                 let text = trial(&cli, &["--with=web-1.0.0.tgz", "--set", mode, values, "-v"], code);

@@ -1,6 +1,6 @@
 //! `seaworthy guest build` with a checkout of Kubernetes, here a tiny one with the same layout.
 
-use crate::go_operators::cli_with_go;
+use crate::external::go_operators::cli_with_go;
 use std::path::{Path, PathBuf};
 use testkit::Cli;
 

@@ -4,7 +4,7 @@
 //! real 1.36.3 control plane.
 
 use crate::common::cli;
-use crate::tools::{install_once, python_with, run_tool, system_program};
+use crate::external::tools::{install_once, python_with, run_tool, system_program};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{Cli, RunningProcess, Unavailable, cache_directory, expect_file};
@@ -90,7 +90,9 @@ fn controllers_made_with_client_go_see_a_real_cluster() {
     }
     let cluster = cli();
     let program = cluster.directory().join("client");
-    run_tool(&source, &["go", "build", "-o", &program.display().to_string(), "."]).expect("it is built");
+    // Optimizations and debug information only lengthen the build.
+    let build = ["go", "build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
+    run_tool(&source, &[&build[..], &[&program.display().to_string(), "."]].concat()).expect("it is built");
     let running = up(&cluster, &[]);
     sees(&client(&program, &cluster), &[], "go/main.go.out");
     running.terminate().exits(0);

@@ -1,7 +1,7 @@
 //! Tests the tarball and the image that `cargo xtask dist` builds, outside the checkout.
 
-use crate::git::{GitServers, TOKEN};
-use crate::tools::debian_program;
+use crate::external::git::{GitServers, TOKEN};
+use crate::external::tools::debian_program;
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -30,6 +30,8 @@ fn xtask() -> Option<Command> {
     // xtask finds the checkout through this variable, which is set to the package under test.
     let mut xtask = Command::new(path);
     xtask.env("CARGO_MANIFEST_DIR", testkit::in_crate("../../xtask"));
+    // The default level of compression would take most of the time of these tests.
+    xtask.env("GZIP", "-1");
     Some(xtask)
 }
 
@@ -63,7 +65,7 @@ fn krew_manifest(directory: &Path) -> object::Value {
 fn a_release_is_complete_and_runs_without_the_checkout() {
     let Some(xtask) = xtask() else { return };
     if !Path::new("/usr/share/doc/libnss-wrapper").exists() {
-        return crate::tools::missing_debian_package("libnss-wrapper").skip();
+        return crate::external::tools::missing_debian_package("libnss-wrapper").skip();
     }
 
     let test_dir = TestDir::new();
@@ -248,7 +250,7 @@ fn clones_and_filters_as_any_user(test_dir: &TestDir) -> Result<(), Unavailable>
         --ulimit=nofile=1024:1024 --ulimit=nproc=1024:1024 --user=12345:12345 --passwd=false \
         --rootfs $PWD/root /bin/busybox sh -c \"$0\" < input";
     test_dir.write("input", "");
-    crate::tools::run_tool(test_dir.path(), &["sh", "-c", podman, "true"])
+    crate::external::tools::run_tool(test_dir.path(), &["sh", "-c", podman, "true"])
         .map_err(|error| Unavailable::Optional(format!("podman cannot run containers here: {error}")))?;
 
     let inside = |script: &str, input: serde_json::Value| {

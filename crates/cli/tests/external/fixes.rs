@@ -1,7 +1,7 @@
 //! The patches of `trial --fixes` as Kustomize components.
 
 use crate::common::cli;
-use crate::tools::kubectls;
+use crate::external::tools::kubectls;
 use testkit::{Cli, with_tools};
 
 const SHOP: &str = include_str!("../fixtures/fixable-shop.yaml");

@@ -1,6 +1,6 @@
 //! `seaworthy explore` generates an operator's workloads from its CRD, within a budget.
 
-use crate::go_operators::{cli_with_go, run};
+use crate::external::go_operators::{cli_with_go, run};
 use serde_json::Value;
 use testkit::Cli;
 

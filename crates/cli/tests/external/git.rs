@@ -1,8 +1,8 @@
 //! `content.git` against `git-http-backend` behind nginx, and against OpenSSH.
 
 use crate::common::workflow::{cli, run};
-use crate::servers::{Server, directory, issue, nginx};
-use crate::tools::{debian_program, is_root, run_tool};
+use crate::external::servers::{Server, directory, issue, nginx};
+use crate::external::tools::{debian_program, is_root, run_tool};
 use serde_json::{Value, json};
 use std::process::Command;
 use testkit::{Cli, TestDir, Unavailable, free_port, with_tools};

@@ -1,7 +1,7 @@
 //! `seaworthy guest` with Go and kubectl: from the source of an operator to a finding.
 
 use crate::common::cli;
-use crate::tools::{conda_program, kubectls, system_program};
+use crate::external::tools::{conda_program, kubectls, system_program};
 use object::yaml;
 use std::path::Path;
 use std::process::Command;

@@ -3,7 +3,7 @@
 //! This takes half an hour and needs root, so only `cargo xtask incidents` runs it.
 
 use crate::common::cli;
-use crate::real_cluster::{RealCluster, succeed};
+use crate::external::real_cluster::{RealCluster, succeed};
 use object::Value;
 use regex::bytes::Regex;
 use report::Finding;

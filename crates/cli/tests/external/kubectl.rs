@@ -1,14 +1,14 @@
 //! The real kubectl against `seaworthy up`: whole sessions, each output that of a real cluster.
 //!
 //! A session is a file: lines `$ COMMAND` (`> ` goes on with the command), then what it answered. They were recorded on
-//! Kubernetes 1.36.3. To record them again, run `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo xtask test --test external kubectl::`
+//! Kubernetes 1.36.3. To record them again, run `KUBECTL_CLUSTER=KUBECONFIG UPDATE_EXPECT=1 cargo xtask test external::kubectl::`
 //! with the kubeconfig of a fresh control plane without nodes (`cargo xtask reference`).
 //!
 //! The sessions run with the newest kubectl that [`kubectls`] finds. `any-version.txt` runs with all of them.
 //! Older versions print a few things differently. A comment `# Since kubectl 1.N` before a command means that an older
 //! kubectl runs the command, but its output is not compared.
 
-use crate::tools::{Kubectl, kubectls};
+use crate::external::tools::{Kubectl, kubectls};
 use regex::Regex;
 use std::path::Path;
 use std::sync::LazyLock;

@@ -1,6 +1,6 @@
 //! `seaworthy simulate` reports a controller that fails without faults, and the suggested line fixes the problem.
 
-use crate::go_operators::{cli_with_go, run};
+use crate::external::go_operators::{cli_with_go, run};
 use testkit::Cli;
 
 const SCENARIO: &str = r#"

@@ -1,6 +1,6 @@
 //! `seaworthy explore` finds the bugs that need no fault, and passes an operator only after testing it.
 
-use crate::go_operators::{cli_with_go, lint_go, run};
+use crate::external::go_operators::{cli_with_go, lint_go, run};
 use serde_json::Value;
 use testkit::Cli;
 

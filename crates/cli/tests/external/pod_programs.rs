@@ -1,6 +1,6 @@
 //! A Go program plays the application in a pod, in `examples/pod-program`.
 
-use crate::go_operators::{cli_with_go, lint_go, run};
+use crate::external::go_operators::{cli_with_go, lint_go, run};
 use std::path::Path;
 use testkit::{Cli, CratePath};
 

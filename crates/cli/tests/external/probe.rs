@@ -1,7 +1,7 @@
 //! `seaworthy probe` against real servers, healthy and unhealthy. The expected results are in `tests/probe`.
 
 use crate::common::probe::{PASSWORD, ProbeLog};
-use crate::servers::{self, Kafka, Postgres, Server, directory, issue};
+use crate::external::servers::{self, Kafka, Postgres, Server, directory, issue};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! `rehearse --control-plane real` with the Kubernetes binaries of conda-forge.
 
 use crate::common::cli;
-use crate::tools::conda_environment;
+use crate::external::tools::conda_environment;
 use serde_json::Value;
 use std::io::ErrorKind;
 use std::net::TcpListener;

@@ -1,7 +1,7 @@
 //! `simulate --control-plane real` with the Kubernetes binaries of conda-forge.
 
 use crate::common::cli;
-use crate::real_control_plane::installed;
+use crate::external::real_control_plane::installed;
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;

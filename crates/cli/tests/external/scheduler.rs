@@ -3,7 +3,7 @@
 //! A scheduler extender sees the nodes that pass all filters and rejects them by name, so that each pod stays pending and its
 //! condition tells the whole verdict. `SEAWORTHY_SEED=100` plays the cases from that seed on instead of the recorded ones.
 
-use crate::real_control_plane::installed;
+use crate::external::real_control_plane::installed;
 use conformance::scheduling::{
     Case, RELEASE, SEEDS, Verdict, Write, disagreements, ephemeral_claims, resource_of,
 };

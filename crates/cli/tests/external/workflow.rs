@@ -1,7 +1,7 @@
 //! `seaworthy workflow` with services and containers.
 
 use crate::common::workflow::{cli, expect, run, steps};
-use crate::tools::{debian_program, system_program};
+use crate::external::tools::{debian_program, system_program};
 use testkit::{Cli, Unavailable, free_port};
 
 #[test]

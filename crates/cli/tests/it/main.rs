@@ -1,9 +1,11 @@
-//! Tests of the `seaworthy` binary that need no external server and download nothing.
+//! Tests of the `seaworthy` binary. Only those in [`external`] need other servers or download anything.
 
 #![cfg(unix)]
 
 #[path = "../common/mod.rs"]
 mod common;
+#[path = "../external/mod.rs"]
+mod external;
 
 mod active;
 mod add_ons;

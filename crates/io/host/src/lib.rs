@@ -12,6 +12,8 @@
 pub mod clock;
 pub mod files;
 pub mod http;
+#[cfg(test)]
+mod http_tests;
 pub mod process;
 pub mod secret;
 pub mod shutdown;

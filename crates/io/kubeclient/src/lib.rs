@@ -21,6 +21,8 @@ mod kubeconfig;
 mod request;
 mod response;
 mod retry;
+#[cfg(test)]
+mod retry_tests;
 mod streams;
 
 pub use child::{ChildKubeconfig, select_context};

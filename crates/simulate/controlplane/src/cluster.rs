@@ -6,7 +6,7 @@ use crate::bugs::Mutants;
 use crate::constants::{
     CONTROLLER_MANAGER_PORT, KCM_BURST, KCM_QPS, MIN_REQUEST_TIMEOUT, RENEW_DEADLINE, SERVER_POLL,
 };
-use crate::controllers::{CONTROLLERS, ControllerContext};
+use crate::controllers::{self, ControllerContext};
 use crate::dataplane::{self, DataPlaneConfig, Role};
 use crate::edition::Correction;
 use crate::etcd::{self, EtcdTimes};
@@ -477,7 +477,7 @@ impl ControllerManager {
             ControllerContext::new(&ctx, &self.world, &transport, (self.version, &self.gates), self.mutants)
                 .with_force_detach(self.force_detach)
                 .with_root_ca(self.root_ca.clone());
-        for controller in CONTROLLERS {
+        for controller in controllers::all() {
             let is_named = |names: &Vec<String>| names.iter().any(|name| name == controller.name);
             if self.wanted.as_ref().is_none_or(is_named) && !is_named(&self.without) {
                 ctx.spawn(controller.name, (controller.run)(context.clone()));

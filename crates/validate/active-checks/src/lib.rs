@@ -20,6 +20,8 @@ pub mod checks;
 pub mod codes;
 pub mod dependencies;
 mod error;
+#[cfg(test)]
+mod manual_tests;
 mod pod;
 mod remote_job;
 mod resources;

@@ -38,6 +38,8 @@ mod expected;
 mod format;
 pub mod gpu;
 mod load;
+#[cfg(test)]
+mod manual_tests;
 mod measurement;
 mod memory;
 mod protocols;

@@ -8,7 +8,7 @@ mod children;
 mod network;
 mod renewal;
 
-use crate::tools::kubectls;
+use crate::external::tools::kubectls;
 use base64ct::{Base64, Base64UrlUnpadded, Encoding};
 use network::{CertificateAuthority, KeyPairPem, Proxy, cluster, http, plain, self_signed, socks, tls};
 use object::json;

@@ -1,8 +1,8 @@
 //! The chart on a real cluster: a scheduled workflow clones from a Git server in that cluster.
 
 use super::{IMAGE, start_cluster};
-use crate::real_cluster::{RealCluster, succeed};
-use crate::tools::conda_program;
+use crate::external::real_cluster::{RealCluster, succeed};
+use crate::external::tools::conda_program;
 use serde_json::json;
 use testkit::{Cli, CratePath, poll, with_tools};
 

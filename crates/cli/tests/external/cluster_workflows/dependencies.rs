@@ -2,8 +2,8 @@
 
 use super::build_image;
 use super::chart::{CHART, TOKEN, get_page};
-use crate::real_cluster::{RealCluster, succeed};
-use crate::tools::{conda_program, debian_program};
+use crate::external::real_cluster::{RealCluster, succeed};
+use crate::external::tools::{conda_program, debian_program};
 use serde_json::{Value, json};
 use testkit::{Unavailable, poll, with_tools};
 

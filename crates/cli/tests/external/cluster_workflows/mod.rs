@@ -7,7 +7,7 @@ mod dependencies;
 mod recovery;
 mod runner;
 
-use crate::real_cluster::{RealCluster, succeed, xtask};
+use crate::external::real_cluster::{RealCluster, succeed, xtask};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::Unavailable;

@@ -2,7 +2,7 @@
 
 use super::build_image;
 use crate::common::workflow::cli;
-use crate::real_cluster::{RealCluster, succeed};
+use crate::external::real_cluster::{RealCluster, succeed};
 use std::process::Command;
 use std::time::Duration;
 use testkit::{Cli, Unavailable, poll, with_tools};

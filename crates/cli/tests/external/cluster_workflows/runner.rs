@@ -2,7 +2,7 @@
 
 use super::{IMAGE, start_cluster};
 use crate::common::workflow::{cli, run, steps};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use std::path::Path;
 use std::time::Duration;
 use testkit::{Cli, RunOutput, poll};

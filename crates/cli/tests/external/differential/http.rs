@@ -2,8 +2,8 @@
 
 use super::Expect::{BothConnect, BothFail, OnlyClientConnects, OnlyProbeConnects};
 use super::{Case, Comparison, Expect};
-use crate::servers::{self, Server, directory, issue};
-use crate::tools::debian_program;
+use crate::external::servers::{self, Server, directory, issue};
+use crate::external::tools::debian_program;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{Unavailable, free_port};

@@ -3,8 +3,8 @@
 use super::Expect::{BothConnect, BothFail};
 use super::{Case, Comparison};
 use crate::common::probe::{PASSWORD, ProbeLog};
-use crate::servers::{Kafka, directory, issue};
-use crate::tools::debian_program;
+use crate::external::servers::{Kafka, directory, issue};
+use crate::external::tools::debian_program;
 use std::process::Command;
 
 /// Unsigned JWTs that expire in 2100: with the claim `"sub": "app"`, and without a subject.

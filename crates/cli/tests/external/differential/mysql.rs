@@ -3,8 +3,8 @@
 use super::Expect::{BothConnect, BothFail, OnlyClientConnects, OnlyProbeConnects};
 use super::{Case, Comparison, Expect};
 use crate::common::probe::PASSWORD;
-use crate::servers::{self, directory, issue};
-use crate::tools::debian_program;
+use crate::external::servers::{self, directory, issue};
+use crate::external::tools::debian_program;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};

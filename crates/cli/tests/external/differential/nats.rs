@@ -3,8 +3,8 @@
 use super::Expect::{BothConnect, BothFail};
 use super::{Case, Comparison, Expect};
 use crate::common::probe::PASSWORD;
-use crate::servers::{self, Server, directory, issue};
-use crate::tools::python_with;
+use crate::external::servers::{self, Server, directory, issue};
+use crate::external::tools::python_with;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use nkeys::KeyPair;
 use serde_json::{Value, json};

@@ -3,8 +3,8 @@
 use super::Expect::{BothConnect, BothFail, OnlyClientConnects, OnlyProbeConnects};
 use super::{Case, Comparison, Expect};
 use crate::common::probe::PASSWORD;
-use crate::servers::{Postgres, Server, directory, openssl_certificate, pgbouncer};
-use crate::tools::run_tool;
+use crate::external::servers::{Postgres, Server, directory, openssl_certificate, pgbouncer};
+use crate::external::tools::run_tool;
 use std::path::Path;
 use testkit::{free_port, poll};
 

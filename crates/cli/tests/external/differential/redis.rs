@@ -3,8 +3,8 @@
 use super::Expect::{BothConnect, BothFail, OnlyClientConnects};
 use super::{Case, Comparison, Expect};
 use crate::common::probe::PASSWORD;
-use crate::servers::{Server, directory, issue};
-use crate::tools::debian_program;
+use crate::external::servers::{Server, directory, issue};
+use crate::external::tools::debian_program;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{TestDir, free_port, poll};

@@ -4,8 +4,8 @@
 use super::Expect::{BothConnect, BothFail, OnlyClientConnects, OnlyProbeConnects};
 use super::{Case, Comparison};
 use crate::common::probe::{PASSWORD, ProbeLog};
-use crate::servers::{SEAWEEDFS_ROLE, directory, issue, seaweedfs};
-use crate::tools::{conda_program, debian_program};
+use crate::external::servers::{SEAWEEDFS_ROLE, directory, issue, seaweedfs};
+use crate::external::tools::{conda_program, debian_program};
 use std::process::Command;
 use testkit::{HttpReply, HttpServer, Unavailable};
 

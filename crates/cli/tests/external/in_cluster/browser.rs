@@ -2,8 +2,8 @@
 //! page.
 
 use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed};
-use crate::servers::Server;
-use crate::tools::debian_program;
+use crate::external::servers::Server;
+use crate::external::tools::debian_program;
 use object::{Value, json, value};
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
@@ -162,14 +162,14 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
 fn under_a_prefix_a_run_for_an_object_shows_colored_steps_and_a_trend() {
     with_tools(|| {
         let cli = cli();
-        let directory = crate::servers::directory();
+        let directory = crate::external::servers::directory();
         let browser = Browser::start(&cli)?;
         let steps = r#"[{name: greet, shell: 'printf "\033[31mred {{ config.app }}\033[0m\n"'}]"#;
         let spec = format!("{{config: {{app: {{type: string}}}}, steps: {steps}}}");
         cli.write("w.yaml", format!("{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: w}}, spec: {spec}}}"));
         let tasks = "tasks: [{name: smoke, run: [workflow, run, w.yaml, --config, app=$(NAME)]}]";
         let mut daemon = Daemon::start_with(&cli, tasks, &["--path-prefix=/sw"]);
-        let nginx = crate::servers::nginx(
+        let nginx = crate::external::servers::nginx(
             directory.path(),
             &format!("location /sw/ {{ proxy_pass {}/; }}", daemon.url),
             None,

@@ -1,7 +1,7 @@
 //! The chart, as Helm renders and installs it.
 
 use super::{BROKEN, Cluster, INGRESS, cli};
-use crate::tools::conda_program;
+use crate::external::tools::conda_program;
 use object::{ObjectExt, Value, yaml};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};

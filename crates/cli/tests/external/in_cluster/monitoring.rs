@@ -2,8 +2,8 @@
 
 use super::chart::{arguments, of_kind, render};
 use super::{BROKEN, Cluster, Daemon, INGRESS, cli, curl, parsed};
-use crate::servers::Server;
-use crate::tools::{debian_program, run_tool};
+use crate::external::servers::Server;
+use crate::external::tools::{debian_program, run_tool};
 use object::{Value, yaml};
 use std::process::Command;
 use testkit::{Cli, Unavailable, free_port, poll, with_tools};

@@ -1,8 +1,8 @@
 //! The web UI behind nginx and oauth2-proxy.
 
 use super::{ADMIN, Daemon, cli, curl};
-use crate::servers::{self, Server};
-use crate::tools::conda_program;
+use crate::external::servers::{self, Server};
+use crate::external::tools::conda_program;
 use std::process::Command;
 use testkit::{free_port, with_tools};
 

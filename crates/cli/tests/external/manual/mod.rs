@@ -9,7 +9,7 @@ mod page;
 mod shell;
 
 use crate::common::cli;
-use crate::tools::{conda_program, kubectls};
+use crate::external::tools::{conda_program, kubectls};
 use page::Step;
 use shell::Transcript;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! Upgrades add-ons with `rehearse --live` and generated plans, and rolls them back.
 
 use super::json::{items, text};
-use crate::real_cluster::{CONTEXT, RealCluster};
-use crate::tools::conda_program;
+use crate::external::real_cluster::{CONTEXT, RealCluster};
+use crate::external::tools::conda_program;
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;

@@ -2,7 +2,7 @@
 
 use super::json::{items, text};
 use super::{start_cluster, traffic};
-use crate::real_cluster::{RealCluster, succeed};
+use crate::external::real_cluster::{RealCluster, succeed};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -4,7 +4,7 @@ use super::comparison::{Comparison, listed};
 use super::json::{full_name, items, text};
 use super::outcome::{self, Names};
 use super::{traffic, workloads};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 use testkit::with_tools;

@@ -5,7 +5,7 @@ use super::json::{full_name, items, text};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind, timed_step};
 use super::prediction::{self, Chapter, Report};
 use super::{start_cluster, traffic, workloads};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use super::json::{full_name, items};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind};
 use super::prediction::{self, Report};
 use super::{start_cluster, traffic, workloads};
-use crate::real_cluster::CONTEXT;
+use crate::external::real_cluster::CONTEXT;
 use serde_json::Value;
 use testkit::with_tools;
 

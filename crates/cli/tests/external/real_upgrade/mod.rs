@@ -19,8 +19,8 @@ mod staging;
 mod traffic;
 mod workloads;
 
-use crate::real_cluster::RealCluster;
-use crate::tools::conda_program;
+use crate::external::real_cluster::RealCluster;
+use crate::external::tools::conda_program;
 use std::path::PathBuf;
 use testkit::Unavailable;
 

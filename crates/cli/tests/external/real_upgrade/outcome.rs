@@ -1,7 +1,7 @@
 //! Runs the steps of an upgrade with kubectl and the cluster's scripts, and records what happens. Seaworthy takes no part.
 
 use super::json::{full_name, items, text};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -3,7 +3,7 @@
 use super::json::{items, text};
 use super::outcome::wait_until_settled;
 use super::traffic::{self, Downtime};
-use crate::real_cluster::{RealCluster, succeed};
+use crate::external::real_cluster::{RealCluster, succeed};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::process::Command;

@@ -2,7 +2,7 @@
 
 use super::json::{full_name, items, text};
 use super::outcome::{DRAIN_TIMEOUT, Names, SOAK};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Copies objects and volumes from one real cluster to another with `seaworthy copy`, and upgrades the second.
 
 use super::json::{items, text};
-use crate::real_cluster::{RealCluster, succeed};
-use crate::tools::missing_debian_package;
+use crate::external::real_cluster::{RealCluster, succeed};
+use crate::external::tools::missing_debian_package;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;

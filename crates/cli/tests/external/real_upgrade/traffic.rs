@@ -1,7 +1,7 @@
 //! Measures the downtime of Services from a node, through their cluster IPs and kube-proxy.
 
 use super::json::{full_name, text};
-use crate::real_cluster::RealCluster;
+use crate::external::real_cluster::RealCluster;
 use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,7 +1,7 @@
 //! Installs the workloads. Their nodes are fixed, so that each run of a test upgrades the same cluster.
 
 use super::outcome::wait_until_settled;
-use crate::real_cluster::{RealCluster, succeed};
+use crate::external::real_cluster::{RealCluster, succeed};
 use base64ct::{Base64, Encoding};
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -2,7 +2,9 @@
 
 use super::{Certificate, Server, run, wait_for};
 use crate::common::probe::PASSWORD;
-use crate::tools::{debian_program, install_once, is_root, missing_debian_package, python_with, run_tool};
+use crate::external::tools::{
+    debian_program, install_once, is_root, missing_debian_package, python_with, run_tool,
+};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{Unavailable, free_port, poll};

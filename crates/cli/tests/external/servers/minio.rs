@@ -2,7 +2,7 @@
 
 use super::Server;
 use crate::common::probe::PASSWORD;
-use crate::tools::conda_program;
+use crate::external::tools::conda_program;
 use std::path::Path;
 use std::process::Command;
 use testkit::{Unavailable, free_port};

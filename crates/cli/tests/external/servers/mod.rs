@@ -1,6 +1,6 @@
 //! Starts real servers on loopback. Each belongs to one test and has its own directory.
 //!
-//! They come from Debian packages, Maven Central and PyPI; see [`crate::tools`].
+//! They come from Debian packages, Maven Central and PyPI; see [`crate::external::tools`].
 
 mod certificates;
 mod kafka;

@@ -1,7 +1,7 @@
 //! Prometheus and Alertmanager.
 
 use super::Server;
-use crate::tools::debian_program;
+use crate::external::tools::debian_program;
 use std::path::Path;
 use std::process::Command;
 use testkit::{Unavailable, free_port};

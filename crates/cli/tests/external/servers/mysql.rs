@@ -1,7 +1,7 @@
 //! MySQL from conda-forge. Debian's `mysqld` and `mysql` are MariaDB's.
 
 use super::{Server, run};
-use crate::tools::conda_environment;
+use crate::external::tools::conda_environment;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{Unavailable, free_port};

@@ -2,7 +2,7 @@
 
 use super::{Server, run};
 use crate::common::probe::PASSWORD;
-use crate::tools::{debian_program, is_root};
+use crate::external::tools::{debian_program, is_root};
 use std::path::Path;
 use std::process::Command;
 use testkit::{Unavailable, free_port};

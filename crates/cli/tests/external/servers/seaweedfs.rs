@@ -2,7 +2,7 @@
 
 use super::{Certificate, Server, wait_for};
 use crate::common::probe::PASSWORD;
-use crate::tools::conda_program;
+use crate::external::tools::conda_program;
 use std::path::Path;
 use std::process::Command;
 use testkit::{Unavailable, free_port};

@@ -1,5 +1,6 @@
 //! Integration tests of `apiserver`.
 
+mod content_types;
 mod fuzz;
 mod incremental;
 mod real_objects;

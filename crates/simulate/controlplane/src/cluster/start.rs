@@ -5,7 +5,7 @@ use super::{
 };
 use crate::attacher;
 use crate::constants::SCHEDULER_PORT;
-use crate::controllers::CONTROLLERS;
+use crate::controllers;
 use crate::dataplane::{DataPlaneConfig, Role};
 use crate::etcd;
 use crate::feature_gates::FeatureGates;
@@ -221,8 +221,8 @@ impl Cluster {
 
 fn check_controller_names(config: &ClusterConfig) -> Result<(), ClusterError> {
     for name in config.controllers.iter().flatten().chain(&config.without_controllers) {
-        if !CONTROLLERS.iter().any(|controller| controller.name == name) {
-            let known = CONTROLLERS.iter().map(|controller| controller.name).collect();
+        if !controllers::all().iter().any(|controller| controller.name == name) {
+            let known = controllers::all().iter().map(|controller| controller.name).collect();
             return Err(ClusterError::Controller { name: name.clone(), known });
         }
     }

@@ -4,8 +4,6 @@
 mod active_checks;
 mod cache;
 mod container_output;
-#[cfg(test)]
-mod conversion_tests;
 mod crds;
 mod driver;
 mod external;

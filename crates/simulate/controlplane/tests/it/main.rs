@@ -3,6 +3,8 @@
 mod aggregation;
 mod attach;
 mod autoscaling;
+mod conversion;
+mod crd_watches;
 mod cronjobs;
 mod dataplane;
 mod definitions;
@@ -16,6 +18,7 @@ mod idle;
 mod informers;
 mod kubelet;
 mod memory;
+mod missing_controllers;
 mod namespaces;
 mod preemption;
 mod quotas;

@@ -55,7 +55,7 @@ pub(super) fn default_topology() -> Topology {
 pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: Loader<'_>) -> Read<Topology> {
     let mut fields = node.fields()?;
     let default = default_topology();
-    let known: Vec<&str> = controlplane::controllers::CONTROLLERS.iter().map(|c| c.name).collect();
+    let known: Vec<&str> = controlplane::controllers::all().iter().map(|c| c.name).collect();
     let controllers = fields.maybe("controllers", |node| read_names(node, "controller", &known))?;
     let bugs: Vec<&str> = controlplane::BUGS.iter().map(|bug| bug.0).collect();
 

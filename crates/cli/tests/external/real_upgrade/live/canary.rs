@@ -1,11 +1,11 @@
 //! Lets the canary of a generated plan catch a workload that cannot start on a new kubelet, and rolls the upgrade back.
 
-use crate::cluster_workflows::build_image;
-use crate::real_cluster::{CONTEXT, RealCluster, succeed};
-use crate::real_upgrade::json::items;
-use crate::real_upgrade::outcome::{self, names};
-use crate::real_upgrade::prediction::Report;
-use crate::real_upgrade::traffic;
+use crate::external::cluster_workflows::build_image;
+use crate::external::real_cluster::{CONTEXT, RealCluster, succeed};
+use crate::external::real_upgrade::json::items;
+use crate::external::real_upgrade::outcome::{self, names};
+use crate::external::real_upgrade::prediction::Report;
+use crate::external::real_upgrade::traffic;
 use serde_json::{Value, json};
 use testkit::with_tools;
 

@@ -2,11 +2,6 @@
 //!
 //! They are all marked `#[ignore]`, so only `cargo xtask test` runs them. [`tools`] finds or installs what a test needs.
 
-#![cfg(unix)]
-
-#[path = "../common/mod.rs"]
-mod common;
-
 mod access;
 mod action;
 mod bug_reports;

@@ -1,6 +1,6 @@
 //! The retry policy, tested against a mock API server.
 
-use kubeclient::{Client, ClientConfig, JSON, Method, Request, RequestError, Retry};
+use crate::{Client, ClientConfig, JSON, Method, Request, RequestError, Retry};
 use object::{Value, value};
 use std::time::Duration;
 use testkit::{HttpReply, HttpServer};
@@ -22,7 +22,7 @@ fn send(code: u16, request: Request) -> (Result<Value, RequestError>, usize) {
         all_must_exist: true,
         context: Some("c".to_owned()),
         in_cluster: false,
-        impersonate: kubeclient::Impersonation::default(),
+        impersonate: crate::Impersonation::default(),
         request_timeout: Duration::from_secs(30),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");

@@ -1,6 +1,6 @@
 //! The HTTP client, tested against a mock server.
 
-use host::http::{Client, ClientOptions, HttpError, Method, Request, Response};
+use crate::http::{Client, ClientOptions, HttpError, Method, Request, Response};
 use testkit::{HttpReply, HttpServer};
 
 fn get(path: &str, options: ClientOptions) -> Result<Response, HttpError> {
