@@ -50,6 +50,7 @@ const RULES: &[Rule] = &[
     ("determinism", code::determinism),
     ("assertions", code::tests_assert),
     ("debug-assertions", code::assertions_are_enabled),
+    ("sorts", code::sorts_are_shared),
     ("external-tests", code::external_tests_are_ignored),
     ("architecture", docs::architecture),
     ("links", docs::links),

@@ -2,6 +2,7 @@
 
 use crate::help::GROUPS;
 use clap::{Arg, Command};
+use object::OrderBy;
 
 const ROWS_MAX: usize = 24;
 const COLUMNS: usize = 80;
@@ -96,7 +97,7 @@ fn flags(command: &Command, examples: &str) -> Vec<(String, String)> {
     };
     let mut flags: Vec<&Arg> =
         command.get_arguments().filter(|flag| !flag.is_hide_set() && flag.get_id() != "help").collect();
-    flags.sort_by_key(|flag| (!flag.is_positional(), !flag.is_required_set(), !is_in_example(flag)));
+    flags.order_by_key(|flag| (!flag.is_positional(), !flag.is_required_set(), !is_in_example(flag)));
 
     let first_sentence = |flag: &Arg| {
         flag.get_help().unwrap_or_default().to_string().split(". ").next().unwrap_or_default().to_owned()

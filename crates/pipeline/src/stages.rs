@@ -10,7 +10,7 @@ use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
 use crate::{baseline, clusters, files, rbac};
 use api::rbac::{PolicyRule, Role};
-use object::Time;
+use object::{CollectMap, Time};
 use report::{Chapter, Code, Draft, Finding, Report, Standing};
 use rules::baseline::{Baseline, FindingChange};
 use source::Loaded;
@@ -420,7 +420,7 @@ fn comparable(
 ) -> Baseline {
     let found = chapters.iter().flat_map(Chapter::unranked_findings);
     let found: BTreeMap<(&str, &str), &Finding> =
-        found.map(|finding| ((&*finding.code, &*finding.subject), finding)).collect();
+        found.map(|finding| ((&*finding.code, &*finding.subject), finding)).collect_map();
     let hidden: BTreeSet<(&str, &str)> =
         hidden.iter().map(|finding| (&*finding.code, &*finding.subject)).collect();
     let namespaces = cluster.input.namespaces();

@@ -3,6 +3,7 @@
 use crate::process::Program;
 use crate::sim::Sim;
 use controlplane::{Fault, FaultId, Relist, Target};
+use object::OrderBy;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -47,7 +48,7 @@ impl Sim {
         }
         // The earliest step is sorted last, where it is popped.
         let next = |steps: &mut Vec<(Duration, Step)>| {
-            steps.sort_by_key(|(at, _)| std::cmp::Reverse(*at));
+            steps.order_by_key(|(at, _)| std::cmp::Reverse(*at));
             steps.pop()
         };
         while let Some((at, step)) = next(&mut steps) {

@@ -3,6 +3,7 @@
 use crate::report::Run;
 use crate::setup::{Scenario, Setup};
 use crate::{runner, sources};
+use object::OrderBy;
 use std::ops::RangeInclusive;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -40,7 +41,7 @@ pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run
         }
     });
     let mut runs = runs.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);
-    runs.sort_by_key(|run: &Run| run.seed);
+    runs.order_by_key(|run: &Run| run.seed);
     runs
 }
 

@@ -6,7 +6,7 @@
 
 use crate::losses::{LossSelection, test_losses};
 use controlplane::{Component, Programs};
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use rehearse::Bystanders;
 use report::{
     Chapter, Chart, ChartKind, Evidence, Figure, Finding, Gap, GapKind, Goal, Impact, ObjectRef, Outcome,
@@ -232,7 +232,7 @@ fn stall_watch(
 /// quota, an HPA or a paused Deployment may keep from doubling is the last choice.
 fn subject(state: &InitialState) -> Option<ScaleTarget<'_>> {
     let list = |resource: &'static str| state.stored().list(resource, None);
-    let deployments: BTreeMap<&str, &Value> = list("deployments.apps").map(|of| (of.uid(), of)).collect();
+    let deployments: BTreeMap<&str, &Value> = list("deployments.apps").map(|of| (of.uid(), of)).collect_map();
     let with_quota: BTreeSet<&str> = list("resourcequotas").map(ObjectExt::namespace).collect();
     let autoscaled: BTreeSet<(&str, &str)> = list("horizontalpodautoscalers.autoscaling")
         .map(|autoscaler| (autoscaler.namespace(), autoscaler["spec"]["scaleTargetRef"]["name"].str()))

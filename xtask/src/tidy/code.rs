@@ -115,6 +115,28 @@ pub(super) fn assertions_are_enabled(repo: &Repo) -> Vec<Finding> {
     findings
 }
 
+/// The directories that may call `sort_by`: three crates that sort for every request or event, and the test helpers.
+const OWN_SORTS: &[&str] =
+    &["crates/kubernetes/object/", "crates/kubernetes/patch/", "crates/simulate/sim/", "crates/testing/"];
+
+/// Checks that the product sorts with `object::OrderBy`, because each call of `sort_by` compiles another copy of the sort.
+pub(super) fn sorts_are_shared(repo: &Repo) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    for (path, file) in repo.under("crates/", ".rs") {
+        if !path.contains("/src/") || OWN_SORTS.iter().any(|directory| path.starts_with(directory)) {
+            continue;
+        }
+
+        let code = without_tests(file.code());
+        for (at, _) in code.match_indices(".sort_by") {
+            let place = format!("{path}:{}", line_of(&code, at));
+            findings.push(Finding::error(place, "use `order_by` or `order_by_key` of `object::OrderBy`"));
+        }
+    }
+    findings
+}
+
 /// Checks that `cargo test` runs none of the tests that install tools and start servers.
 pub(super) fn external_tests_are_ignored(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -228,6 +250,16 @@ mod tests {
         assert_eq!(count(external_tests_are_ignored, external, plain), 1);
         assert_eq!(count(external_tests_are_ignored, external, ignored), 0);
         assert_eq!(count(external_tests_are_ignored, "crates/cli/tests/it/a.rs", plain), 0);
+    }
+
+    #[test]
+    fn the_product_uses_the_shared_sort() {
+        let own_copy = "fn a() { b.sort_by_key(|c| c.0); }";
+
+        assert_eq!(count(sorts_are_shared, "crates/cli/src/a.rs", own_copy), 1);
+        assert_eq!(count(sorts_are_shared, "crates/cli/src/a.rs", "fn a() { b.order_by_key(|c| c.0); }"), 0);
+        assert_eq!(count(sorts_are_shared, "crates/cli/tests/a.rs", own_copy), 0);
+        assert_eq!(count(sorts_are_shared, "crates/simulate/sim/src/a.rs", own_copy), 0);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use super::load::{Load, Objects, Requests, Skipped};
 use super::resources::{self, Served, is_built_in};
 use super::summary;
 use controlplane::Clients;
-use object::{Value, value};
+use object::{OrderBy, Value, value};
 use report::abbreviate;
 use schema::{ClusterVersion, KubernetesVersion, Schema, Verb};
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +64,7 @@ fn select(load: &mut Load, schema: &Schema) -> BTreeMap<String, Served> {
         (other.count * other.returned).total_cmp(&(one.count * one.returned))
     };
     let mut all = std::mem::take(&mut load.requests);
-    all.sort_by(by_weight);
+    all.order_by(by_weight);
 
     let mut merged: BTreeMap<(Verb, String), Requests> = BTreeMap::new();
     for light in all.split_off(all.len().min(NAMED_GROUPS_MAX)) {
@@ -74,7 +74,7 @@ fn select(load: &mut Load, schema: &Schema) -> BTreeMap<String, Served> {
         sum.count += light.count;
     }
     all.extend(merged.into_values());
-    all.sort_by(by_weight);
+    all.order_by(by_weight);
 
     let mut served = BTreeMap::new();
     for requests in all {

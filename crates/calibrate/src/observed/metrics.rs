@@ -6,6 +6,7 @@ use super::load::{
 };
 use super::resources::is_built_in;
 use super::scrape::{self, Labels, Scrape};
+use object::{CollectMap, OrderBy};
 use report::quantity;
 use schema::{ClusterVersion, KubernetesVersion, Schema, Verb};
 use std::collections::BTreeMap;
@@ -37,7 +38,7 @@ pub(super) fn load(scrapes: &[Scrape]) -> Result<Load, ObservedError> {
 
     let mut loads = Vec::new();
     for process in &mut processes {
-        process.sort_by(|one, other| one.uptime.total_cmp(&other.uptime));
+        process.order_by(|one, other| one.uptime.total_cmp(&other.uptime));
         if let [before, .., after] = process[..] {
             loads.push(Interval { before, after }.load()?);
         }
@@ -149,7 +150,7 @@ pub(super) fn objects(scrape: &Scrape) -> BTreeMap<String, Objects> {
         };
         (resource, Objects { count, bytes })
     });
-    objects.collect()
+    objects.collect_map()
 }
 
 pub(super) fn server(scrape: &Scrape) -> Server {

@@ -1,7 +1,7 @@
 //! Describes a load in a few lines, and lists what its simulation leaves out.
 
 use super::load::{Load, Requests};
-use object::{Value, value};
+use object::{OrderBy, Value, value};
 use report::duration::minutes_and_seconds;
 use report::{abbreviate, quantity};
 use schema::Verb;
@@ -26,7 +26,7 @@ fn number(value: f64) -> String {
 /// Returns the entries by their value, the highest first.
 fn ranked<T>(entries: impl IntoIterator<Item = (T, f64)>) -> Vec<(T, f64)> {
     let mut entries: Vec<(T, f64)> = entries.into_iter().collect();
-    entries.sort_by(|one, other| other.1.total_cmp(&one.1));
+    entries.order_by(|one, other| other.1.total_cmp(&one.1));
     entries
 }
 

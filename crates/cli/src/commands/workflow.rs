@@ -9,7 +9,7 @@ use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
 use clap::{Args, Subcommand};
 use document::DocumentError;
-use object::Value;
+use object::{OrderBy, Value};
 use pipeline::failure::Failure;
 use report::{Chapter, Draft, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
@@ -254,7 +254,7 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
             problems.push((outcome, trigger.file.clone(), format!("TestTrigger {}: {error}", trigger.name)));
         }
     }
-    problems.sort_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
+    problems.order_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
 
     let mut draft = Draft::new("workflow lint", Source::new("workflows", display_paths(&args.files.files)));
     let mut chapter = Chapter::new("lint", "Workflow files");

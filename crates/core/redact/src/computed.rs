@@ -5,7 +5,7 @@ use crate::field::Field;
 use crate::local::{Audience, for_each_audience};
 use crate::value_set::BYTES_MIN;
 use crate::{free_text, harmless, hidden};
-use object::Value;
+use object::{OrderBy, Value};
 use std::cmp::Reverse;
 
 /// The strings of the object that an expression has checked.
@@ -26,7 +26,7 @@ impl<'a> ObjectStrings<'a> {
     pub fn of(object: &'a Value) -> Self {
         let mut strings = Self::default();
         strings.collect(object, Field::default());
-        strings.hidden.sort_by_key(|value| Reverse(value.text.len()));
+        strings.hidden.order_by_key(|value| Reverse(value.text.len()));
         strings
     }
 

@@ -46,6 +46,7 @@ pub use names::suggests_secret;
 pub use public::add_name;
 pub use runner::without_runner_commands;
 
+use object::OrderBy;
 use regex::{Captures, Regex};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -102,7 +103,7 @@ fn replace(
     mut ranges: Vec<Range<usize>>,
     replacement: impl Fn(Range<usize>) -> String,
 ) -> String {
-    ranges.sort_by_key(|range| range.start);
+    ranges.order_by_key(|range| range.start);
     ranges.dedup_by(|next, kept| {
         let overlaps = next.start < kept.end;
         if overlaps {

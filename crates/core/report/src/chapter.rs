@@ -1,5 +1,6 @@
 //! Check results, and the chapters that group them.
 
+use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
@@ -174,7 +175,7 @@ impl CheckResult {
 
     /// Recomputes the outcome and sorts the findings.
     pub fn judge(&mut self) {
-        self.findings.sort_by(|a, b| a.urgency().cmp(&b.urgency()));
+        self.findings.order_by(|a, b| a.urgency().cmp(&b.urgency()));
         self.outcome = worst(&self.findings, &self.errors, self.skipped.as_ref(), Outcome::Pass);
     }
 }
@@ -282,7 +283,7 @@ impl Chapter {
         if is_counting {
             self.headline = headline(&self.checks);
         }
-        self.findings.sort_by(|a, b| a.urgency().cmp(&b.urgency()));
+        self.findings.order_by(|a, b| a.urgency().cmp(&b.urgency()));
         let of_checks = self.checks.iter().map(|check| check.outcome);
         // The chapter is skipped only if all of its checks are.
         let rest =

@@ -5,6 +5,7 @@
 //! the codes of all crates that are linked into the program.
 
 use crate::{Finding, ObjectRef, Outcome, Rule};
+use object::OrderBy;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::LazyLock;
@@ -44,7 +45,7 @@ struct Registry {
 static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
     // The linker's order differs between builds.
     let mut modules: Vec<&RuleModule> = inventory::iter::<RuleModule>.into_iter().collect();
-    modules.sort_by_key(|module| (module.rules[0].family, module.path));
+    modules.order_by_key(|module| (module.rules[0].family, module.path));
 
     let mut registry = Registry::default();
     for rule in modules.into_iter().flat_map(|module| module.rules) {

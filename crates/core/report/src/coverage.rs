@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
 use crate::phrase::plural;
@@ -188,7 +189,7 @@ impl Coverage {
         }
 
         let mut coverage = Self { summary: String::new(), gaps: gaps.into_iter().collect() };
-        coverage.gaps.sort_by_key(|gap| (gap.kind, !gap.prevents_go));
+        coverage.gaps.order_by_key(|gap| (gap.kind, !gap.prevents_go));
         coverage.summary = coverage.summarize(NAMED_MAX);
         coverage
     }

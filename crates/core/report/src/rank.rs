@@ -3,6 +3,7 @@
 //! Counted findings come before accepted ones, failures before warnings, then the worst impact and the most
 //! consequences. A symptom directly follows its cause, and the two take the place of the more urgent one.
 
+use object::{CollectMap, OrderBy};
 use std::collections::BTreeMap;
 
 use crate::{Chapter, Finding};
@@ -27,7 +28,7 @@ pub(crate) fn rank(chapters: &[Chapter]) -> Vec<Ranked<'_>> {
     let all: Vec<(usize, &Finding)> =
         of_chapters.flat_map(|(at, chapter)| chapter.unranked_findings().map(move |of| (at, of))).collect();
     let mut by_urgency: Vec<usize> = (0..all.len()).collect();
-    by_urgency.sort_by(|a, b| all[*a].1.urgency().cmp(&all[*b].1.urgency()));
+    by_urgency.order_by(|a, b| all[*a].1.urgency().cmp(&all[*b].1.urgency()));
 
     let causes = causes(&all);
     let mut parents: Vec<Option<usize>> = vec![None; all.len()];
@@ -60,7 +61,7 @@ pub(crate) fn rank(chapters: &[Chapter]) -> Vec<Ranked<'_>> {
 /// Resolves each `caused_by` to an index.
 fn causes(all: &[(usize, &Finding)]) -> Vec<Option<usize>> {
     let by_identity: BTreeMap<&str, usize> =
-        all.iter().enumerate().rev().map(|(at, (_, finding))| (finding.identity.as_str(), at)).collect();
+        all.iter().enumerate().rev().map(|(at, (_, finding))| (finding.identity.as_str(), at)).collect_map();
     all.iter().map(|(_, finding)| by_identity.get(finding.caused_by.as_deref()?).copied()).collect()
 }
 
@@ -84,7 +85,7 @@ pub(crate) fn sort(chapters: &mut [Chapter]) -> Vec<String> {
         let of_checks = chapter.checks.iter_mut().map(|check| &mut check.findings);
         for list in of_checks.chain([&mut chapter.findings]) {
             let mut placed: Vec<(Finding, usize)> = list.drain(..).zip(places.by_ref()).collect();
-            placed.sort_by_key(|(_, place)| *place);
+            placed.order_by_key(|(_, place)| *place);
             list.extend(placed.into_iter().map(|(finding, _)| finding));
         }
     }

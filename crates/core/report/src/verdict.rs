@@ -1,5 +1,6 @@
 //! The verdict over a whole report and the exit code that follows from it.
 
+use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -198,7 +199,7 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     }
 
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
-    verdicts.sort_by_key(|(verdict, _)| rank(*verdict));
+    verdicts.order_by_key(|(verdict, _)| rank(*verdict));
     let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
     let otherwise = if is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);

@@ -3,7 +3,7 @@
 use crate::age::created_at;
 use std::collections::BTreeMap;
 
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use view::View;
 
 /// Words that mark a repetition in a name, as in `installer-6-retry-1`.
@@ -21,7 +21,7 @@ impl<'a> Successes<'a> {
         let jobs = view.list("jobs.batch").filter(|job| job.is_condition_true("Complete"));
 
         let mut successes: Vec<&Value> = pods.chain(jobs).collect();
-        successes.sort_by_cached_key(|success| created_at(success));
+        successes.order_by_key(|success| created_at(success));
 
         let mut newest = BTreeMap::new();
         newest.extend(successes.into_iter().map(|success| (task(success), success)));

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use object::{Key, ObjectExt, Quantity, Value};
+use object::{Key, ObjectExt, OrderBy, Quantity, Value};
 use report::{Evidence, ObjectRef, count_of};
 use view::View;
 use view::node_autoscalers::NodeAutoscaler;
@@ -206,7 +206,7 @@ fn amount(name: &str, amount: i64) -> String {
 /// Reports Deployments whose surge pod fits on no node, and returns whether there are any.
 fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> bool {
     let mut capacities: Vec<&NodeCapacity<'_>> = capacities.iter().collect();
-    capacities.sort_by_key(|capacity| std::cmp::Reverse(capacity.free.get("cpu")));
+    capacities.order_by_key(|capacity| std::cmp::Reverse(capacity.free.get("cpu")));
 
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
     for deployment in context.view().list("deployments.apps") {
@@ -238,7 +238,7 @@ fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> 
     }
 
     // One finding covers all of them. It is about the Deployment that requests the most CPU.
-    stuck.sort_by_key(|(cpu, deployment)| (std::cmp::Reverse(*cpu), deployment.full_name()));
+    stuck.order_by_key(|(cpu, deployment)| (std::cmp::Reverse(*cpu), deployment.full_name()));
     let Some((_, largest)) = stuck.first() else { return false };
 
     let requested = requests(&largest["spec"]["template"]);

@@ -1,7 +1,7 @@
 //! Compares the final states of two clusters, ignoring generated names, times, addresses and arbitrary
 //! choices.
 
-use object::{ObjectExt, Value, json};
+use object::{ObjectExt, OrderBy, Value, json};
 use std::collections::BTreeMap;
 use store::Snapshot;
 
@@ -95,7 +95,7 @@ fn groups(state: &Snapshot) -> Groups {
         groups.entry(format!("{resource} {name}")).or_default().push(names.reduce(object, ""));
     }
     for members in groups.values_mut() {
-        members.sort_by_cached_key(json::to_string);
+        members.order_by_key(json::to_string);
     }
     groups
 }
@@ -191,7 +191,7 @@ impl GeneratedNames {
             Value::List(list) => {
                 let mut items: Vec<Value> = list.iter().map(|item| self.reduce(item, key)).collect();
                 if matches!(key, "endpoints" | "clusterIPs" | "addresses" | "notReadyAddresses") {
-                    items.sort_by_cached_key(json::to_string);
+                    items.order_by_key(json::to_string);
                 }
                 items.into()
             }

@@ -7,7 +7,7 @@ mod updates;
 
 use crate::equivalence::{GeneratedNames, is_sign_of_life};
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
-use object::{FieldPath, ObjectExt, Text, Value, json, name_fits};
+use object::{FieldPath, ObjectExt, OrderBy, Text, Value, json, name_fits};
 use report::count_of;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -266,7 +266,7 @@ impl Tally {
                 reduced.set(&["status", "conditions"], by_type);
             }
             let mut finalizers = reduced["metadata"]["finalizers"].items().to_vec();
-            finalizers.sort_by_cached_key(json::to_string);
+            finalizers.order_by_key(json::to_string);
             reduced.set_or_omit(&["metadata", "finalizers"], finalizers);
             // A mask may hide the fields by which the type is found.
             let mut masked = others.iter().copied().fold(reduced, hide);
@@ -276,7 +276,7 @@ impl Tally {
             keyed.iter().copied().fold(lists::by_key(&masked, &definitions), hide)
         };
         let mut reduced: Vec<Value> = objects.iter().map(reduce).collect();
-        reduced.sort_by_cached_key(json::to_string);
+        reduced.order_by_key(json::to_string);
         reduced
     }
 
@@ -380,7 +380,7 @@ impl Tally {
             }
         }
 
-        found.sort_by_cached_key(Difference::rank);
+        found.order_by_key(Difference::rank);
         found
     }
 

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, OwnerReference, Selector, Value};
+use object::{ObjectExt, OrderBy, OwnerReference, Selector, Value};
 use view::View;
 use view::placement::{Resources, during_resize, requests};
 
@@ -169,7 +169,7 @@ struct ByLabel<'a, T> {
 impl<'a, T: Copy> ByLabel<'a, T> {
     fn of(entries: impl Iterator<Item = (&'a str, &'a Value, T)>) -> Self {
         let mut entries: Vec<_> = entries.collect();
-        entries.sort_by_key(|(namespace, _, _)| *namespace);
+        entries.order_by_key(|(namespace, _, _)| *namespace);
         let labels = |(at, (namespace, labels, _)): (usize, &(&'a str, &'a Value, T))| {
             let namespace = *namespace;
             labels.entries().map(move |(key, value)| (namespace, key.as_str(), value.str(), at))

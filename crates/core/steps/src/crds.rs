@@ -1,7 +1,7 @@
 //! Finds CRDs in a file, and the resources that they define.
 
 use crate::Loader;
-use object::{ObjectExt, Value, yaml};
+use object::{ObjectExt, OrderBy, Value, yaml};
 use schema::{Resource, Verbs};
 
 /// Returns one resource for each served version of a CRD, the storage version first.
@@ -24,7 +24,7 @@ pub fn crd_resources(definition: &Value) -> Vec<Resource> {
     };
     let mut served: Vec<&Value> =
         spec["versions"].items().iter().filter(|version| version["served"].bool()).collect();
-    served.sort_by_key(|version| !version["storage"].bool());
+    served.order_by_key(|version| !version["storage"].bool());
     served.into_iter().map(resource).collect()
 }
 

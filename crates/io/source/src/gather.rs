@@ -26,7 +26,7 @@ use crate::{
 use batch::Location;
 use coverage::{Coverage, InputCoverage};
 use kinds::Kinds;
-use object::{GroupVersion, ObjectExt, Text, Value};
+use object::{GroupVersion, ObjectExt, OrderBy, Text, Value};
 use report::plural;
 use std::collections::HashMap;
 use view::{Problem, Unread, View, mend_times, newest_time};
@@ -190,7 +190,7 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
 }
 
 fn sorted(mut problems: Vec<LoadProblem>) -> Vec<LoadProblem> {
-    problems.sort_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
+    problems.order_by(|a, b| (&a.file, a.document, a.item).cmp(&(&b.file, b.document, b.item)));
     let folded = merge_identical(problems);
     let of_file = |problems: &[LoadProblem]| {
         let more = problems.get(PROBLEMS_PER_FILE_MAX).map(|next| LoadProblem {

@@ -3,7 +3,7 @@
 //! Legacy discovery needs one request for the groups and one for each group-version. Aggregated discovery
 //! returns everything in `/api` and `/apis`, which clients cache by `ETag`.
 
-use object::Value;
+use object::{OrderBy, Value};
 use schema::{KubernetesVersion, Resource, Subresource, Verb, Verbs};
 
 use crate::digest;
@@ -72,7 +72,7 @@ pub(crate) fn resource_list<'a>(
             built_in.push((format!("{}/{}", resource.plural, sub.name), entry));
         }
     }
-    built_in.sort_by(|(a, _), (b, _)| a.cmp(b));
+    built_in.order_by(|(a, _), (b, _)| a.cmp(b));
     let mut entries: Vec<Node<'a>> = built_in.into_iter().map(|(_, entry)| entry).collect();
     for custom in served.custom(group, version) {
         let resource = &custom.resource;

@@ -1,6 +1,6 @@
 //! The served APIs: the built-in resources of a Kubernetes version plus CRDs.
 
-use object::{Text, Value};
+use object::{OrderBy, Text, Value};
 use schema::{Resource, Schema, Subresource, Verb, Verbs};
 
 /// The APIs that discovery and OpenAPI describe.
@@ -124,9 +124,9 @@ impl<'a> ServedApis<'a> {
             }
         }
         for group in &mut groups[own..] {
-            group.versions.sort_by_key(|version| std::cmp::Reverse(schema::version_rank(version)));
+            group.versions.order_by_key(|version| std::cmp::Reverse(schema::version_rank(version)));
         }
-        groups[own..].sort_by_key(|group| group.name);
+        groups[own..].order_by_key(|group| group.name);
         groups
     }
 
@@ -146,7 +146,7 @@ impl<'a> ServedApis<'a> {
             *custom.resource.group == *group && *custom.resource.version == *version
         };
         let mut found: Vec<&CustomVersion> = self.custom.iter().filter(here).collect();
-        found.sort_by(|a, b| a.resource.plural.cmp(&b.resource.plural));
+        found.order_by(|a, b| a.resource.plural.cmp(&b.resource.plural));
         found
     }
 }

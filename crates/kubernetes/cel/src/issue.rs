@@ -2,6 +2,7 @@
 //!
 //! Upstream: `common/error.go` of `cel-go`.
 
+use object::OrderBy;
 use std::fmt::{self, Display};
 
 /// One compile error.
@@ -22,7 +23,7 @@ pub struct Issues {
 
 impl Issues {
     pub(crate) fn new(source: &str, mut issues: Vec<Issue>) -> Self {
-        issues.sort_by_key(|issue| issue.at);
+        issues.order_by_key(|issue| issue.at);
         Self { issues, source: source.to_owned() }
     }
 

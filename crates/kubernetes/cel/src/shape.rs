@@ -4,7 +4,7 @@
 
 use crate::escape::{escape, is_reserved};
 use crate::types::Type;
-use object::Text;
+use object::{OrderBy, Text};
 use std::sync::{Arc, LazyLock};
 
 /// The maximum request size, which bounds the size of any value without a declared limit.
@@ -84,7 +84,7 @@ pub struct Field {
 impl Fields {
     /// Creates an object type. The fields may be in any order.
     pub fn new(name: &str, mut fields: Vec<Field>) -> Self {
-        fields.sort_by(|a, b| a.name.cmp(&b.name));
+        fields.order_by(|a, b| a.name.cmp(&b.name));
         Self { name: name.into(), fields }
     }
 

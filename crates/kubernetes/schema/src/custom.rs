@@ -6,7 +6,7 @@
 use crate::types::{
     Field, FieldData, Form, GoField, ListType, ObjectData, PatchStrategy, Scalar, Shape, TypeGraph, TypeRef,
 };
-use object::{Key, Text, Value};
+use object::{Key, OrderBy, Text, Value};
 use std::cmp::Reverse;
 
 /// The maximum schema depth. Deeper values are untyped.
@@ -112,7 +112,7 @@ impl TypeBuilder {
             fields.push(plain("apiVersion", Shape::Scalar(Scalar::String)));
             fields.push(plain("kind", Shape::Scalar(Scalar::String)));
         }
-        fields.sort_by(|a, b| a.name.cmp(&b.name));
+        fields.order_by(|a, b| a.name.cmp(&b.name));
         let open = schema["x-kubernetes-preserve-unknown-fields"].bool();
         let atomic = schema["x-kubernetes-map-type"] == "atomic";
         let index = self.objects.len();

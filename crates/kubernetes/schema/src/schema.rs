@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::sync::{LazyLock, OnceLock};
 
-use object::{GroupVersionKind, GroupVersionResource};
+use object::{GroupVersionKind, GroupVersionResource, OrderBy};
 
 use crate::descriptions::{self, Descriptions};
 use crate::resource::Resource;
@@ -57,10 +57,10 @@ impl Schema {
         let place = |resource: &Resource| {
             table.served.iter().position(|gv| gv.group == resource.group && gv.version == resource.version)
         };
-        resources.sort_by(|a, b| place(a).cmp(&place(b)).then_with(|| a.plural.cmp(&b.plural)));
+        resources.order_by(|a, b| place(a).cmp(&place(b)).then_with(|| a.plural.cmp(&b.plural)));
         let sorted_by = |key: fn(&Resource) -> [&str; 3]| {
             let mut order: Vec<usize> = (0..resources.len()).collect();
-            order.sort_by(|a, b| key(&resources[*a]).cmp(&key(&resources[*b])));
+            order.order_by(|a, b| key(&resources[*a]).cmp(&key(&resources[*b])));
             order
         };
         let by_plural = sorted_by(plural_key);

@@ -1,6 +1,6 @@
 //! The types of objects: fields, lists, maps, and how each is merged and defaulted.
 
-use object::{Key, Map, Text, Value};
+use object::{Key, Map, OrderBy, Text, Value};
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
@@ -464,10 +464,10 @@ impl ObjectData {
         self.order = (0..fields.len()).collect();
         let named = &self.named_order;
         if named.is_empty() {
-            self.order.sort_by_key(|at| (&fields[*at].go.numbers, fields[*at].name.as_str() != "kind"));
+            self.order.order_by_key(|at| (&fields[*at].go.numbers, fields[*at].name.as_str() != "kind"));
         } else {
             let place = |field: &FieldData| named.iter().position(|name| **name == *field.name.as_str());
-            self.order.sort_by_key(|at| place(&fields[*at]));
+            self.order.order_by_key(|at| place(&fields[*at]));
         }
         self.fields = fields;
         self.index.take();

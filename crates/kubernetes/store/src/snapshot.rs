@@ -5,7 +5,7 @@ use crate::key::{ObjectKey, Position, ResourceName, can_form_key};
 use crate::table::{Stored, Table};
 use crate::tables::Tables;
 use equivalent::Comparable;
-use object::{GroupResource, ObjectExt, Value};
+use object::{GroupResource, ObjectExt, OrderBy, Value};
 use std::sync::{Arc, LazyLock};
 
 static NODE_NAME: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["spec", "nodeName"]));
@@ -267,7 +267,7 @@ impl Snapshot {
         let values = labels.entries().map(|(_, value)| value.str()).chain([""]);
         let mut found: Vec<&Value> =
             values.flat_map(|value| table.find(IndexBy::Selector, value, Some(namespace))).collect();
-        found.sort_by_key(|object| object.name());
+        found.order_by_key(|object| object.name());
         found.dedup_by(|one, other| one.same(other));
         found
     }

@@ -4,7 +4,7 @@ use super::{ChangeOptions, tool};
 use crate::failure::Failure;
 use crate::files;
 use host::files::UnnamedFile;
-use object::{ObjectExt, Value, value, yaml};
+use object::{ObjectExt, OrderBy, Value, value, yaml};
 use schema::Schema;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -69,7 +69,7 @@ impl Chart {
         }
 
         hidden.retain(|value| value.len() >= HIDDEN_BYTES_MIN);
-        hidden.sort_by_key(|value| std::cmp::Reverse(value.len()));
+        hidden.order_by_key(|value| std::cmp::Reverse(value.len()));
 
         let metadata =
             tool::run(Command::new("helm").args(["show", "chart"]).arg(tool::as_argument(path)), path, &[])?;

@@ -4,7 +4,7 @@
 use crate::failure::Failure;
 use crate::input::{self, Input};
 use crate::stages::Needs;
-use object::GroupResource;
+use object::{GroupResource, OrderBy};
 use report::{Draft, Gap, GapKind, abbreviate, plural};
 use source::Loaded;
 use std::collections::BTreeSet;
@@ -102,7 +102,7 @@ pub(super) fn record(view: &View, optional: &[&str], draft: &mut Draft) {
         outside.into_iter().partition(|resource| source::is_custom_group(&resource.group));
     let (mut wide, namespaced): (Vec<_>, Vec<_>) =
         built_in.into_iter().partition(|resource| cluster_scoped.contains(*resource));
-    wide.sort_by_key(|resource| &*resource.resource != "nodes");
+    wide.order_by_key(|resource| &*resource.resource != "nodes");
 
     let subjects = [
         (&namespaced, namespaced.iter().map(|resource| &*resource.resource).collect::<Vec<_>>().join(", ")),

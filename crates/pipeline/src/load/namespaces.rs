@@ -4,7 +4,7 @@
 use crate::failure::Failure;
 use crate::frontend::Frontend;
 use crate::input::{Input, namespace_hint, namespaces_of};
-use object::{GroupResource, GroupVersion, ObjectExt, Value};
+use object::{CollectMap, GroupResource, GroupVersion, ObjectExt, Value};
 use report::CheckResult;
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
@@ -112,7 +112,7 @@ pub(crate) fn merge(mut results: impl Iterator<Item = Vec<CheckResult>>, all: &V
 
 fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
     let known: BTreeMap<String, usize> =
-        result.findings.iter().enumerate().map(|(at, finding)| (finding.identity.clone(), at)).collect();
+        result.findings.iter().enumerate().map(|(at, finding)| (finding.identity.clone(), at)).collect_map();
     for finding in other.findings {
         // A node or a StorageClass can be reported for each namespace that uses it.
         let Some(same) = known.get(&finding.identity).map(|at| &mut result.findings[*at]) else {

@@ -4,7 +4,7 @@
 //! instead would make everything that refers to them look broken.
 
 use crate::failure::Failure;
-use object::{ObjectExt, Selector, Value};
+use object::{CollectMap, ObjectExt, Selector, Value};
 use report::{Chapter, CheckResult, Finding, Note, ObjectRef};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -44,7 +44,7 @@ impl<'a> Scope<'a> {
         excluded_namespaces: &'a BTreeSet<String>,
     ) -> Self {
         let all = || view.snapshot().iter().map(|(_, object)| object);
-        let by_key: BTreeMap<Key, &Value> = all().map(|object| (key_of(object), object)).collect();
+        let by_key: BTreeMap<Key, &Value> = all().map(|object| (key_of(object), object)).collect_map();
         let mut children: BTreeMap<Key, Vec<Key>> = BTreeMap::new();
         for object in all() {
             let namespace = object.namespace();
@@ -175,7 +175,7 @@ impl<'a> Scope<'a> {
     fn kept_identities(&self, chapter: &Chapter) -> BTreeSet<String> {
         let findings = || chapter.unranked_findings();
         let by_identity: BTreeMap<&str, &Finding> =
-            findings().map(|finding| (&*finding.identity, finding)).collect();
+            findings().map(|finding| (&*finding.identity, finding)).collect_map();
         let mut kept = BTreeSet::new();
         let mut pending: Vec<&Finding> = findings().filter(|finding| self.covers(finding)).collect();
         while let Some(finding) = pending.pop() {

@@ -4,6 +4,7 @@
 //! of a failed run says that it does not control `tokio::select!`.
 
 use crate::{ambient, sweep};
+use object::CollectMap;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
@@ -51,7 +52,7 @@ fn locate<T>(builder: fn() -> T) -> Result<usize, SeedError> {
     let words = memory.windows(8).map(|bytes| u64::from_le_bytes(bytes.try_into().unwrap_or_default()));
     // Of equal words, the first is kept.
     let offsets: BTreeMap<u64, usize> =
-        words.enumerate().rev().map(|(offset, word)| (word, offset)).collect();
+        words.enumerate().rev().map(|(offset, word)| (word, offset)).collect_map();
 
     let found = (1..RUNTIMES_MAX).find_map(|count| {
         let seed = keys.hash_one(count);

@@ -5,7 +5,7 @@ use crate::hashed::Map;
 use crate::machinery::{Lister, ObjectKey, StoreIndex, selector_of};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
-use object::{ObjectExt, Selector, Text, Value};
+use object::{ObjectExt, OrderBy, Selector, Text, Value};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
@@ -38,7 +38,7 @@ impl Labelled {
             return group.values().collect();
         }
         let mut found: Vec<_> = groups.into_iter().flatten().collect();
-        found.sort_by_key(|(name, _)| *name);
+        found.order_by_key(|(name, _)| *name);
         found.into_iter().map(|(_, object)| object).collect()
     }
 }

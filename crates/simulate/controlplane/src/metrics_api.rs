@@ -1,7 +1,7 @@
 //! Pod metrics as the HPA and `kubectl top` see them: configured loads combined with the usage of containers.
 
 use crate::world::World;
-use object::{Format, ObjectExt, Quantity, Text, Time, Value, value};
+use object::{CollectMap, Format, ObjectExt, Quantity, Text, Time, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ impl World {
             let is_known = used.iter().any(Option::is_some);
             is_known.then(|| (pod.name().into(), used.into_iter().flatten().sum()))
         });
-        let mut uses: BTreeMap<Text, i64> = by_programs.collect();
+        let mut uses: BTreeMap<Text, i64> = by_programs.collect_map();
         let is_known = configured.is_some() || !uses.is_empty();
         uses.extend(configured.unwrap_or_default());
         is_known.then_some(uses)

@@ -19,7 +19,7 @@ use crate::program_errors::ProgramErrors;
 use crate::receipt::{Receipt, ReceiptObserver};
 use crate::stand_ins::StandIns;
 use crate::webhooks::ExternalWebhookCaller;
-use object::{GroupResource, GroupVersionResource, Text, Value};
+use object::{CollectMap, GroupResource, GroupVersionResource, OrderBy, Text, Value};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::{Rc, Weak};
@@ -294,7 +294,7 @@ impl World {
     /// Returns the number of writes by user agent and resource.
     pub fn writes(&self) -> BTreeMap<(Text, Text), u64> {
         let writes = self.writes.borrow();
-        writes.iter().map(|((by, of), count)| ((by.clone(), of.to_string().into()), *count)).collect()
+        writes.iter().map(|((by, of), count)| ((by.clone(), of.to_string().into()), *count)).collect_map()
     }
 
     /// Returns the number of a process's writes, except to Leases and Events, which even a stuck process
@@ -340,7 +340,7 @@ impl World {
     pub fn counters(&self) -> BTreeMap<(Text, &'static str), u64> {
         let counters = self.counters.borrow();
         let all = counters.iter().flat_map(|(of, counts)| counts.iter().map(move |count| (of, count)));
-        all.map(|(of, (what, count))| ((of.clone(), *what), *count)).collect()
+        all.map(|(of, (what, count))| ((of.clone(), *what), *count)).collect_map()
     }
 
     /// Sums the counters with this name suffix over all components. Querying real programs makes them run, so
@@ -380,7 +380,7 @@ impl World {
         const REQUESTS: usize = 5;
         let program_requests = self.program_requests.borrow();
         let mut busiest: Vec<_> = program_requests.iter().collect();
-        busiest.sort_by_key(|(what, count)| (std::cmp::Reverse(**count), *what));
+        busiest.order_by_key(|(what, count)| (std::cmp::Reverse(**count), *what));
         let mut out = String::new();
         for ((process, request), count) in busiest.into_iter().take(REQUESTS) {
             out += &format!("\n  {process} asked {count} times: {request}");

@@ -5,7 +5,7 @@ mod operator;
 use crate::search::{Bug, Symptom, Writes, describe_symptom};
 use crate::story::{Operation, Story, describe};
 use controlplane::ReceiptKind;
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, OrderBy, Value, value};
 use report::duration::timestamp;
 use report::write::{BugPage, LaneRow, WriteError};
 use scenario::{
@@ -157,7 +157,7 @@ pub fn files(
     let mut operations: Vec<(&Operation, &str)> =
         story.ops.iter().map(|op| (op, if op.is_extra { "+ " } else { "" })).collect();
     operations.extend(story.missing.iter().map(|op| (op, "- ")));
-    operations.sort_by_key(|(op, _)| op.at);
+    operations.order_by_key(|(op, _)| op.at);
     fill_lanes(&mut page, &story, &operations);
 
     // The page may be shared, and its texts quote the values of objects.
@@ -356,7 +356,7 @@ fn fill_lanes(page: &mut BugPage, story: &Story, operations: &[(&Operation, &str
     }
 
     rows.extend(story.faults.iter().map(|(at, words)| row(*at, None, "fault", format!("Fault: {words}"))));
-    rows.sort_by_key(|(at, _)| *at);
+    rows.order_by_key(|(at, _)| *at);
     page.rows = rows.into_iter().map(|(_, row)| row).collect();
 }
 
@@ -411,7 +411,7 @@ fn trace(run: &Run) -> String {
         ));
     }
 
-    lines.sort_by_key(|(at, _)| *at);
+    lines.order_by_key(|(at, _)| *at);
     lines.into_iter().map(|(at, line)| format!("{}\n", line.with(&["atSeconds"], at.as_secs_f64()))).collect()
 }
 

@@ -5,7 +5,7 @@ use crate::codes;
 use crate::search::{
     BUGS_MAX, Bug, Search, SearchState, Severity, describe_doubt, describe_symptom, is_restart,
 };
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use report::{
     Chapter, CheckResult, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table, plural,
 };
@@ -21,7 +21,7 @@ pub fn bug_directory(directory: &Path, at: usize, symptom: &str) -> PathBuf {
 /// Completes the report of a search that is stored in `directory`.
 pub fn report(directory: &Path, mut draft: Draft, search: &Search, progress: &SearchState) -> Report {
     let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
-    bugs.sort_by_key(|(_, bug)| {
+    bugs.order_by_key(|(_, bug)| {
         let severity = bug.severity.unwrap_or(Severity::WrongState);
         (severity, bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage))
     });

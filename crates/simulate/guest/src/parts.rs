@@ -9,6 +9,7 @@ mod jumps;
 mod part;
 
 use crate::error::WasmError;
+use object::CollectMap;
 pub(crate) use part::{Addresses, Import};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -168,7 +169,7 @@ impl Parts {
     pub(crate) fn slots(&self) -> BTreeMap<u32, usize> {
         let each = self.parts.iter().enumerate();
         each.flat_map(|(part, functions)| self.own[functions.clone()].iter().map(move |own| (own.slot, part)))
-            .collect()
+            .collect_map()
     }
 
     /// Returns the index of the function [`LOAD`] in the core.

@@ -5,7 +5,7 @@ use crate::inputs::Options;
 use crate::{manifests, samples};
 use base64ct::{Base64, Encoding};
 use controlplane::Component;
-use object::{ObjectExt, Value, value};
+use object::{CollectMap, ObjectExt, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CRD_KIND: &str = "CustomResourceDefinition";
@@ -329,7 +329,7 @@ impl<'a> Operator<'a> {
         let decoded = |text: &Value| String::from_utf8(Base64::decode_vec(text.str()).ok()?).ok();
         let encoded = object[encoded].entries().filter_map(|(key, text)| Some((key, decoded(text)?)));
         let plain = object[plain].entries().map(|(key, text)| (key, text.str().to_owned()));
-        encoded.chain(plain).map(|(key, text)| (key.as_str().to_owned(), text)).collect()
+        encoded.chain(plain).map(|(key, text)| (key.as_str().to_owned(), text)).collect_map()
     }
 
     fn environment(&self, notes: &mut Vec<String>) -> BTreeMap<String, String> {

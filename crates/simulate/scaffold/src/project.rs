@@ -1,7 +1,7 @@
 //! Searches the operator's repository for what its manifests lack: samples, CRDs and kubebuilder's `PROJECT` file.
 
 use crate::manifests;
-use object::{Value, yaml};
+use object::{OrderBy, Value, yaml};
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
@@ -49,7 +49,7 @@ impl Project {
             let mut entries: Vec<_> =
                 std::fs::read_dir(directory).into_iter().flatten().flatten().take(left).collect();
             left -= entries.len();
-            entries.sort_by_key(std::fs::DirEntry::file_name);
+            entries.order_by_key(std::fs::DirEntry::file_name);
             for entry in entries {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 // Symbolic links are not followed, so the search stays in the repository.
@@ -82,7 +82,7 @@ impl Project {
             .filter_map(|(path, _)| path.parent()?.strip_prefix(&self.root).ok().map(Path::to_owned))
             .collect();
 
-        charts.sort_by_key(|path| {
+        charts.order_by_key(|path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             !["operator", "controller", &own].iter().any(|end| name.ends_with(end))
         });

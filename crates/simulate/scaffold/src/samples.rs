@@ -3,7 +3,7 @@
 use crate::kinds::kind_of;
 use crate::project::File;
 use explore::search::changes::{Rejected, Validator, example, references, schema_of};
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, OrderBy, Value, value};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -52,7 +52,7 @@ pub(crate) fn find(crd: &Value, files: &[File], notes: &mut Vec<String>) -> Opti
     // Kubebuilder's placeholder has `spec:` with only a comment below it.
     let mut found: Vec<_> =
         all.filter(|(_, it)| is_instance(it, crd) && it.get("spec") != Some(&Value::Null)).collect();
-    found.sort_by_cached_key(|(file, object)| {
+    found.order_by_key(|(file, object)| {
         let size = object["spec"].to_string().len();
         let text = object.to_string();
         let dependencies = DEPENDENCIES.iter().filter(|field| text.contains(&format!("{field:?}:"))).count();

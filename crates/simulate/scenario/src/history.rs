@@ -2,7 +2,7 @@
 
 use apiserver::{Verb, WatchEventKind, WatchFilter};
 use controlplane::{Commit, Receipt, ReceiptKind, World};
-use object::{ObjectExt, Text, Time, Value};
+use object::{CollectMap, ObjectExt, Text, Time, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -197,7 +197,7 @@ impl InformerCaches {
                 .objects
                 .iter()
                 .map(|(key, seen)| (key.clone(), [seen.clone(), Value::Null]))
-                .collect();
+                .collect_map();
             for event in watched.filters.iter().flat_map(|filter| filter.initial(truth)) {
                 both.entry(key(&event.object)).or_default()[1] = event.object.clone();
             }

@@ -2,7 +2,7 @@
 
 use crate::frontend::{Frontend, NoResponse};
 use apiserver::{HttpBody, HttpRequest, User};
-use object::{GroupVersionError, GroupVersionKind, ObjectExt, Value, json, value};
+use object::{GroupVersionError, GroupVersionKind, ObjectExt, OrderBy, Value, json, value};
 use schema::Schema;
 use std::time::Duration;
 
@@ -60,7 +60,7 @@ impl CreateError {
 pub(crate) async fn create(frontend: &Frontend, schema: &Schema, objects: &[Value]) -> Vec<CreateFailure> {
     let rank = |object: &Value| FIRST.iter().position(|kind| object.kind() == *kind).unwrap_or(FIRST.len());
     let mut left: Vec<usize> = (0..objects.len()).collect();
-    left.sort_by_key(|index| (rank(&objects[*index]), *index));
+    left.order_by_key(|index| (rank(&objects[*index]), *index));
     let mut refused = Vec::new();
     for tried in 1..=TRIES_MAX {
         let mut later = Vec::new();
@@ -77,7 +77,7 @@ pub(crate) async fn create(frontend: &Frontend, schema: &Schema, objects: &[Valu
         }
         frontend.pause(PAUSE).await;
     }
-    refused.sort_by_key(|one| one.index);
+    refused.order_by_key(|one| one.index);
     refused
 }
 

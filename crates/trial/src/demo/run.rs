@@ -4,7 +4,7 @@ use crate::demo::actions::{ActionError, ActionRunner, ScheduledAction};
 use crate::demo::{Defect, Lookalike, SNAPSHOT_AT, Shop};
 use controlplane::dataplane::{DataPlaneConfig, RouteResult};
 use controlplane::{Cluster, ClusterConfig, ClusterError};
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use sim::Instant;
 use std::collections::BTreeSet;
@@ -117,7 +117,7 @@ impl DemoRun {
         let of_lookalikes = shop.lookalikes.iter().flat_map(|lookalike| lookalike.actions.clone());
         let mut actions: Vec<ScheduledAction> =
             shop.actions().into_iter().chain(of_lookalikes).chain(of_defects).collect();
-        actions.sort_by_key(|scheduled| scheduled.at);
+        actions.order_by_key(|scheduled| scheduled.at);
         let (before, last): (Vec<ScheduledAction>, Vec<ScheduledAction>) =
             actions.into_iter().partition(|scheduled| scheduled.at < SNAPSHOT_AT);
         for scheduled in &before {

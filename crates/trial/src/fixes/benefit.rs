@@ -2,6 +2,7 @@
 
 use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise, is_open};
 use super::prove::Attempt;
+use object::CollectMap;
 use report::runbook::Runbook;
 use report::{Chapter, Decision, Draft, RemainingDowntime, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,7 +77,8 @@ pub(super) fn summary(
     let problems = findings_of(&original.chapters)
         .filter(|finding| is_open(finding) && !is_noise(finding))
         .flat_map(Problem::all_of);
-    let mut resolved: BTreeMap<Key, Problem<'_>> = problems.map(|problem| (problem.key(), problem)).collect();
+    let mut resolved: BTreeMap<Key, Problem<'_>> =
+        problems.map(|problem| (problem.key(), problem)).collect_map();
     resolved.retain(|key, _| control.problems.contains(key) && !patched.problems.contains(key));
 
     let are = if resolved.len() == 1 { "is" } else { "are" };

@@ -13,7 +13,7 @@ mod prove;
 pub use files::{Destination, KUSTOMIZATION, NEEDS_DECISION, PatchFile};
 
 use edit::{Body, Patch, find};
-use object::Value;
+use object::{OrderBy, Value};
 use problem::{Key, Problem, findings_of, is_open};
 use propose::Proposer;
 use prove::{Candidate, Proof};
@@ -86,7 +86,7 @@ impl FixSearch<'_> {
         proof.run(candidates);
         fixes.trials = proof.trials();
         fixes.unfixed.append(&mut proof.unfixed);
-        fixes.unfixed.sort_by_key(|unfixed| unfixed.status);
+        fixes.unfixed.order_by_key(|unfixed| unfixed.status);
 
         let Some(passed) = &proof.passed else {
             "No patch was proven on the simulated copy.".clone_into(&mut fixes.summary);
@@ -115,7 +115,7 @@ impl FixSearch<'_> {
             problems.entry(problem.key()).or_default().push(problem);
         }
         let mut problems = Vec::from_iter(problems);
-        problems.sort_by_key(|(_, alike)| Reverse(alike[0].finding.outcome));
+        problems.order_by_key(|(_, alike)| Reverse(alike[0].finding.outcome));
 
         let proposer = Proposer::new(self.view, copy);
         let mut candidates = Vec::new();

@@ -9,7 +9,7 @@ use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise};
 use super::propose::Alternatives;
 use super::{FixSearch, TrialRun};
 use crate::codes;
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use report::{Chapter, FindingRef, ObjectRef, Outcome, Unfixed, UnfixedStatus, plural};
 use scenario::InitialState;
 use std::collections::BTreeMap;
@@ -100,7 +100,7 @@ impl<'a> Proof<'a> {
             candidates.into_iter().partition(|candidate| self.control.problems.contains(&candidate.key));
 
         // Candidates that share a patch should stay in the same half.
-        testable.sort_by_key(|candidate| candidate.edits()[0].target());
+        testable.order_by_key(|candidate| candidate.edits()[0].target());
 
         let mut batches = vec![testable];
         while let Some(batch) = batches.pop() {

@@ -7,7 +7,7 @@ use super::roles::Role;
 use super::search::{Basis, LossResult};
 use super::workloads::{Workload, WorkloadId};
 use crate::codes;
-use object::Value;
+use object::{OrderBy, Value};
 use report::duration::minutes_and_seconds;
 use report::{Evidence, Finding, Impact, Observation, ObservationKind, Outcome, abbreviate, plural};
 use rules::calls::CallGraph;
@@ -111,7 +111,7 @@ pub(super) fn harms<'a>(cluster: &'a Cluster<'a>, results: &'a [LossResult<'a>])
             harms.extend(is_reported.then_some(harm));
         }
 
-        harms.sort_by_key(|harm| (!harm.effect.stays_down(harm.workload), harm.workload.role.is_none()));
+        harms.order_by_key(|harm| (!harm.effect.stays_down(harm.workload), harm.workload.role.is_none()));
         harms
     };
     results.iter().map(of_result).collect()

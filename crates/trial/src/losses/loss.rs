@@ -3,7 +3,7 @@
 use super::roles::{self, Webhook};
 use super::workloads::{WorkloadId, Workloads};
 use controlplane::constants::NODE_EVICTION_QPS;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use report::ObjectRef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -76,7 +76,7 @@ impl<'a> Loss<'a> {
         for Webhook { configuration, webhook, backends } in roles::blocking_webhooks(view) {
             let name = webhook["name"].str();
             let ids = backends.iter().filter_map(|backend| workloads.find(backend));
-            let pods: BTreeMap<_, _> = ids.map(|id| (id, workloads.all[id].pods.clone())).collect();
+            let pods: BTreeMap<_, _> = ids.map(|id| (id, workloads.all[id].pods.clone())).collect_map();
 
             if pods.is_empty() {
                 unknown.insert(name);

@@ -1,6 +1,6 @@
 //! The workloads on which the whole cluster depends: its DNS, its ingress controllers and its blocking webhooks.
 
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, OrderBy, Selector, Value};
 use report::ObjectRef;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -118,7 +118,7 @@ pub(super) fn blocking_webhooks(view: &View) -> Vec<Webhook<'_>> {
         }
     }
 
-    found.sort_by_key(|found| !rules::guards_pods(found.webhook));
+    found.order_by_key(|found| !rules::guards_pods(found.webhook));
     found
 }
 

@@ -7,7 +7,7 @@ use super::roles;
 use super::workloads::{WorkloadId, belongs_to_node, claims};
 use controlplane::constants::{FORCE_DETACH, NODE_MONITOR_GRACE, POD_GC_QUARANTINE};
 use controlplane::scheduler::{DryRun, cannot_judge, tolerates};
-use object::{ObjectExt, Value, value};
+use object::{CollectMap, ObjectExt, OrderBy, Value, value};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -86,9 +86,9 @@ impl<'a> Screening<'a> {
 
         // The node controller taints the nodes of a zone one after the other.
         let turns: BTreeMap<&str, usize> =
-            loss.nodes.iter().enumerate().map(|(at, node)| (node.name(), at)).collect();
+            loss.nodes.iter().enumerate().map(|(at, node)| (node.name(), at)).collect_map();
         let mut order: Vec<WorkloadId> = loss.pods.keys().copied().collect();
-        order.sort_by_key(|id| Reverse(workloads.all[*id].pods[0]["spec"]["priority"].int()));
+        order.order_by_key(|id| Reverse(workloads.all[*id].pods[0]["spec"]["priority"].int()));
 
         let mut placed = Vec::new();
         let mut effects = Vec::new();
@@ -127,7 +127,7 @@ impl<'a> Screening<'a> {
             }
         }
 
-        effects.sort_by_key(|effect| effect.workload);
+        effects.order_by_key(|effect| effect.workload);
         Prediction { effects, control_plane: None, is_tight }
     }
 

@@ -6,6 +6,7 @@ use super::loss::{Kind, Loss};
 use super::sample::Sample;
 use super::screening::Screening;
 use super::{Cluster, simulation};
+use object::OrderBy;
 use scenario::InitialState;
 use scenario::simulation::{SimulationError, run_idle};
 use std::cmp::Reverse;
@@ -138,7 +139,7 @@ impl<'a> Search<'a> {
         let is_open = |at: &usize| !self.simulated.contains_key(at) && !is_evident(&self.screened[*at]);
         let mut candidates: Vec<usize> = (0..self.screened.len()).filter(is_open).collect();
 
-        candidates.sort_by_cached_key(|at| {
+        candidates.order_by_key(|at| {
             let Screened { loss, prediction, patterns, is_unique } = &self.screened[*at];
             let goes_down = |effect: &Effect| effect.goes_down(&self.cluster.workloads.all[effect.workload]);
             let variety = patterns.iter().collect::<BTreeSet<_>>().len();
@@ -153,7 +154,7 @@ impl<'a> Search<'a> {
 
         // One loss of each kind comes before a second of any, and a zone must not take the budget of the first node.
         let mut kinds = BTreeSet::new();
-        candidates.sort_by_cached_key(|at| {
+        candidates.order_by_key(|at| {
             let kind = self.screened[*at].loss.kind;
             if kinds.insert(kind) { (false, kind == Kind::Zone) } else { (true, false) }
         });

@@ -7,7 +7,7 @@ use super::loss::{Kind, Loss, NODE_DELETED, is_in_cloud};
 use super::sample::Sample;
 use super::screening::{Prediction, evicted_after};
 use super::workloads::{WorkloadId, is_serving};
-use object::{GroupVersionResource, ObjectExt, Time, Value};
+use object::{CollectMap, GroupVersionResource, ObjectExt, Time, Value};
 use report::ObjectRef;
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
@@ -112,7 +112,7 @@ pub(super) fn observe(
         lost_at: cluster.state.now() + if loss.kind == Kind::Webhook { Duration::ZERO } else { BEGIN },
     };
     let predicted: BTreeMap<WorkloadId, &Effect> =
-        prediction.effects.iter().map(|it| (it.workload, it)).collect();
+        prediction.effects.iter().map(|it| (it.workload, it)).collect_map();
 
     let effects = (0..cluster.workloads.all.len()).filter_map(|id| {
         if sample.left_out.contains(&id) {

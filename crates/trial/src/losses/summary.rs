@@ -5,6 +5,7 @@ use super::effect::{Effect, Obstacle};
 use super::findings::{Harm, about};
 use super::loss::Kind;
 use super::search::{Basis, LossResult};
+use object::{CollectMap, OrderBy};
 use report::{Gap, GapKind, Table, abbreviate, plural};
 use std::collections::BTreeMap;
 
@@ -78,7 +79,8 @@ pub(super) fn single_points(results: &[LossResult<'_>], harms: &[Vec<Harm<'_>>])
     }
 
     let mut harms: Vec<&Harm<'_>> = harms.iter().flatten().collect();
-    harms.sort_by_key(|harm| (!harm.effect.stays_down(harm.workload), !harm.effect.goes_down(harm.workload)));
+    harms
+        .order_by_key(|harm| (!harm.effect.stays_down(harm.workload), !harm.effect.goes_down(harm.workload)));
     let total = rows.len() + harms.len();
     rows.extend(harms.into_iter().take(ROWS_MAX).map(|harm| {
         let what = format!("{} {}", harm.workload.name, harm.state());
@@ -155,7 +157,7 @@ pub(super) fn gaps(cluster: &Cluster<'_>, results: &[LossResult<'_>]) -> Vec<Gap
 
     let effects = results.iter().flat_map(|result| &result.effects);
     let unverified: BTreeMap<usize, &String> =
-        effects.filter_map(|effect| Some((effect.workload, effect.unverified.as_ref()?))).collect();
+        effects.filter_map(|effect| Some((effect.workload, effect.unverified.as_ref()?))).collect_map();
     for (id, reason) in unverified {
         let name = &cluster.workloads.all[id].name;
         gaps.push(

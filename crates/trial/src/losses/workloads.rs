@@ -1,7 +1,7 @@
 //! The workloads that a loss can take down.
 
 use super::roles::{self, Role};
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use report::ObjectRef;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,7 +36,7 @@ impl<'a> Workloads<'a> {
     pub(super) fn of(view: &'a View, start_times: &[(&Value, Duration)]) -> Self {
         let roles = roles::find(view);
         let starts: BTreeMap<ObjectRef, Duration> =
-            start_times.iter().map(|(pod, start)| (rules::workload_of(view, pod), *start)).collect();
+            start_times.iter().map(|(pod, start)| (rules::workload_of(view, pod), *start)).collect_map();
 
         let mut members: BTreeMap<ObjectRef, Vec<&Value>> = BTreeMap::new();
         for pod in view.list("pods").filter(|pod| runs_continuously(pod)) {

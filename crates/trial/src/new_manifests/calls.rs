@@ -6,7 +6,7 @@ use super::apply::Comparison;
 use super::limitations::is_custom_version;
 use super::plan::Plan;
 use super::results::Results;
-use object::ObjectExt;
+use object::{CollectMap, ObjectExt};
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::calls::{Call, CallGraph, IGNORE_CALLS, Origin, Server};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
 
 fn by_caller<'a, 'g>(graph: &'g CallGraph<'a>) -> BTreeMap<&'g ObjectRef, &'g [Call<'a>]> {
     let groups = graph.calls().chunk_by(|one, next| one.caller.workload == next.caller.workload);
-    groups.map(|calls| (&calls[0].caller.workload, calls)).collect()
+    groups.map(|calls| (&calls[0].caller.workload, calls)).collect_map()
 }
 
 /// Returns whether one of the calls has the same Service as another call.

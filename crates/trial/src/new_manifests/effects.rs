@@ -8,7 +8,7 @@ use super::results::{Doubt, Results};
 use super::rollouts::Rollout;
 use super::{helm, limitations};
 use crate::codes;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use rehearse::{DurationRange, ServiceDowntime, WorkloadTimes};
 use report::duration::rounded_up;
 use report::{Chapter, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
@@ -213,7 +213,7 @@ fn of_objects(plan: &Plan<'_>, comparison: &Comparison, results: &Results) -> BT
         .filter(|item| helm::is_kept(&item.object))
         .map(|item| (item.name(), Effect::Kept));
     let rejected = results.rejected().map(|name| (name.clone(), Effect::Rejected));
-    planned.chain(kept).chain(rejected).map(|(name, effect)| (name, Row::new(effect))).collect()
+    planned.chain(kept).chain(rejected).map(|(name, effect)| (name, Row::new(effect))).collect_map()
 }
 
 /// Says what happens to the pods of each workload, and returns the number of those that restart.
@@ -351,7 +351,7 @@ fn report_outage(
 /// Lists downtime first, then the workloads whose pods change. The unchanged objects share a row.
 fn table(rows: BTreeMap<ObjectRef, Row>) -> Table {
     let (mut notable, unchanged): (Vec<_>, Vec<_>) = rows.into_iter().partition(|(_, row)| row.is_notable());
-    notable.sort_by_key(|(_, row)| {
+    notable.order_by_key(|(_, row)| {
         (row.effect != Effect::Rejected, row.downtime.is_empty(), row.pods.is_empty(), row.effect)
     });
 

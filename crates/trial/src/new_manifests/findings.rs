@@ -5,7 +5,7 @@ use super::plan::Plan;
 use super::results::{Doubt, Results};
 use super::rollouts::WITH_PODS;
 use super::{effects, hooks, limitations};
-use object::{ObjectExt, Time, Value};
+use object::{CollectMap, ObjectExt, Time, Value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome};
 use rules::Parameters;
 use rules::codes;
@@ -28,7 +28,8 @@ pub(super) fn judge(
     let Comparison { after, changed, control, reached, unplaced, .. } = comparison;
     let manifests = plan.manifests();
     let known = simulation::findings(control, parameters).into_iter();
-    let known: BTreeMap<String, Outcome> = known.map(|finding| (finding.identity, finding.outcome)).collect();
+    let known: BTreeMap<String, Outcome> =
+        known.map(|finding| (finding.identity, finding.outcome)).collect_map();
 
     // The pods of a CronJob are new in the control run too.
     let replaced = effects::replaced_pods(comparison);

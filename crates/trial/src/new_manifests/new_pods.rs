@@ -7,7 +7,7 @@ use super::requests::CRD;
 use super::results::{Doubt, Results};
 use crate::codes;
 use apiserver::Request;
-use object::{GroupVersionResource, ObjectExt, Quantity, Value, value};
+use object::{CollectMap, GroupVersionResource, ObjectExt, Quantity, Value, value};
 use report::{Finding, Impact, ObjectRef, Outcome};
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
@@ -43,7 +43,7 @@ pub(super) fn check_kubelets(plan: &Plan<'_>, comparison: &Comparison, results: 
         before.get("pods", pod.namespace(), pod.name()).is_none_or(|old| old.uid() != pod.uid())
     };
     let pods: BTreeMap<ObjectRef, &Value> =
-        after.list("pods").filter(is_new).map(|pod| (rules::workload_of(after, pod), pod)).collect();
+        after.list("pods").filter(is_new).map(|pod| (rules::workload_of(after, pod), pod)).collect_map();
 
     for (workload, pod) in pods.into_iter().filter(|(workload, _)| reached.contains(workload)) {
         match refusal(plan, after, pod) {

@@ -6,7 +6,7 @@ use super::requests::{CRD, CRDS, Item};
 use super::results::{Doubt, Results};
 use super::{Change, hooks};
 use crate::codes;
-use object::{GroupVersionResource, ObjectExt, Value, value};
+use object::{GroupVersionResource, ObjectExt, OrderBy, Value, value};
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome, plural};
 use scenario::simulation::abbreviate;
 use schema::Schema;
@@ -188,13 +188,13 @@ impl<'a> Plan<'a> {
     }
 
     fn sort(&mut self) {
-        self.first.sort_by_key(|item| item.object.kind() != "Namespace");
-        self.hooks.sort_by_cached_key(|item| hooks::order(&item.object));
+        self.first.order_by_key(|item| item.object.kind() != "Namespace");
+        self.hooks.order_by_key(|item| hooks::order(&item.object));
 
         if self.release.is_some() {
-            self.objects.sort_by_cached_key(|item| helm::install_order(&item.object));
+            self.objects.order_by_key(|item| helm::install_order(&item.object));
         } else {
-            self.objects.sort_by_key(|item| rank(&item.object, self.schema));
+            self.objects.order_by_key(|item| rank(&item.object, self.schema));
         }
     }
 

@@ -1,6 +1,6 @@
 //! VolumeAttachment names, which are hashes of other names and so change when those are replaced.
 
-use object::{GroupResource, ObjectExt, Value};
+use object::{CollectMap, GroupResource, ObjectExt, Value};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub(crate) fn recompute_attachment_names(objects: &mut [(GroupResource, Value)])
     let handles = volumes.map(|(_, volume)| {
         (volume.name().to_owned(), volume["spec"]["csi"]["volumeHandle"].str().to_owned())
     });
-    let handles: BTreeMap<String, String> = handles.collect();
+    let handles: BTreeMap<String, String> = handles.collect_map();
     let attachments = objects.iter_mut().filter(|(_, object)| object.kind() == "VolumeAttachment");
     for (_, attachment) in attachments {
         let name = attachment.name();

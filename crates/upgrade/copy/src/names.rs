@@ -2,6 +2,7 @@
 
 use aho_corasick::{AhoCorasick, BuildError};
 use document::{Document, Node, Read};
+use object::OrderBy;
 use std::borrow::Cow;
 
 const KIND: &str = "Names";
@@ -67,7 +68,7 @@ impl NameMap {
         if found.is_empty() {
             return Cow::Borrowed(text);
         }
-        found.sort_by_key(|found| (found.start(), std::cmp::Reverse(found.end())));
+        found.order_by_key(|found| (found.start(), std::cmp::Reverse(found.end())));
         let mut replaced = String::with_capacity(text.len());
         let mut done = 0;
         for found in found {

@@ -2,7 +2,7 @@
 
 use crate::api::{Api, Listing, ObjectKey, Response, for_each};
 use crate::error::Result;
-use object::{ObjectExt, Value, json, value};
+use object::{CollectMap, ObjectExt, Value, json, value};
 use std::collections::BTreeMap;
 
 const DRY_RUN: &str = "?dryRun=All";
@@ -88,7 +88,7 @@ fn pod_of(object: &Value) -> Option<Value> {
 /// Returns one unfinished pod of each controller whose template lacks some of the pod's containers, or that has no template.
 fn pods_without_template(listing: &Listing) -> Vec<(&ObjectKey, &Value)> {
     let by_uid: BTreeMap<&str, &Value> =
-        listing.objects.values().map(|object| (object.uid(), object)).collect();
+        listing.objects.values().map(|object| (object.uid(), object)).collect_map();
     let count =
         |of: &Value| of["spec"]["initContainers"].items().len() + of["spec"]["containers"].items().len();
 

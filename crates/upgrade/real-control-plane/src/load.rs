@@ -7,7 +7,7 @@ use crate::api::{Api, Kind, ListedVersions, ObjectKey, Response, for_each};
 use crate::error::Result;
 use crate::prepare::{CRDS, Exclusion, exclusion, for_creation, has_conversion_webhook, placeholders};
 use crate::processes::POLL;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -93,8 +93,9 @@ impl<'a> Loader<'a> {
         let (mut objects, unserved): (Vec<Value>, _) = objects.into_iter().partition(|it| api.serves(it));
         self.unserved.extend::<Vec<Value>>(unserved);
         // Controllers prefer the older of two equal revisions.
-        objects.sort_by_key(|object| object["metadata"]["creationTimestamp"].as_time());
-        let by_uid: BTreeMap<&str, &Value> = objects.iter().map(|object| (object.uid(), object)).collect();
+        objects.order_by_key(|object| object["metadata"]["creationTimestamp"].as_time());
+        let by_uid: BTreeMap<&str, &Value> =
+            objects.iter().map(|object| (object.uid(), object)).collect_map();
         let mut levels: BTreeMap<usize, Vec<&Value>> = BTreeMap::new();
         for object in &objects {
             let owners = std::iter::successors(Some(object), |object| {

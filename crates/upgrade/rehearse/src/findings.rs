@@ -3,7 +3,7 @@
 use crate::codes;
 use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, OrderBy, Selector, Value};
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use rules::calls::CallGraph;
 use rules::property::{Subject, Violation};
@@ -248,7 +248,7 @@ pub(crate) fn measured_downtimes(
         service,
     };
     let mut downtimes: Vec<ServiceDowntime> = longest.into_iter().map(downtime).collect();
-    downtimes.sort_by_key(|downtime| std::cmp::Reverse(downtime.duration.longest.as_secs() / 10));
+    downtimes.order_by_key(|downtime| std::cmp::Reverse(downtime.duration.longest.as_secs() / 10));
     downtimes.into_iter()
 }
 

@@ -1,5 +1,6 @@
 //! How long the steps of an upgrade take, and which Services are down during each step.
 
+use object::OrderBy;
 use report::{Chapter, Figure, ObjectRef, Table, duration};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -94,7 +95,7 @@ pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(ServiceDowntime, V
     }
     let mut totals: Vec<_> = totals.into_values().map(|(total, names, _)| (total, names)).collect();
     // Downtimes of about the same length stay in the order of their names, so that the seed does not choose the first.
-    totals.sort_by_key(|(total, _)| {
+    totals.order_by_key(|(total, _)| {
         (total.recovers, std::cmp::Reverse(total.duration.shortest.as_secs() / 10))
     });
     totals

@@ -6,7 +6,7 @@ mod tests;
 
 use crate::{ClusterPart, Direction, Plan, PlanStep};
 use empty_dir::{Contents, EmptyDir};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Chapter, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -185,7 +185,7 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
 /// Returns one finding for the emptyDir volumes of all workloads. It is about the one with the most to lose.
 fn data_lost(workloads: BTreeMap<ObjectRef, BTreeSet<EmptyDir>>) -> Option<Finding> {
     let mut workloads = Vec::from_iter(workloads);
-    workloads.sort_by_key(|(_, volumes)| volumes.first().map(|volume| volume.contents));
+    workloads.order_by_key(|(_, volumes)| volumes.first().map(|volume| volume.contents));
     let (first, volumes) = workloads.first()?;
 
     let is_at_risk = has_data(volumes);

@@ -5,7 +5,7 @@ use crate::pod_times::WorkloadTimes;
 use crate::runbook::{Emulation, emulation_of};
 use crate::waves::drainable;
 use crate::{ClusterPart, Plan, PlanError, PlanStep};
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Platform};
 use view::View;
 
@@ -51,7 +51,7 @@ impl Plan {
         let mut plan = if emulation == Emulation::Unavailable { self } else { self.emulating() };
 
         if emulation == Emulation::EndsBeforeNodes {
-            plan.steps.sort_by_key(|step| (step.to.minor, !step.nodes().is_empty()));
+            plan.steps.order_by_key(|step| (step.to.minor, !step.nodes().is_empty()));
         }
         Ok(plan)
     }

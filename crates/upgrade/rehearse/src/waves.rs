@@ -1,7 +1,7 @@
 //! The order in which a generated plan upgrades the nodes.
 
 use crate::PlanStep;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use rules::NodePlatforms;
 use view::View;
 use view::externally_managed::is_virtual_node;
@@ -34,7 +34,7 @@ pub(crate) fn waves(view: &View) -> Vec<Vec<String>> {
         return Vec::new();
     }
 
-    nodes.sort_by_key(|node| (node.label(ZONE), node.name()));
+    nodes.order_by_key(|node| (node.label(ZONE), node.name()));
     let (mut alone, mut workers): (Vec<&Value>, Vec<&Value>) =
         nodes.into_iter().partition(|node| NodePlatforms::is_control_plane(node));
 

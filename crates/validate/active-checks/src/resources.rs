@@ -5,7 +5,7 @@ use crate::pod::{CONTAINER, CanaryPod, has_exited, lacks_image};
 use crate::{Options, Progress};
 use host::clock;
 use kubeclient::{Client, Container, MERGE_PATCH, RequestError, escape, path_of, wait};
-use object::{GroupVersionResource, ObjectExt, Time, Value, value};
+use object::{CollectMap, GroupVersionResource, ObjectExt, Time, Value, value};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeMap;
@@ -276,7 +276,7 @@ impl<'a> TestResources<'a> {
         let heartbeat = |namespace: &Value| namespace["metadata"]["annotations"][HEARTBEAT].str().to_owned();
         let namespaces = self.list_labelled(NAMESPACES, "", LABEL).await?;
         let mut earlier: BTreeMap<String, String> =
-            namespaces.iter().map(|namespace| (run_id(namespace), heartbeat(namespace))).collect();
+            namespaces.iter().map(|namespace| (run_id(namespace), heartbeat(namespace))).collect_map();
         // Pods in other namespaces may outlive the run's namespace. Pods with an owner belong to a remote job, which
         // deletes itself, and `check --probe` looks after its own pods.
         let pods = self.list_labelled(PODS, "", LABEL).await?;

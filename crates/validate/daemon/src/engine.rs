@@ -13,7 +13,7 @@ use crate::trigger::{Trigger, WatchTarget};
 use futures::StreamExt;
 use futures::future::{AbortHandle, LocalBoxFuture, abortable};
 use futures::stream::FuturesUnordered;
-use object::Time;
+use object::{CollectMap, Time};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -177,7 +177,7 @@ impl Engine {
 
     fn desired_workers(&self) -> DbResult<BTreeSet<Worker>> {
         let mut watches: BTreeMap<WatchTarget, Vec<String>> =
-            self.testkube.borrow().targets().map(|target| (target.clone(), Vec::new())).collect();
+            self.testkube.borrow().targets().map(|target| (target.clone(), Vec::new())).collect_map();
         let mut upgrades = Vec::new();
         for trigger in self.triggers.borrow().values() {
             watches.entry(trigger.target.clone()).or_default().push(trigger.key.clone());

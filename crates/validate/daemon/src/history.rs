@@ -4,6 +4,7 @@ use crate::codes;
 use crate::queue::Run;
 use crate::store::{DbResult, Store, row};
 use crate::trigger::digest;
+use object::{CollectMap, OrderBy};
 use report::{Chapter, CheckResult, Finding, Impact, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -133,11 +134,11 @@ pub(crate) fn ranked<'a>(
         ranked.iter().rposition(|finding| finding.counts() && finding.outcome == Outcome::Fail);
     let after_failures = last_failure.map_or(0, |at| at + 1);
     let positions: BTreeMap<&str, usize> =
-        ranked.iter().enumerate().rev().map(|(at, finding)| (finding.identity.as_str(), at)).collect();
+        ranked.iter().enumerate().rev().map(|(at, finding)| (finding.identity.as_str(), at)).collect_map();
     let all = checks.values().flat_map(|check| check.findings.iter().map(move |finding| (check, finding)));
     // Problems that `trial` injected say nothing about the cluster.
     let mut found: Vec<_> = all.filter(|(_, finding)| finding.standing != Standing::Expected).collect();
-    found.sort_by_key(|(_, finding)| {
+    found.order_by_key(|(_, finding)| {
         let position = positions.get(finding.identity.as_str());
         (position.copied().unwrap_or(after_failures), position.is_some(), std::cmp::Reverse(finding.outcome))
     });
@@ -195,7 +196,7 @@ pub(crate) fn update(history: &History<'_>) -> DbResult<Vec<FindingChange>> {
     let History { store, run, report, now, .. } = *history;
     let open = history.open()?;
     let mut open: BTreeMap<&str, &FindingRow> =
-        open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
+        open.iter().map(|entry| (entry.identity.as_str(), entry)).collect_map();
 
     let mut changes = Vec::new();
     let mut positions = BTreeMap::new();
@@ -232,7 +233,7 @@ pub(crate) fn update(history: &History<'_>) -> DbResult<Vec<FindingChange>> {
         let marked = BTreeSet::from_iter(store.rows::<(i64,)>(sql, &[&run.task, &began])?);
         changes.retain(|change| !marked.contains(&(change.id,)));
         changes.extend(marked.into_iter().map(|(id,)| FindingChange { what: "regression", id }));
-        changes.sort_by_key(|change| positions.get(&change.id).copied().unwrap_or(usize::MAX));
+        changes.order_by_key(|change| positions.get(&change.id).copied().unwrap_or(usize::MAX));
     }
 
     history.set_checks()?;
@@ -263,10 +264,10 @@ impl History<'_> {
         let mut open = self.store.rows::<FindingRow>(sql, &[&self.run.task, &self.scope])?;
         let findings = self.checks.values().flat_map(|check| &check.findings);
         let mut new: BTreeMap<&str, &Finding> =
-            findings.map(|finding| (finding.identity.as_str(), finding)).collect();
+            findings.map(|finding| (finding.identity.as_str(), finding)).collect_map();
         let missing = open.iter_mut().filter(|entry| new.remove(entry.identity.as_str()).is_none());
         let mut missing: BTreeMap<_, _> =
-            missing.map(|entry| ((entry.code.clone(), entry.subject.clone()), entry)).collect();
+            missing.map(|entry| ((entry.code.clone(), entry.subject.clone()), entry)).collect_map();
         for finding in new.into_values() {
             let mut others = finding.affected.iter().filter(|object| **object != finding.object);
             if let Some(entry) =

@@ -5,6 +5,7 @@
 //! is inconclusive unless the whole interval lies on one side of the tolerance.
 
 use crate::load::{BLOCKS, Block, QUANTILES, quantile};
+use object::OrderBy;
 
 /// The tolerated increase in latency, as a fraction.
 pub const TOLERATED: f64 = 0.10;
@@ -135,7 +136,7 @@ fn bootstrap_interval(
         change(of(before, &drawn), of(now, &other))
     });
     let mut changes: Vec<f64> = draws.collect();
-    changes.sort_by(f64::total_cmp);
+    changes.order_by(f64::total_cmp);
     let beyond = (1.0 - confidence) / 2.0;
     [beyond, 1.0 - beyond].map(|share| quantile(&changes, share).unwrap_or_default())
 }

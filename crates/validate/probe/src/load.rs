@@ -10,6 +10,7 @@ use crate::result::Phase;
 use crate::target::Target;
 use crate::target::http::Redirects;
 use futures_util::{StreamExt, stream};
+use object::OrderBy;
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -57,7 +58,7 @@ pub struct Block {
 impl Block {
     /// Summarizes the latencies of the successful requests.
     pub(crate) fn new(mut times: Vec<f64>, failed: usize, reason: Option<String>) -> Self {
-        times.sort_by(f64::total_cmp);
+        times.order_by(f64::total_cmp);
         Self {
             answered: times.len(),
             failed,

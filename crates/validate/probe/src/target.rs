@@ -12,7 +12,7 @@ use crate::expected::Expected;
 use crate::protocols::{self, ContractError, Protocol, Scheme};
 use address::Address;
 use host::url::{Url, escape, unescape};
-use object::Value;
+use object::{OrderBy, Value};
 use options::OptionValue;
 use redact::Secret;
 use std::collections::BTreeMap;
@@ -130,7 +130,7 @@ impl Target {
         let mut pairs: Vec<(&str, &str)> =
             query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, ""))).collect();
         // In `sslmode=require&ssl=true`, the more exact option wins.
-        pairs.sort_by_key(|(name, _)| *name != "ssl");
+        pairs.order_by_key(|(name, _)| *name != "ssl");
         for (name, value) in pairs.into_iter().filter(|(name, _)| !name.is_empty()) {
             match protocol.find_option(name) {
                 Some(option) => drop(options.insert(option.name, option.read(name, &unescape(value))?)),

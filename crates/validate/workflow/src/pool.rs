@@ -1,5 +1,6 @@
 //! Runs blocking work on a limited number of threads.
 
+use object::OrderBy;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
@@ -24,6 +25,6 @@ pub(crate) fn map_parallel<I: Sync, T: Send>(
         }
     });
     let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
-    results.sort_by_key(|(index, _)| *index);
+    results.order_by_key(|(index, _)| *index);
     results.into_iter().map(|(_, result)| result).collect()
 }

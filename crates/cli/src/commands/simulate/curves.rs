@@ -6,7 +6,7 @@ use crate::console::Console;
 use crate::outcome::CommandOutput;
 use explore::campaign_report::curves::{Point, chapter};
 use explore::campaign_report::queue_waits;
-use object::GoDuration;
+use object::{GoDuration, OrderBy};
 use pipeline::failure::Failure;
 use report::{Draft, Headline, Source};
 use scenario::{Campaign, RecordOptions, Settings};
@@ -48,7 +48,7 @@ pub(super) fn run(
 ) -> Result<CommandOutput, Failure> {
     let file = campaign.file;
     let (axis, mut points) = points(args, &campaign.settings)?;
-    points.sort_by(|one, other| one.value.total_cmp(&other.value));
+    points.order_by(|one, other| one.value.total_cmp(&other.value));
     points.dedup_by(|one, other| one.value == other.value);
     if points.len() > POINTS_MAX {
         return Err(Failure::usage(format!(

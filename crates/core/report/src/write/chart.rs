@@ -4,6 +4,7 @@
 
 use crate::figure::number;
 use crate::{Chart, ChartKind};
+use object::OrderBy;
 
 const WIDTH: f64 = 720.0;
 const HEIGHT: f64 = 272.0;
@@ -77,7 +78,7 @@ pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
     let is_bars = chart.kind == ChartKind::Bar;
     let mut xs: Vec<f64> =
         points().map(|point| point[0]).chain(chart.marks.iter().map(|mark| mark.x)).collect();
-    xs.sort_by(f64::total_cmp);
+    xs.order_by(f64::total_cmp);
     xs.dedup();
 
     // The y axis always includes zero, and ends on whole steps.
@@ -127,7 +128,7 @@ fn marks(chart: &Chart, x: &Scale) -> Vec<MarkLine> {
     /// The approximate width of a character.
     const LETTER: f64 = 6.6;
     let mut sorted: Vec<&crate::Mark> = chart.marks.iter().collect();
-    sorted.sort_by(|a, b| a.x.total_cmp(&b.x));
+    sorted.order_by(|a, b| a.x.total_cmp(&b.x));
     let mut rows: Vec<Vec<(f64, f64)>> = vec![Vec::new(); ROWS_MAX];
     let mut marks = Vec::new();
     for mark in sorted {
@@ -219,7 +220,7 @@ fn thin(points: &[[f64; 2]]) -> Vec<[f64; 2]> {
         let by_height = |a: &&[f64; 2], b: &&[f64; 2]| a[1].total_cmp(&b[1]);
         let mut pair: Vec<[f64; 2]> = chunk.iter().min_by(by_height).into_iter().copied().collect();
         pair.extend(chunk.iter().max_by(by_height));
-        pair.sort_by(|a, b| a[0].total_cmp(&b[0]));
+        pair.order_by(|a, b| a[0].total_cmp(&b[0]));
         pair.dedup();
         kept.extend(pair);
     }

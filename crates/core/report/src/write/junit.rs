@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use object::OrderBy;
 use quick_junit::{NonSuccessKind, Property, TestCase, TestCaseStatus, TestSuite};
 
 use super::outline::{Outline, cause_text};
@@ -24,7 +25,7 @@ pub fn junit(report: &Report) -> Result<String, WriteError> {
         places[entry.chapter].entry(&entry.finding.identity).or_insert((place, entry));
     }
     let mut chapters: Vec<_> = report.chapters.iter().zip(&places).collect();
-    chapters.sort_by_key(|(chapter, places)| first_place(chapter.unranked_findings(), places));
+    chapters.order_by_key(|(chapter, places)| first_place(chapter.unranked_findings(), places));
     suites.add_test_suites(chapters.into_iter().map(|(chapter, places)| suite(chapter, places)));
     if !report.problems.is_empty() {
         suites.add_test_suite(problems(report));
@@ -75,7 +76,7 @@ fn suite(chapter: &Chapter, places: &Places<'_>) -> TestSuite {
     if chapter.checks.is_empty() || !chapter.findings.is_empty() || !chapter.errors.is_empty() {
         cases.push((first_place(chapter.findings.iter(), places), own_case(chapter, places)));
     }
-    cases.sort_by_key(|(place, _)| *place);
+    cases.order_by_key(|(place, _)| *place);
     let mut suite = TestSuite::new(&chapter.id);
     suite.add_test_cases(cases.into_iter().map(|(_, case)| case));
     suite

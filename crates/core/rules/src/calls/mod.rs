@@ -14,7 +14,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::ObjectRef;
 use view::View;
 
@@ -336,7 +336,7 @@ fn distinct(mut calls: Vec<Call<'_>>) -> Vec<Call<'_>> {
     };
 
     // The call that is kept should be one that the container makes, and whose protocol is known.
-    calls.sort_by_key(|call| {
+    calls.order_by_key(|call| {
         (!call.is_needed, call.address.effective_port().is_none(), call.address.scheme.is_none())
     });
 

@@ -3,6 +3,7 @@
 //! No file format is parsed. All of them are read as words, each with the key that precedes it, because the key says whether
 //! a plain name is a host, where its port is, and whether the address is called at all.
 
+use object::CollectMap;
 use std::collections::BTreeMap;
 
 use super::address::{Address, in_word, parse_port};
@@ -92,7 +93,7 @@ pub fn in_variables(variables: &BTreeMap<String, String>) -> Vec<Found> {
     let ports: BTreeMap<String, (&String, u16)> = variables
         .iter()
         .filter_map(|(name, value)| parse_port(value.trim()).map(|port| (letters(name), (name, port))))
-        .collect();
+        .collect_map();
 
     let mut found = Vec::new();
     for (name, value) in variables {

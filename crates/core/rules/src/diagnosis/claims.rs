@@ -1,6 +1,6 @@
 //! Why no existing PersistentVolume satisfies a claim (kubernetes.io, "Persistent Volumes", "Binding").
 
-use object::{ObjectExt, Quantity, Selector, Value};
+use object::{ObjectExt, OrderBy, Quantity, Selector, Value};
 use report::{Finding, ObservationKind};
 
 use super::{Diagnoser, observe};
@@ -19,7 +19,7 @@ pub(super) fn explain(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding) {
     let mut volumes: Vec<(&Value, Vec<String>)> =
         available.map(|volume| (volume, mismatches(claim, volume))).collect();
     volumes.retain(|(_, mismatches)| !mismatches.is_empty());
-    volumes.sort_by_key(|(_, mismatches)| mismatches.len());
+    volumes.order_by_key(|(_, mismatches)| mismatches.len());
 
     let fewest = volumes.first().map(|(_, mismatches)| mismatches.len());
     for (volume, mismatches) in volumes.iter().filter(|(_, of)| Some(of.len()) == fewest).take(VOLUMES_MAX) {

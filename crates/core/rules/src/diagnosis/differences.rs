@@ -1,7 +1,7 @@
 //! The differences between two pod templates, in few words.
 
-use object::Value;
 use object::diff::{Change, Step, changes};
+use object::{OrderBy, Value};
 use redact::ShownChange;
 
 use crate::format::listed;
@@ -19,7 +19,7 @@ const SUSPECTS: [&str; 5] = ["image", "command", "args", "env", "resources"];
 pub(super) fn between<'a>(old: &'a Value, new: &'a Value) -> Vec<Change<'a>> {
     let mut found: Vec<Change<'a>> = changes(old, new).into_iter().flat_map(split).collect();
 
-    found.sort_by_key(|change| {
+    found.order_by_key(|change| {
         let suspect = SUSPECTS.iter().position(|suspect| has_field(change, suspect));
         (change.path.first() == Some(&Step::Field("metadata")), suspect.unwrap_or(SUSPECTS.len()))
     });

@@ -20,7 +20,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use report::{CheckResult, Code, Finding, ObjectRef, Observation, ObservationKind, Outcome};
 use view::View;
 
@@ -99,7 +99,7 @@ pub(crate) fn attach<'a>(
     for (check, result) in results.iter().enumerate() {
         ranked.extend(result.findings.iter().enumerate().map(|(at, finding)| (check, at, finding)));
     }
-    ranked.sort_by_key(|(_, _, finding)| {
+    ranked.order_by_key(|(_, _, finding)| {
         (std::cmp::Reverse(finding.outcome), finding.impact.is_none(), finding.impact)
     });
 
@@ -125,7 +125,7 @@ pub(crate) fn attach<'a>(
             _ => diagnoser.diagnose(&mut finding),
         }
 
-        finding.diagnosis.sort_by_key(|observation| observation.kind);
+        finding.diagnosis.order_by_key(|observation| observation.kind);
         diagnosed.push((check, at, finding));
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, ObservationKind};
 use view::logs::LogName;
 
@@ -42,10 +42,10 @@ fn servers<'a>(diagnoser: &Diagnoser<'a, '_>, client: &Value) -> BTreeMap<Object
 
     let mut pods: Vec<&Value> =
         services.flat_map(|service| selected_pods(diagnoser, service)).filter(|pod| pod.is_ready()).collect();
-    pods.sort_by_key(|pod| std::cmp::Reverse(created_at(pod)));
+    pods.order_by_key(|pod| std::cmp::Reverse(created_at(pod)));
 
     let mut servers: BTreeMap<ObjectRef, &Value> =
-        pods.into_iter().map(|pod| (workload::of_pod(view, pod), pod)).collect();
+        pods.into_iter().map(|pod| (workload::of_pod(view, pod), pod)).collect_map();
     servers.remove(&workload::of_pod(view, client));
     servers
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Selector, Value, value};
+use object::{ObjectExt, OrderBy, Selector, Value, value};
 use report::{Finding, ObservationKind, abbreviate, plural};
 use view::View;
 use view::placement::{Resources, matches_selector, matches_term, requests, tolerated};
@@ -71,7 +71,7 @@ pub(super) fn explain<'a>(diagnoser: &Diagnoser<'a, '_>, finding: &mut Finding, 
     }
 
     let mut groups: Vec<(Exclusion, Vec<&Value>)> = groups.into_iter().collect();
-    groups.sort_by_key(|(exclusion, nodes)| Reverse((exclusion.stage, nodes.len())));
+    groups.order_by_key(|(exclusion, nodes)| Reverse((exclusion.stage, nodes.len())));
 
     for (exclusion, nodes) in groups.iter().take(GROUPS_MAX) {
         let names = abbreviate(nodes.iter().map(|node| node.name()), NODES_MAX);

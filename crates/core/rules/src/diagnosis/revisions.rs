@@ -1,6 +1,6 @@
 //! The revisions of a workload: the ReplicaSets of a Deployment, and the ControllerRevisions of the others.
 
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use view::View;
 
 use crate::age::created_at;
@@ -57,7 +57,7 @@ pub(super) fn of<'a>(view: &'a View, workload: &'a Value) -> Vec<Revision<'a>> {
 
     let mut revisions: Vec<Revision<'a>> =
         candidates.into_iter().filter(is_owned).filter_map(Revision::of).collect();
-    revisions.sort_by_key(|revision| std::cmp::Reverse(revision.number));
+    revisions.order_by_key(|revision| std::cmp::Reverse(revision.number));
     revisions
 }
 

@@ -1,6 +1,6 @@
 //! Turns lists whose items have merge keys into maps, so that their order makes no difference.
 
-use object::{Key, ObjectExt, Value, json};
+use object::{Key, ObjectExt, OrderBy, Value, json};
 use schema::{CustomType, KubernetesVersion, ListType, Schema, TypeRef, split_api_version};
 
 /// Lists that have merge keys, but whose items run or are evaluated in order.
@@ -61,7 +61,7 @@ fn convert(value: &Value, field: &str, ty: Option<TypeRef<'_>>) -> Value {
             let is_unordered =
                 inner("").and_then(TypeRef::name).is_some_and(|name| UNORDERED.contains(&name));
             if is_unordered || ty.is_some_and(|ty| ty.list_type() == ListType::Set) {
-                items.sort_by_cached_key(json::to_string);
+                items.order_by_key(json::to_string);
             }
             let mut keys: Vec<&str> = ty.iter().flat_map(|ty| ty.map_keys()).map(|key| &**key).collect();
             if keys.is_empty() && field == "conditions" {

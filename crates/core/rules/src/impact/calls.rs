@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use object::{CollectMap, OrderBy};
 use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 
 use crate::codes;
@@ -45,7 +46,7 @@ pub(super) fn drop_explained_calls(results: &mut [CheckResult]) {
     let down: BTreeMap<ObjectRef, Outcome> = findings
         .filter(|finding| is_any(finding, &SERVICE_DOWN))
         .map(|finding| (finding.object.clone(), finding.outcome))
-        .collect();
+        .collect_map();
 
     for result in results {
         // A failure must not disappear behind a warning.
@@ -100,7 +101,7 @@ pub(super) fn follow(indexes: &ViewIndexes<'_>, findings: &mut [&mut Finding]) {
 
 /// Makes one entry of the calls that fail for the same reason, and of the caller's problems that a failed call explains.
 pub(super) fn link(findings: &mut [&mut Finding]) {
-    findings.sort_by_key(|finding| std::cmp::Reverse(finding.outcome));
+    findings.order_by_key(|finding| std::cmp::Reverse(finding.outcome));
 
     let mut first: BTreeMap<(String, ObjectRef), String> = BTreeMap::new();
     let mut failed: BTreeMap<ObjectRef, String> = BTreeMap::new();

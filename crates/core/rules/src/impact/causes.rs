@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use report::{Code, Finding, Outcome};
 use view::View;
 use view::placement::{matches_node, tolerated};
@@ -31,7 +31,7 @@ type Link = (usize, usize);
 
 pub(super) fn link<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mut [&mut Finding]) {
     // From here on, the first finding of any group is its most urgent one.
-    findings.sort_by_key(|finding| (Reverse(finding.outcome), finding.impact.is_none(), finding.impact));
+    findings.order_by_key(|finding| (Reverse(finding.outcome), finding.impact.is_none(), finding.impact));
     let all: Vec<&Finding> = findings.iter().map(|finding| &**finding).collect();
 
     let links = [
@@ -103,7 +103,7 @@ fn may_wait_for_network(indexes: &ViewIndexes<'_>, pod: &Value) -> bool {
 fn broken_nodes(view: &View, findings: &[&Finding]) -> Vec<Link> {
     let broken = with_code(findings, codes::NODE_NOT_READY).chain(with_code(findings, codes::NODE_SILENT));
     let broken: BTreeMap<&str, usize> =
-        broken.map(|(at, finding)| (finding.object.name.as_str(), at)).collect();
+        broken.map(|(at, finding)| (finding.object.name.as_str(), at)).collect_map();
     if broken.is_empty() {
         return Vec::new();
     }

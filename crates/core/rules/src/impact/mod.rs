@@ -11,7 +11,7 @@ mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use report::{CheckResult, Code, Finding, Impact, Note, ObjectRef, Outcome};
 use view::View;
 
@@ -44,7 +44,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
     let mut findings: Vec<&mut Finding> =
         results.iter_mut().flat_map(|result| &mut result.findings).collect();
     // Nodes come first, so that a broken node is the cause of an outage rather than one of its pods.
-    findings.sort_by_key(|finding| finding.object.kind != "Node");
+    findings.order_by_key(|finding| finding.object.kind != "Node");
     let mut service_causes: BTreeMap<ServiceName<'a>, (String, Outcome)> = BTreeMap::new();
     for finding in &mut findings {
         let effect = Code::parse(&finding.code).map(|code| effect::of(code, finding.outcome));
@@ -60,7 +60,7 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         let mut damages: Vec<Damage<'a>> =
             workloads.iter().filter_map(|owner| damage(&topology, indexes, owner)).collect();
         // Impacts are ordered from the worst to the mildest.
-        damages.sort_by_key(|damage| (damage.impact, std::cmp::Reverse(damage.sentences.len())));
+        damages.order_by_key(|damage| (damage.impact, std::cmp::Reverse(damage.sentences.len())));
         let impacts = damages.iter().map(|damage| damage.impact).chain([floor]);
         finding.impact = impacts.min();
         for service in damages.iter().flat_map(|damage| &damage.services) {

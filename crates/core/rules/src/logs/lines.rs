@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use object::Time;
+use object::{OrderBy, Time};
 
 use super::patterns;
 
@@ -123,7 +123,7 @@ pub(crate) fn decisive<'a>(lines: &[Line<'a>]) -> Vec<&'a str> {
     let mut errors: Vec<(usize, &str)> =
         candidates.iter().copied().filter(|(_, text)| weight(text) > 0).collect();
     if let Some(earlier) = errors.get_mut(1..) {
-        earlier.sort_by_key(|(_, text)| std::cmp::Reverse(weight(text)));
+        earlier.order_by_key(|(_, text)| std::cmp::Reverse(weight(text)));
     }
     errors.truncate(QUOTED_MAX);
 

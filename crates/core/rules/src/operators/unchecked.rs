@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use object::{CollectMap, OrderBy};
 use report::{CheckResult, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef, count_of};
 use view::{Unread, UnreadCause};
 
@@ -21,7 +22,7 @@ pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
     for is_forbidden in [true, false] {
         let group = || unread.iter().filter(|unread| unread.is_forbidden() == is_forbidden);
         let reasons: BTreeMap<String, &str> =
-            group().map(|unread| (unread.resource.to_string(), &*unread.reason)).collect();
+            group().map(|unread| (unread.resource.to_string(), &*unread.reason)).collect_map();
         let Some((first, reason)) = reasons.first_key_value() else { continue };
 
         let names: Vec<&String> = reasons.keys().collect();
@@ -68,7 +69,7 @@ pub(super) fn without_status(context: &mut CheckContext<'_>, mut counts: Vec<(St
     if counts.is_empty() {
         return;
     }
-    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    counts.order_by_key(|(_, count)| std::cmp::Reverse(*count));
     for (resource, count) in &counts {
         let reason = format!(
             "{} without a rule or a status that Seaworthy understands",

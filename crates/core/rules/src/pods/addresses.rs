@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Evidence, ObjectRef};
 
 use super::NODE_GRACE;
@@ -16,7 +16,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, pods: &[&Value]) {
     for pod in pods.iter().filter(|pod| pod.phase() == "Running" && !pod["spec"]["hostNetwork"].bool()) {
         addresses.extend(pod["status"]["podIP"].str().parse().ok().map(|address| (address, *pod)));
     }
-    addresses.sort_by_key(|(address, _)| *address);
+    addresses.order_by_key(|(address, _)| *address);
 
     for group in addresses.chunk_by(|one, other| one.0 == other.0).filter(|group| group.len() > 1) {
         let address = group[0].0.to_string();

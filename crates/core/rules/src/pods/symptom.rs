@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::codes;
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 pub(super) struct Symptom<'a> {
@@ -122,7 +122,7 @@ fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
 }
 
 fn finding(code: Code, mut group: Vec<Symptom<'_>>) -> Option<Finding> {
-    group.sort_by_key(|symptom| (symptom.code != code, Reverse(symptom.outcome), symptom.pod.name()));
+    group.order_by_key(|symptom| (symptom.code != code, Reverse(symptom.outcome), symptom.pod.name()));
     let count = group.len();
     let mut pods: Vec<ObjectRef> = group.iter().map(|symptom| ObjectRef::of(symptom.pod)).collect();
     pods.sort();

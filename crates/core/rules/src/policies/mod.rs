@@ -11,7 +11,7 @@ mod suggestion;
 
 use std::collections::BTreeMap;
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use view::View;
 
 use labels::Endpoint;
@@ -150,7 +150,7 @@ impl<'a> Policies<'a> {
         let filed = labels.filter_map(|(key, value)| self.by_label.get(&(pod.namespace, key, value)));
 
         let mut policies: Vec<&Value> = filed.flatten().copied().collect();
-        policies.sort_by_key(|policy| policy.name());
+        policies.order_by_key(|policy| policy.name());
         policies
     }
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 
 use super::cidr::is_in_block;
 use super::labels::{Endpoint, matches};
@@ -72,7 +72,7 @@ impl Connection<'_> {
         let mut policies = policies.to_vec();
         policies.retain(|policy| self.isolates(policy) == Answer::Yes);
 
-        policies.sort_by_key(|policy| {
+        policies.order_by_key(|policy| {
             let selector = &policy["spec"]["podSelector"];
             let terms =
                 selector["matchLabels"].entries().count() + selector["matchExpressions"].items().len();

@@ -1,7 +1,7 @@
 //! Reads a rule file.
 
 use document::{Document, DocumentError, Fields, Node, Read};
-use object::Selector;
+use object::{OrderBy, Selector};
 use report::{Code, Impact, Outcome};
 
 use super::Owners;
@@ -167,7 +167,7 @@ pub(super) fn one_or_more<'a>(node: &Node<'a>) -> Read<Vec<Node<'a>>> {
 
 fn in_file_order<'a>(variables: Option<&Node<'a>>) -> Read<Vec<(&'a str, Node<'a>)>> {
     let mut entries = variables.map(Node::entries).transpose()?.unwrap_or_default();
-    entries.sort_by_cached_key(|(_, node)| node.error("").position);
+    entries.order_by_key(|(_, node)| node.error("").position);
     match entries.get(VARIABLES_MAX) {
         Some((_, excess)) => Err(excess.error(format!("a rule can have at most {VARIABLES_MAX} variables"))),
         None => Ok(entries),

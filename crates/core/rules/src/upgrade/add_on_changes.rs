@@ -2,7 +2,7 @@
 //!
 //! A change also applies when new settings within its range of versions affect more objects.
 
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use report::{Finding, ObjectRef, Outcome};
 use view::View;
 
@@ -74,7 +74,7 @@ pub fn add_on_change_findings(before: &View, after: &View, parameters: &Paramete
     unserved.retain(|finding| !finding.affected.iter().all(is_known));
     findings.extend(unserved);
 
-    findings.sort_by(|one, other| one.identity.cmp(&other.identity));
+    findings.order_by(|one, other| one.identity.cmp(&other.identity));
     findings.dedup_by(|one, other| one.identity == other.identity);
     findings
 }

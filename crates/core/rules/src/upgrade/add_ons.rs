@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use report::{Finding, ObjectRef};
 
 use super::Upgrade;
@@ -96,7 +96,7 @@ pub(super) fn judge(
 
             // A summary shows only the first step, so the most severe change is part of it.
             let mut changes = next.map(breaking_changes).unwrap_or_default();
-            changes.sort_by_key(|change| Reverse(change.outcome));
+            changes.order_by_key(|change| Reverse(change.outcome));
             let mut notes = changes.iter().map(before_upgrading);
             let first_note = notes.next().map(|note| format!("; {note}")).unwrap_or_default();
             finding.remedy = [remedy(row, next, upgrade) + &first_note].into_iter().chain(notes).collect();

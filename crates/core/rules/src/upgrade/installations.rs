@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use view::View;
 
 use crate::rule_file::upgrade_data::AddOn;
@@ -15,7 +15,7 @@ pub(super) fn running(view: &View) -> Vec<Template<'_>> {
         templates(view).filter(|of| of.wants == DesiredState::Pods).collect();
 
     // An add-on often has several workloads with one image. Its finding is about the one with the shortest name.
-    running.sort_by_key(|template| template.workload.name().len());
+    running.order_by_key(|template| template.workload.name().len());
     running
 }
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use view::View;
 use view::externally_managed::is_virtual_node;
 
@@ -60,12 +60,12 @@ impl<'a> NodePlatforms<'a> {
             let row = of_node(node).or_else(|| (!is_virtual_node(node)).then_some(default))?;
             Some((node.name(), row))
         };
-        let by_node: BTreeMap<&str, &Row<Platform>> = view.list("nodes").filter_map(platform).collect();
+        let by_node: BTreeMap<&str, &Row<Platform>> = view.list("nodes").filter_map(platform).collect_map();
 
         let count = |row: &Row<Platform>| by_node.values().filter(|own| own.name == row.name).count();
         let mut in_use: Vec<&Row<Platform>> = known.iter().copied().filter(|row| count(row) > 0).collect();
         // A managed cluster may also have nodes of an unknown platform, and nodes that are never drained.
-        in_use.sort_by_cached_key(|row| {
+        in_use.order_by_key(|row| {
             let nodes = row.facts.nodes;
             (nodes == NodeUpgrade::Unknown, nodes == NodeUpgrade::PerPod, Reverse(count(row)))
         });

@@ -7,7 +7,7 @@ use super::discovery::Resource;
 use super::list::{LISTS_AT_ONCE, ListError, ListOutcome, ListResults, Lister, PAGE_OBJECTS, items};
 use super::selection::Omission;
 use futures::{StreamExt, stream};
-use object::{Value, json};
+use object::{OrderBy, Value, json};
 
 /// The limit for the objects of one custom resource that is not requested by name, in bytes of JSON.
 pub const CUSTOM_KIND_BYTES_MAX: usize = 128 << 20;
@@ -92,7 +92,7 @@ impl Lister<'_> {
         }
 
         // The smallest come first, so that the budget covers as many resources as possible.
-        longer.sort_by_key(|estimate| estimate.total_bytes);
+        longer.order_by_key(|estimate| estimate.total_bytes);
         for estimate in longer {
             let mut read = self.all_pages(&estimate, &mut budget).await;
             // The continue token has expired, so the list starts again.

@@ -7,7 +7,7 @@ use futures::StreamExt;
 use futures::stream;
 use host::tls::HandshakeError;
 use kubeclient::{Client, ConnectError, JSON, Request, RequestError, Retry, expect_discovery};
-use object::{GroupResource, Text, Value};
+use object::{GroupResource, OrderBy, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use view::{KnownKind, Unread, UnreadCause};
@@ -196,7 +196,7 @@ fn versions(group: &Value) -> Vec<&Value> {
     let preferred = group["preferredVersion"]["version"].str();
     let mut versions: Vec<&Value> =
         group["versions"].items().iter().map(|version| &version["version"]).collect();
-    versions.sort_by_key(|version| version.str() != preferred);
+    versions.order_by_key(|version| version.str() != preferred);
     versions
 }
 

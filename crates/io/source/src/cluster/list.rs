@@ -9,7 +9,7 @@ use crate::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, Options, Progress, ReadList
 use futures::StreamExt;
 use futures::stream;
 use kubeclient::{Client, JSON, RequestError, escape, expect_list, path_of};
-use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
+use object::{GroupResource, GroupVersionResource, ObjectExt, OrderBy, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use view::{METADATA_ONLY, Unread, UnreadCause};
@@ -153,7 +153,7 @@ impl<'a> Lister<'a> {
         let mut custom: Vec<&Resource> = discovered.resources.iter().filter(is_custom).collect();
         let mut wanted: Vec<&Resource> = discovered.resources.iter().filter(is_wanted).collect();
         // Extension APIs come last, so that an aggregated API server that hangs delays nothing else.
-        wanted.sort_by_key(|resource| resource.is_extension);
+        wanted.order_by_key(|resource| resource.is_extension);
         self.total = wanted.len() + custom.iter().filter(|resource| resource.omission().is_none()).count();
 
         if let (Some(namespace), Some(namespaces)) = (self.options.namespace, namespaces) {
@@ -247,7 +247,7 @@ impl<'a> Lister<'a> {
     ) {
         let mut tried = 0;
         let mut abandoned = Vec::new();
-        refused.sort_by_key(|outcome| (outcome.resource.is_extension, outcome.resource.name()));
+        refused.order_by_key(|outcome| (outcome.resource.is_extension, outcome.resource.name()));
         let is_tenant = refused.iter().any(|outcome| outcome.resource.kind == "Pod");
         let mut tried_custom = 0;
         for outcome in refused {

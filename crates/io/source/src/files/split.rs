@@ -5,6 +5,7 @@
 //! comment or a marker (YAML 1.2.2, §8.2), so any other line is noise.
 
 use crate::gather::Note;
+use object::OrderBy;
 use std::borrow::Cow;
 use std::ops::Range;
 
@@ -56,7 +57,7 @@ pub(super) fn clear(text: &str) -> SplitText<'_> {
         at += line.len();
     }
     scan.settle(true);
-    scan.foreign.sort_by_key(|line| line.start);
+    scan.foreign.order_by_key(|line| line.start);
     let left_out = SkippedLines::of(text, &scan.foreign);
     SplitText { text: without(text, &scan.foreign), starts: scan.starts, left_out }
 }

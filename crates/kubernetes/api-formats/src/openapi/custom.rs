@@ -3,7 +3,7 @@
 //! Follows `pkg/controller/openapi/builder/builder.go` of `apiextensions-apiserver`: the CRD's schema plus
 //! the standard object fields, a list type, and the operations.
 
-use object::Value;
+use object::{OrderBy, Value};
 use schema::Resource;
 
 use super::components::{Components, OpenApiVersion, WHOLE};
@@ -342,7 +342,7 @@ fn set_properties<'a>(fields: &mut Fields<'a>, own: [(&'static str, Node<'a>); 3
     if let Node::Map(Fields(properties)) = &mut fields.0[place].1 {
         properties.retain(|(name, _)| own.iter().all(|(own, _)| name != own));
         properties.extend(own.map(|(name, node)| (name.into(), node)));
-        properties.sort_by(|(a, _), (b, _)| a.cmp(b));
+        properties.order_by(|(a, _), (b, _)| a.cmp(b));
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use base64ct::{Base64Url, Encoding};
+use object::OrderBy;
 
 use super::components::{Components, OpenApiVersion};
 use super::custom;
@@ -60,7 +61,7 @@ fn path_item<'a>(
     shared: &mut SharedParameters<'a>,
 ) -> Node<'a> {
     let (mut operations, common) = split_common(operations);
-    operations.sort_by_key(|operation| METHODS.iter().position(|method| *method == operation.method));
+    operations.order_by_key(|operation| METHODS.iter().position(|method| *method == operation.method));
     let mut fields = Fields::new();
     for operation in operations {
         fields = fields.with(operation.method, operation_fields(operation, components, shared));
@@ -85,7 +86,7 @@ fn operation_fields<'a>(
             .push(("body".to_owned(), if generic { share("body", fields, shared) } else { fields.into() }));
     }
     parameters.extend(operation.parameters.into_iter().map(|it| (it.name.to_owned(), parameter(it, shared))));
-    parameters.sort_by(|(a, _), (b, _)| a.cmp(b));
+    parameters.order_by(|(a, _), (b, _)| a.cmp(b));
 
     let mut responses = Fields::new();
     for (code, text) in operation.codes {

@@ -5,6 +5,7 @@ use super::custom;
 use super::routes::{self, Operation, Parameter, ParameterDescriptions, Paths, ResponseType};
 use crate::node::{Fields, Node};
 use crate::served::ServedApis;
+use object::OrderBy;
 
 /// The documents that belong to no group.
 const OTHERS: [&str; 5] = [".well-known/openid-configuration", "api", "apis", "openid/v1/jwks", "version"];
@@ -163,7 +164,7 @@ const METHODS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "
 
 fn path_item<'a>(operations: Vec<Operation<'a>>, components: &mut Components<'a>) -> Node<'a> {
     let (mut operations, common) = split_common(operations);
-    operations.sort_by_key(|operation| METHODS.iter().position(|method| *method == operation.method));
+    operations.order_by_key(|operation| METHODS.iter().position(|method| *method == operation.method));
     let mut fields = Fields::new();
     for operation in operations {
         fields = fields.with(operation.method, operation_fields(operation, components));
@@ -183,10 +184,10 @@ pub(crate) fn split_common(mut operations: Vec<Operation<'_>>) -> (Vec<Operation
         Some(first) => first.parameters.iter().filter(|parameter| everywhere(parameter)).cloned().collect(),
         None => Vec::new(),
     };
-    common.sort_by_key(key);
+    common.order_by_key(key);
     for operation in &mut operations {
         operation.parameters.retain(|parameter| common.iter().all(|other| key(other) != key(parameter)));
-        operation.parameters.sort_by_key(key);
+        operation.parameters.order_by_key(key);
     }
     (operations, common)
 }

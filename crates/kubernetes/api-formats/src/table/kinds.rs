@@ -2,7 +2,7 @@
 
 use super::cells::Cells;
 use super::{access, autoscaling, cluster, devices, network, pods, storage, workloads};
-use object::{Time, Value};
+use object::{OrderBy, Time, Value};
 use std::borrow::Cow;
 
 /// Returns the row function of a kind, or `None` if its table has only name and creation time.
@@ -101,6 +101,6 @@ pub(super) fn in_order<'a>(kind: &str, objects: &'a [Value]) -> Cow<'a, [Value]>
         (schema["spec"]["matchingPrecedence"].int(), schema["metadata"]["name"].str().to_owned())
     };
     let mut ordered = objects.to_vec();
-    ordered.sort_by_cached_key(place);
+    ordered.order_by_key(place);
     Cow::Owned(ordered)
 }

@@ -7,7 +7,7 @@ use crate::field_error::aggregate;
 use crate::quota::pod_amounts;
 use crate::resources::LIMIT_RANGES;
 use crate::status::StatusError;
-use object::{Quantity, Value};
+use object::{CollectMap, Quantity, Value};
 use std::collections::BTreeMap;
 
 const UNITS_MAX: i64 = i64::MAX / 1000;
@@ -64,7 +64,7 @@ fn limits_of<'a>(range: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Va
 fn set_defaults(range: &Value, pod: &mut Value) {
     let merged = |field: &'static str| -> BTreeMap<&str, &Value> {
         let limits = limits_of(range, "Container").flat_map(move |limit| limit[field].entries());
-        limits.map(|(name, amount)| (name.as_str(), amount)).collect()
+        limits.map(|(name, amount)| (name.as_str(), amount)).collect_map()
     };
     let defaults =
         [("requests", "request", merged("defaultRequest")), ("limits", "limit", merged("default"))];

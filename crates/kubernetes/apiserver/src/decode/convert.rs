@@ -7,7 +7,7 @@ use super::base64;
 use super::diagnose::{self, name};
 use super::document::Node;
 use super::error::{DecodeError, StrictError};
-use object::{Map, Value};
+use object::{Map, OrderBy, Value};
 use schema::{Form, Scalar, TypeRef};
 
 /// A value that does not fit the type of its field.
@@ -36,7 +36,7 @@ pub enum ConvertError {
 pub fn convert(object: &Value, ty: TypeRef<'_>) -> Result<Vec<StrictError>, ConvertError> {
     let mut unknown = Vec::new();
     value(object, ty, &ty.go_type(), "", &mut unknown)?;
-    unknown.sort_by_cached_key(ToString::to_string);
+    unknown.order_by_key(ToString::to_string);
     Ok(unknown)
 }
 

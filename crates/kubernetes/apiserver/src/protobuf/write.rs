@@ -3,7 +3,7 @@
 use super::envelope::{self, MAGIC};
 use super::scalar;
 use super::wire::{put_bytes, put_number};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use schema::{Field, Form, Schema, TypeRef, split_api_version};
 
 /// Encodes an object in its envelope. Returns `None` for a custom kind, which has no protobuf form.
@@ -25,7 +25,7 @@ fn message(object: &Value, ty: TypeRef<'_>) -> Vec<u8> {
         .filter_map(|(key, value)| Some((ty.field(key.as_str())?, value)))
         .filter(|(field, value)| !value.is_null() && !field.numbers().is_empty())
         .collect();
-    present.sort_by_key(|(field, _)| field.numbers());
+    present.order_by_key(|(field, _)| field.numbers());
     let mut message = Vec::new();
     fields(&present, 0, &mut message);
     message

@@ -2,7 +2,7 @@
 
 use crate::kinds::stored_resource;
 use crate::resource_traits::ResourceTraits;
-use object::{GroupResource, Text};
+use object::{GroupResource, OrderBy, Text};
 use schema::{KubernetesVersion, Resource, Schema, TypeRef};
 use std::sync::OnceLock;
 
@@ -33,7 +33,7 @@ impl BuiltIn {
                 (sort_key(&resource.group, &resource.plural), Self::of(schema, resource))
             };
             let mut table: Vec<_> = schema.resources().iter().map(entry).collect();
-            table.sort_by_key(|(key, _)| *key);
+            table.order_by_key(|(key, _)| *key);
             table
         });
         let wanted = sort_key(group, plural);

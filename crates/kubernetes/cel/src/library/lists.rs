@@ -6,6 +6,7 @@ use super::NativeFunction;
 use super::operators::add;
 use super::strings::{index_of, number};
 use crate::value::{EvalError, EvalResult, Val};
+use object::OrderBy;
 use std::cmp::Ordering;
 use std::rc::Rc;
 
@@ -155,6 +156,6 @@ fn sorted<'a>(items: Vec<Val<'a>>, keys: Vec<Val<'a>>) -> EvalResult<'a> {
         return Err(EvalError::new("list elements must be comparable"));
     }
     let mut pairs: Vec<(Val<'a>, Val<'a>)> = keys.into_iter().zip(items).collect();
-    pairs.sort_by(|(a, _), (b, _)| a.compare(b).unwrap_or(Ordering::Equal));
+    pairs.order_by(|(a, _), (b, _)| a.compare(b).unwrap_or(Ordering::Equal));
     Ok(Val::list(pairs.into_iter().map(|(_, item)| item).collect()))
 }

@@ -16,7 +16,7 @@ use crate::hashed::Map;
 use crate::{Cluster, Costs, World};
 use apiserver::User;
 use database::Database;
-use object::{Text, json};
+use object::{CollectMap, Text, json};
 use sim::Instant;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -282,7 +282,7 @@ impl CapacityModel {
             let bytes = self.count(&resource, state) * self.size(&resource, state, now);
             (resource, bytes)
         };
-        resources.map(with_bytes).collect()
+        resources.map(with_bytes).collect_map()
     }
 }
 

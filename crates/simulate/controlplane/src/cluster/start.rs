@@ -16,7 +16,7 @@ use crate::provisioner;
 use crate::relay;
 use crate::server::{self, ServerConfig};
 use crate::world::World;
-use object::{ObjectExt, Time, Value};
+use object::{CollectMap, ObjectExt, Time, Value};
 use schema::KubernetesVersion;
 use sim::Sim;
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ impl Cluster {
             .map(|version| {
                 (version, Rc::new(apiserver::Server::new(version).with_options(config.api.clone())))
             })
-            .collect();
+            .collect_map();
 
         let mut known_nodes: Vec<Value> = Vec::new();
         if config.nodes_rest {

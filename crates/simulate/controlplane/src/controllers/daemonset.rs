@@ -23,7 +23,7 @@ use crate::machinery::{
     WorkQueue,
 };
 use backoff::FailedPodBackoff;
-use object::{ObjectExt, Selector, Value, value};
+use object::{ObjectExt, OrderBy, Selector, Value, value};
 use placement::{is_updated, placement};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -113,7 +113,7 @@ pub(super) async fn run(context: ControllerContext) {
 
 /// Orders pods: those on a node first, then by age and name.
 fn oldest_first(pods: &mut [Value]) {
-    pods.sort_by(|a, b| {
+    pods.order_by(|a, b| {
         let key = |pod: &Value| {
             let is_waiting = pod.node_name().is_empty();
             (is_waiting, pod["metadata"]["creationTimestamp"].str().to_owned(), pod.name().to_owned())

@@ -12,7 +12,7 @@ use crate::kinds::{DEPLOYMENTS, PODS, REPLICASETS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue, is_pod_terminal,
 };
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, OrderBy, Selector, Value};
 use std::rc::Rc;
 
 struct DeploymentController {
@@ -89,7 +89,7 @@ fn by_age(sets: &mut [Value]) {
     fn key(rs: &Value) -> (&str, &str) {
         (rs["metadata"]["creationTimestamp"].str(), rs.name())
     }
-    sets.sort_by(|a, b| key(a).cmp(&key(b)));
+    sets.order_by(|a, b| key(a).cmp(&key(b)));
 }
 
 impl DeploymentController {
@@ -253,7 +253,7 @@ impl DeploymentController {
         let mut sets: Vec<&Value> = rollout.old.iter().filter(|rs| !rs.is_deleting()).collect();
         let surplus = sets.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
         if surplus > 0 {
-            sets.sort_by_key(|rs| history::revision_of(rs));
+            sets.order_by_key(|rs| history::revision_of(rs));
         }
         for rs in sets.iter().take(surplus) {
             let is_spent = rs["status"]["replicas"].int() == 0

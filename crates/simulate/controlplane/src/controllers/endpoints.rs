@@ -7,7 +7,7 @@ use crate::constants::{ENDPOINTS_MAX, WORKERS};
 use crate::hashed::Map;
 use crate::kinds::{ENDPOINTS, PODS, SERVICES};
 use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
-use object::{ObjectExt, Selector, Time, Value, value};
+use object::{ObjectExt, OrderBy, Selector, Time, Value, value};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
@@ -184,7 +184,7 @@ fn subsets(
             }
         }
     }
-    by_port.sort_by_cached_key(|(port, _)| object::json::to_string(port));
+    by_port.order_by_key(|(port, _)| object::json::to_string(port));
 
     let mut subsets: Vec<(Vec<usize>, Value)> = Vec::new();
     for (port, members) in by_port {

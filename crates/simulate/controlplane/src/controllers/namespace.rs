@@ -13,7 +13,7 @@ use crate::constants::{
 use crate::kinds::NAMESPACES;
 use crate::machinery::{ApiError, Client, Lister, Notification, ObjectKey, WorkQueue};
 use apiserver::Request;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -169,7 +169,7 @@ impl NamespaceController {
     async fn finalize(&self, namespace: &Value) -> Result<Value, ApiError> {
         let kept = namespace["spec"]["finalizers"].items().iter().filter(|one| **one != FINALIZER);
         let mut kept: Vec<Value> = kept.cloned().collect();
-        kept.sort_by(|a, b| a.str().cmp(b.str()));
+        kept.order_by(|a, b| a.str().cmp(b.str()));
         let mut next = namespace.clone();
         next.remove(&["status"]);
         next.set_or_omit(&["spec", "finalizers"], kept);

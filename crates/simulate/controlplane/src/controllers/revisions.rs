@@ -3,7 +3,7 @@
 
 use crate::kinds::REVISIONS;
 use crate::machinery::{ApiError, Client, DeleteOptions};
-use object::{Key, ObjectExt, Value, value};
+use object::{Key, ObjectExt, OrderBy, Value, value};
 
 /// Returns a revision's data: a patch that restores the owner's template.
 pub(super) fn data_of(owner: &Value) -> Value {
@@ -43,7 +43,7 @@ pub(super) fn number_of(revision: &Value) -> i64 {
 
 /// Orders revisions by number, then by age, then by name.
 pub(super) fn sort(revisions: &mut [Value]) {
-    revisions.sort_by(|a, b| {
+    revisions.order_by(|a, b| {
         number_of(a)
             .cmp(&number_of(b))
             .then_with(|| {

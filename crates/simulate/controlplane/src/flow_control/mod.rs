@@ -12,7 +12,7 @@ use crate::capacity::ServerCapacity;
 use apiserver::{Request, User, Verb};
 use flow_schema::{Attributes, FlowSchema};
 use level::LevelConfig;
-use object::{ObjectExt, Text, Time, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Text, Time, Value};
 use sim::Ctx;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -67,7 +67,7 @@ impl FlowControl {
         self.revisions = revisions;
         let of_kind = |kind: &str| -> BTreeMap<&str, &Value> {
             let objects = DEFAULTS.iter().chain(own()).filter(|object| object.kind() == kind);
-            objects.map(|object| (object.name(), &object["spec"])).collect()
+            objects.map(|object| (object.name(), &object["spec"])).collect_map()
         };
         let specs = of_kind("PriorityLevelConfiguration");
         let shares = specs.values().map(|spec| LevelConfig::shares(spec)).sum();
@@ -82,7 +82,7 @@ impl FlowControl {
             of_kind("FlowSchema").into_iter().map(|(name, spec)| FlowSchema::new(name, spec)).collect();
         // A FlowSchema whose priority level does not exist is ignored.
         self.schemas.retain(|schema| self.levels.contains_key(&schema.level));
-        self.schemas.sort_by_key(|schema| schema.precedence);
+        self.schemas.order_by_key(|schema| schema.precedence);
         self.lend_seats();
     }
 

@@ -8,7 +8,7 @@ use super::worker::PodWorker;
 use crate::dataplane::{ListeningContainer, Socket};
 use crate::indexes::text;
 use crate::machinery::{Notification, ObjectKey, is_pod_terminal};
-use object::{ObjectExt, Text, Value};
+use object::{ObjectExt, OrderBy, Text, Value};
 use sim::Instant;
 use std::rc::Rc;
 use store::Snapshot;
@@ -67,7 +67,7 @@ impl Kubelet {
         self.steady.replace(steady.into_iter().map(|pod| (uid(pod), pod.clone())).collect());
         if has_feed {
             // A pod is admitted beside all those that have already started.
-            others.sort_by_key(|pod| pod["status"]["startTime"].is_null());
+            others.order_by_key(|pod| pod["status"]["startTime"].is_null());
             for pod in others {
                 self.pod_changed(&Notification::Add(pod.clone()));
             }

@@ -4,7 +4,7 @@
 use super::ObjectKey;
 use crate::hashed::Map;
 use indexmap::Equivalent;
-use object::{ObjectExt, Text, Value};
+use object::{ObjectExt, OrderBy, Text, Value};
 use std::any::Any;
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
@@ -60,7 +60,7 @@ impl Groups {
             }
         }
         for members in groups.0.values_mut() {
-            members.sort_by_key(|at| key_at(objects, *at));
+            members.order_by_key(|at| key_at(objects, *at));
         }
         groups
     }
@@ -186,7 +186,7 @@ impl Contents {
         }
         let gone = self.objects.values().zip(is_gone).filter(|(_, is_gone)| *is_gone);
         let mut gone: Vec<Value> = gone.map(|(object, _)| object.clone()).collect();
-        gone.sort_by_cached_key(ObjectKey::of);
+        gone.order_by_key(ObjectKey::of);
         gone.iter().filter_map(|object| self.take(object)).collect()
     }
 
@@ -227,7 +227,7 @@ impl Contents {
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Value> {
         let mut namespaces: Vec<_> = self.groups(GroupBy::Namespace).iter().collect();
-        namespaces.sort_by_key(|(namespace, _)| *namespace);
+        namespaces.order_by_key(|(namespace, _)| *namespace);
         namespaces.into_iter().flat_map(|(_, members)| self.values(members))
     }
 

@@ -1,7 +1,7 @@
 //! The arguments, environment variables and files of a played container (`pkg/kubelet/kubelet_pods.go`).
 
 use super::{PlayedContainer, PodPrograms};
-use object::{ObjectExt, Text, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Text, Value};
 use sim::sync::{Latch, Notify};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ impl Sources<'_> {
         let encoded =
             object[encoded].entries().filter_map(|(key, it)| Some((key, object::base64::decode(it.str())?)));
         let plain = object[plain].entries().map(|(key, it)| (key, it.str().as_bytes().to_vec()));
-        encoded.chain(plain).map(|(key, bytes)| (key.as_str().to_owned(), bytes)).collect()
+        encoded.chain(plain).map(|(key, bytes)| (key.as_str().to_owned(), bytes)).collect_map()
     }
 
     /// Resolves a field path of the downward API.
@@ -208,7 +208,7 @@ impl PodPrograms {
 
         // A volume that is mounted inside another takes its files first.
         let mut mounts: Vec<&Mount> = container.mounts.iter().collect();
-        mounts.sort_by_key(|mount| std::cmp::Reverse(mount.path.len()));
+        mounts.order_by_key(|mount| std::cmp::Reverse(mount.path.len()));
 
         let mut volumes = self.volumes.borrow_mut();
         for Mount { path, volume } in mounts {

@@ -4,7 +4,7 @@ use super::Nominated;
 use super::filter::{PreFilter, Reasons};
 use super::node::{NodeInfo, PodInfo};
 use crate::machinery::Lister;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use std::cmp::Reverse;
 use std::rc::Rc;
 
@@ -85,7 +85,7 @@ fn victims(
     }
     let mut lower: Vec<_> = lower.iter().map(|(info, pod)| (*info, pod, is_guarded(pod, budgets))).collect();
     // Those that a PDB guards, the more important and the longer running are spared first.
-    lower.sort_by_key(|&(info, pod, is_guarded)| {
+    lower.order_by_key(|&(info, pod, is_guarded)| {
         (!is_guarded, Reverse(info.priority), pod["status"]["startTime"].str(), pod.uid())
     });
     let mut victims = Vec::new();

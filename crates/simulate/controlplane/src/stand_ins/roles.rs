@@ -2,7 +2,7 @@
 //! `spilo-role`, `cnpg.io/instanceRole`.
 
 use super::workload_name;
-use object::{ObjectExt, Selector, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::{OnCordon, on_cordon};
@@ -69,7 +69,7 @@ impl Roles {
         let role_of =
             |pod: &Value| keys.iter().map(|key| ((*key).into(), pod.labels()[*key].clone())).collect();
         let by_pod: BTreeMap<String, Value> =
-            members.iter().map(|pod| (pod.name().to_owned(), role_of(pod))).collect();
+            members.iter().map(|pod| (pod.name().to_owned(), role_of(pod))).collect_map();
         let mut counts: Vec<(Value, usize)> = Vec::new();
         for role in by_pod.values() {
             match counts.iter_mut().find(|(known, _)| known == role) {
@@ -81,7 +81,7 @@ impl Roles {
             role.entries().filter(|(_, value)| words.contains(&value.str())).count()
         };
         // The leader comes first: by its name, or else as the rarest role, or as the one with more flags set.
-        counts.sort_by_key(|(role, count)| {
+        counts.order_by_key(|(role, count)| {
             (count_values(role, &LEADER) == 0, *count, std::cmp::Reverse(count_values(role, &["true"])))
         });
         let has_leader = counts.len() == 2 || count_values(&counts[0].0, &LEADER) > 0;
@@ -128,7 +128,7 @@ impl Roles {
         if let Some((role, count)) = &self.leader {
             leaders = *count;
             let must_leave = |pod: &Value| self.switchover.is_some() && is_cordoned(pod);
-            members.sort_by_key(|pod| (must_leave(pod), !has_role(pod, role), is_cordoned(pod)));
+            members.order_by_key(|pod| (must_leave(pod), !has_role(pod, role), is_cordoned(pod)));
         }
         let wanted = members.into_iter().enumerate().map(|(at, pod)| match &self.leader {
             Some((role, _)) if at < leaders => (pod, role),

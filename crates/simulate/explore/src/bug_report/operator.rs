@@ -2,7 +2,7 @@
 
 use crate::search::{Symptom, is_restart};
 use controlplane::{LogLine, error_in};
-use object::{GoDuration, ObjectExt, Value, yaml};
+use object::{GoDuration, ObjectExt, OrderBy, Value, yaml};
 use redact::shell_word;
 use report::duration::{approximate, timestamp};
 use scenario::{FindingKind, Run};
@@ -87,7 +87,7 @@ fn steps(scenario: &Value) -> (String, Vec<(String, Vec<Value>)>) {
         ));
     }
 
-    lines.sort_by_key(|(at, _)| *at);
+    lines.order_by_key(|(at, _)| *at);
     (lines.into_iter().map(|(_, line)| line + "\n").collect(), files)
 }
 
@@ -173,7 +173,7 @@ fn decisive_lines(run: &Run, faultless: Option<&Run>, symptom: &Symptom) -> Vec<
     let mut seen: BTreeSet<String> = usual.iter().map(pattern).collect();
     let mut chosen: Vec<usize> =
         (0..lines.len()).filter(|at| lines[*at].at >= since && seen.insert(pattern(&lines[*at]))).collect();
-    chosen.sort_by_key(|at| error_in(&lines[*at].text).is_none());
+    chosen.order_by_key(|at| error_in(&lines[*at].text).is_none());
     chosen.truncate(NEW_LINES_MAX);
 
     let turning_point = symptom.revision.map(|_| symptom.at).or(first_fault).unwrap_or(symptom.at);

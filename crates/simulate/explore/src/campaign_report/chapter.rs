@@ -6,6 +6,7 @@ use super::phrases::{
 use super::replay_command;
 use crate::codes;
 use crate::load_report::{describe_observed, overload_remedies};
+use object::OrderBy;
 use report::{Chapter, CheckResult, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, ScenarioFile, Settings};
@@ -105,7 +106,7 @@ impl ChapterBuilder<'_> {
         for spec in &self.scenario.figures {
             let mut values: Vec<f64> =
                 self.result.runs.iter().filter_map(|run| run.figure(&spec.name)).collect();
-            values.sort_by(f64::total_cmp);
+            values.order_by(f64::total_cmp);
             let (Some(least), Some(most)) = (values.first(), values.last()) else { continue };
             let median = values[values.len() / 2];
             let runs = values.len().to_string();

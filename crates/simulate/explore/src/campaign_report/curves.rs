@@ -2,6 +2,7 @@
 
 use super::chapter::ChapterBuilder;
 use super::format_figure;
+use object::OrderBy;
 use report::{Chapter, Chart, ChartKind, Table};
 use scenario::{CampaignResult, RunError, ScenarioFile, Settings};
 
@@ -75,6 +76,6 @@ pub fn chapter(
 /// Returns the median of a figure; `None` if at least half of the runs have no value for it.
 fn median(result: &CampaignResult, figure: &str) -> Option<f64> {
     let mut values: Vec<f64> = result.runs.iter().filter_map(|run| run.figure(figure)).collect();
-    values.sort_by(f64::total_cmp);
+    values.order_by(f64::total_cmp);
     values.get(result.runs.len() / 2).map(|value| (value * 1000.0).round() / 1000.0)
 }

@@ -1,6 +1,7 @@
 //! Shows what the capacity model measured in one run: its feedback loops, its requests, and plots over time.
 
 use controlplane::Measure;
+use object::OrderBy;
 use report::{Chapter, Chart, ChartKind, Table, plural, quantity};
 use scenario::{LoadSummary, Run, Scenario, TimeSeries};
 
@@ -53,7 +54,7 @@ pub(crate) fn add_to(chapter: &mut Chapter, scenario: &Scenario, run: &Run) {
     for (measure, title, unit, scale) in CHARTS {
         let total = |series: &TimeSeries| series.points.iter().map(|(_, value)| value).sum::<f64>();
         let mut all: Vec<&TimeSeries> = run.load[&measure].iter().collect();
-        all.sort_by(|one, other| total(other).total_cmp(&total(one)));
+        all.order_by(|one, other| total(other).total_cmp(&total(one)));
         // A chart with one series has no legend.
         let title = if let [only] = all[..] { format!("{title}: {}", only.figure) } else { title.to_owned() };
         let mut chart = Chart::new(title, ChartKind::Line, "seconds", unit);

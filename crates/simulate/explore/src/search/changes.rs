@@ -17,7 +17,7 @@ pub use validator::{Rejected, Validator, schema_of};
 pub(super) use values::KEY;
 
 use names::Meaning;
-use object::{FieldPath, ObjectExt, Value};
+use object::{FieldPath, ObjectExt, OrderBy, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of changes of one sample.
@@ -136,7 +136,7 @@ fn roots<'a>(schema: &Value, object: &'a Value) -> Vec<&'a str> {
 
 /// Sorts by rank, so that each parent is represented before any parent has many changes.
 fn sort(candidates: &mut [Candidate]) {
-    candidates.sort_by_key(|candidate| candidate.rank);
+    candidates.order_by_key(|candidate| candidate.rank);
     let mut earlier = BTreeMap::<FieldPath, usize>::new();
     for candidate in candidates.iter_mut().filter(|candidate| candidate.embedded.is_none()) {
         let siblings = earlier.entry(candidate.parent.clone()).or_default();
@@ -144,7 +144,7 @@ fn sort(candidates: &mut [Candidate]) {
         candidate.rank += *siblings * if candidate.parent.0.len() > 1 { RANK_PER_SIBLING } else { 1 };
         *siblings += 1;
     }
-    candidates.sort_by_key(|candidate| candidate.rank);
+    candidates.order_by_key(|candidate| candidate.rank);
 }
 
 struct Walk<'a> {

@@ -1,6 +1,6 @@
 //! Generates the steps for a search of a cluster.
 
-use object::{FieldPath, ObjectExt, Value, value};
+use object::{FieldPath, ObjectExt, OrderBy, Value, value};
 use scenario::InitialState;
 use scenario::ScenarioBuilder;
 use std::collections::BTreeSet;
@@ -31,7 +31,7 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
             |it: &Value| it["spec"]["replicas"].as_i64().unwrap_or(it["status"]["numberReady"].int().max(1));
         let mut workloads: Vec<&Value> =
             initial_state.objects().filter(|it| it.kind() == kind && size(it) > 0).collect();
-        workloads.sort_by_key(|it| -size(it));
+        workloads.order_by_key(|it| -size(it));
         for workload in workloads.into_iter().take(WORKLOADS_MAX) {
             let restart =
                 FieldPath::parse(r"spec.template.metadata.annotations.kubectl\.kubernetes\.io/restartedAt");

@@ -3,7 +3,7 @@
 
 use apiserver::{WatchEventKind, WatchFilter};
 use controlplane::ReceiptKind;
-use object::ObjectExt;
+use object::{CollectMap, ObjectExt};
 use rules::equivalence::is_sign_of_life;
 use scenario::HistoryEntry;
 use scenario::Run;
@@ -42,7 +42,7 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
     let mut cells = BTreeMap::new();
     let mut changes: BTreeMap<String, Vec<(Duration, &Event)>> = BTreeMap::new();
     let mut watches: BTreeMap<&str, BTreeMap<&str, (&WatchFilter, u64)>> =
-        processes.iter().map(|it| (&**it, BTreeMap::new())).collect();
+        processes.iter().map(|it| (&**it, BTreeMap::new())).collect_map();
 
     for (at, entry) in run.history.iter().flat_map(|history| &history.entries) {
         match entry {

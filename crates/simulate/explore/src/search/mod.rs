@@ -32,7 +32,7 @@ pub use workloads::{Share, Workload, Workloads, generates_workloads};
 pub use writes::Writes;
 
 use generate::TriggerPoints;
-use object::Value;
+use object::{OrderBy, Value};
 use rules::faultless::Tally;
 use scenario::for_each_on;
 use scenario::rewrite::with_faults;
@@ -455,7 +455,7 @@ impl Search {
         seconds: f64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) {
-        hits.sort_by_key(|hit| (hit.symptom.severity, hit.attempt.faults.len()));
+        hits.order_by_key(|hit| (hit.symptom.severity, hit.attempt.faults.len()));
         while !hits.is_empty() {
             let mut new: Vec<FailedRun> = Vec::new();
             let mut later = Vec::new();

@@ -4,7 +4,7 @@ use super::confirm::LATE;
 use super::faultless::{RESTART, REVERT_RESTORES, WRITES_SUCCEED};
 use super::severity::{Context, ROLLOUTS, Severity};
 use super::writes::{Divergence, Writes};
-use object::{FieldPath, ObjectExt, Text, Value};
+use object::{FieldPath, ObjectExt, OrderBy, Text, Value};
 use rules::faultless::{Deviation, Difference};
 use rules::property::{KindName, Outcome, Subject};
 use scenario::{CONTROLLER_HEALTHY, FindingKind, Run};
@@ -157,7 +157,7 @@ impl Symptom {
 
         found.extend(stuck.map(|step| (Order::Step, Self::of_stuck(step, &divergence, end))));
         // The most severe symptom comes first, and each key is kept once.
-        found.sort_by_key(|(order, symptom)| (symptom.severity, *order, symptom.at));
+        found.order_by_key(|(order, symptom)| (symptom.severity, *order, symptom.at));
         let mut keys = BTreeSet::new();
         found.into_iter().map(|(_, symptom)| symptom).filter(|it| keys.insert(it.key.clone())).collect()
     }

@@ -6,7 +6,7 @@
 use super::generate::{Rng, TriggerPoint, TriggerPoints};
 use crate::story::changed_fields;
 use controlplane::SPARE_SERVER;
-use object::{ObjectExt, Text, Value, value};
+use object::{ObjectExt, OrderBy, Text, Value, value};
 use rules::equivalence::is_sign_of_life;
 use scenario::rewrite::span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +74,7 @@ pub(super) fn plans(
 /// Takes one item from each list in turn.
 pub(super) fn interleave<T>(lists: impl IntoIterator<Item = Vec<T>>) -> impl Iterator<Item = T> {
     let mut all: Vec<(usize, T)> = lists.into_iter().flat_map(|list| list.into_iter().enumerate()).collect();
-    all.sort_by_key(|(at, _)| *at);
+    all.order_by_key(|(at, _)| *at);
     all.into_iter().map(|(_, item)| item)
 }
 

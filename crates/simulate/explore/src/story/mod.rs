@@ -6,7 +6,7 @@ pub(crate) use operations::changed_fields;
 pub use operations::{Operation, describe};
 
 use crate::search::{RESTART, Symptom};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use operations::{differing, mark_extra, name_of, named, operations_of, value_of};
 use report::duration::timestamp;
 use rules::property::Subject;
@@ -345,7 +345,7 @@ impl Story {
             |at: usize| steps[..at].iter().filter(|it| it.signature == steps[at].signature).nth(1).is_some();
         let mut steps: Vec<&Operation> =
             (0..steps.len()).filter(|at| !is_repeat(*at)).map(|at| steps[at]).collect();
-        steps.sort_by_key(|op| op.at.abs_diff(first).min(op.at.abs_diff(symptom.at)));
+        steps.order_by_key(|op| op.at.abs_diff(first).min(op.at.abs_diff(symptom.at)));
         let steps = steps.into_iter();
         // Use the remaining lines for what the affected process did, and should have seen, around the first
         // fault.
@@ -355,7 +355,7 @@ impl Story {
         let mut nearby: Vec<&Operation> =
             ops.iter().filter(is_own).filter(|op| op.is_major && (is_struck(op) || is_hidden(op))).collect();
         nearby.retain(|op| op.event.iter().all(|event| event.object.kind() != "ServiceAccount"));
-        nearby.sort_by_key(|op| (!is_hidden(op), op.at.abs_diff(lacking.map_or(first, |it| it.at))));
+        nearby.order_by_key(|op| (!is_hidden(op), op.at.abs_diff(lacking.map_or(first, |it| it.at))));
         nearby.dedup_by_key(|op| &op.signature);
         nearby.truncate(if wrong.is_some() { 0 } else { 3 });
         let key = wrong.or(extra).and_then(|op| op.event.as_ref()).map(|event| (&event.resource, &event.key));
@@ -396,7 +396,7 @@ impl Story {
         for op in writes_to(ops, symptom).into_iter().filter(|op| listed.insert(op.place)) {
             lines.push(StoryLine::of(op, line(op, false)));
         }
-        lines.sort_by_key(|line| line.at);
+        lines.order_by_key(|line| line.at);
         lines
     }
 }

@@ -1,7 +1,7 @@
 //! Describes the operations of a run, and finds those that another run lacks.
 
 use controlplane::{LOAD_AGENT, ReceiptKind};
-use object::{FieldPath, ObjectExt, Value};
+use object::{CollectMap, FieldPath, ObjectExt, OrderBy, Value};
 use rules::equivalence::{GeneratedNames, is_sign_of_life};
 use rules::faultless::shown;
 use scenario::{History, HistoryEntry};
@@ -61,7 +61,7 @@ pub(super) fn differing(before: &Value, after: &Value) -> Vec<FieldPath> {
     let routine = ["resourceVersion", "generation", "managedFields", "deletionGracePeriodSeconds"];
     let mut fields = FieldPath::default().differences(before, after);
     fields.retain(|field| !matches!(&field.0[..], [top, key, ..] if top == "metadata" && routine.contains(&key.as_str())));
-    fields.sort_by_key(|field| {
+    fields.order_by_key(|field| {
         let has = |key: &str| field.0.iter().any(|it| it == key);
         let is_uninformative = has("observedGeneration")
             || has("message")
@@ -140,10 +140,10 @@ pub(super) fn operations_of(history: &History, users: &BTreeSet<&str>) -> Vec<Op
     let mut ops = Vec::new();
     let mut names = GeneratedNames::of(history.state(0));
     let mut incarnations: BTreeMap<String, usize> =
-        history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
+        history.state(0).iter().map(|(_, object)| (named(object), 1)).collect_map();
     // Numbers the successive objects with one name, by UID.
     let mut numbers: BTreeMap<&str, (String, usize)> =
-        history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect();
+        history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect_map();
 
     for (place, (at, entry)) in history.entries.iter().enumerate() {
         let new_op =

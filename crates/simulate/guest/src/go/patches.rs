@@ -1,6 +1,7 @@
 //! Hand-written changes to Go's standard library and to other modules. `guests/go/README.md` explains each one.
 
 use super::go_file;
+use object::CollectMap;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -192,7 +193,7 @@ pub(super) fn changed_files(
     let read = |name: &str| fs::read_to_string(directory.join(name)).ok();
     let whole = ADDED_FILES.iter().chain(replaced);
     let mut files: BTreeMap<_, _> =
-        whole.filter_map(|(file, text)| Some((name(file)?, (*text).to_owned()))).collect();
+        whole.filter_map(|(file, text)| Some((name(file)?, (*text).to_owned()))).collect_map();
     let (backend, watcher) = OLD_FSNOTIFY;
     if FSNOTIFY.contains(&package) && !read(backend).is_some_and(|text| text.contains("Events chan Event")) {
         // The file has another name in 1.5.

@@ -4,6 +4,7 @@ use super::model::ProgramConfig;
 use controlplane::behaviour::ContainerSelector;
 use controlplane::{Component, expand_variables};
 use document::{Fields, Node, Read};
+use object::CollectMap;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use steps::Loader;
@@ -105,7 +106,7 @@ fn expanded(config: &ProgramConfig, process: &str) -> ProgramConfig {
         .environment
         .iter()
         .map(|(name, text)| (name.clone(), expand_variables(text, &known)))
-        .collect();
+        .collect_map();
     known.extend(environment.clone());
     ProgramConfig {
         args: config.args.iter().map(|text| expand_variables(text, &known)).collect(),

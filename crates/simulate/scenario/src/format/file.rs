@@ -8,7 +8,7 @@ use super::{API_VERSION, LoadError, Loader};
 use super::{components, observed, rewrite, user_rules};
 use controlplane::Component;
 use document::{Document, DocumentError as ScenarioError, Node, Read, unknown};
-use object::Value;
+use object::{CollectMap, Value};
 use rules::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -374,7 +374,7 @@ impl ScenarioFile {
             .parameters
             .iter()
             .map(|(name, parameter)| (name.clone(), parameter.default.clone()))
-            .collect();
+            .collect_map();
         for (name, text) in &settings.parameters {
             let known: Vec<&str> = self.parameters.keys().map(String::as_str).collect();
             let Some(value) = values.get_mut(name) else {

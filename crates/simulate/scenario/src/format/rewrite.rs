@@ -3,7 +3,7 @@
 use super::figure::LOAD_FIGURES;
 use super::run_rule::LEAVES_OVERLOAD;
 use super::{Scenario, Settings, user_rules};
-use object::{GoDuration, Value, value, yaml};
+use object::{GoDuration, OrderBy, Value, value, yaml};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -188,7 +188,7 @@ pub fn scenario_text(written: &Value) -> String {
         "properties",
     ];
     let mut sections: Vec<_> = written.entries().collect();
-    sections.sort_by_key(|(key, _)| order.iter().position(|it| *it == key.as_str()).unwrap_or(order.len()));
+    sections.order_by_key(|(key, _)| order.iter().position(|it| *it == key.as_str()).unwrap_or(order.len()));
     let section = |(key, value): (&object::Key, &Value)| {
         let text = yaml::to_string(&Value::map().with(&[key.as_str()], value));
         if key.as_str() == "metadata" { text } else { text.replace("${", "$${") }

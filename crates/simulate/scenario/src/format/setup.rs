@@ -1,7 +1,7 @@
 //! Completes the initial objects of a scenario with what the API server would have added on creation.
 
 use apiserver::{AdmissionPlugin, Body, Driver, MemoryDriver, Request, RestoreError, Server, ServerOptions};
-use object::{GroupVersionResource, ObjectExt, Time, Value, value};
+use object::{GroupVersionResource, ObjectExt, OrderBy, Time, Value, value};
 use schema::{KubernetesVersion, Verb};
 use std::collections::BTreeSet;
 
@@ -81,7 +81,7 @@ pub(crate) fn complete(
     version: KubernetesVersion,
     mut objects: Vec<Value>,
 ) -> Result<Vec<Value>, ObjectError> {
-    objects.sort_by_key(|object| object.kind() != DEFINITION);
+    objects.order_by_key(|object| object.kind() != DEFINITION);
     let mut importer = ObjectImporter::new(version, Time::from_unix_seconds(CREATED));
     // Nothing is running yet that could serve a webhook.
     let mut options = importer.server.options().clone();

@@ -1,6 +1,6 @@
 //! Objects that a cluster must have and its dump does not contain. A copy needs them to run; no finding may rest on them.
 
-use object::{ObjectExt, Value, value};
+use object::{CollectMap, ObjectExt, OrderBy, Value, value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -35,7 +35,7 @@ pub(super) fn references(input: &View, objects: &[Value], users: &[Value]) -> Ve
     let has_default_class = objects.iter().any(|object| object.annotation(DEFAULT_CLASS) == Some("true"));
     // PVCs and PVs come first, because they name each other; pods come before templates, because they have a priority.
     let mut users: Vec<&Value> = users.iter().collect();
-    users.sort_by_key(|user| (!user.kind().starts_with("PersistentVolume"), user.kind() != "Pod"));
+    users.order_by_key(|user| (!user.kind().starts_with("PersistentVolume"), user.kind() != "Pod"));
     for user in users {
         let spec = &user["spec"];
         match user.kind() {
@@ -237,7 +237,7 @@ pub(super) fn surge_nodes<'a>(
     waves: &[&[String]],
     pool_of: impl Fn(&Value) -> Option<(String, Value)>,
 ) -> Vec<Value> {
-    let nodes: BTreeMap<&str, &Value> = nodes.map(|node| (node.name(), node)).collect();
+    let nodes: BTreeMap<&str, &Value> = nodes.map(|node| (node.name(), node)).collect_map();
     let mut models = BTreeMap::new();
     for wave in waves {
         let mut counts = BTreeMap::new();

@@ -9,7 +9,7 @@ use crate::format::ObjectImporter;
 use crate::run::Run;
 use apiserver::StorageLocator;
 use controlplane::{ClusterConfig, StandIns};
-use object::{GroupResource, ObjectExt, Text, Time, Value};
+use object::{CollectMap, GroupResource, ObjectExt, Text, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -490,7 +490,7 @@ fn link(objects: &mut [Value], nameless: &BTreeSet<String>) {
         .iter()
         .filter(|object| nameless.contains(object.uid()))
         .map(|object| (key(object.kind(), object.namespace(), object.name()), object.uid().to_owned()))
-        .collect();
+        .collect_map();
     for object in objects.iter_mut().filter(|object| object.owners().next().is_some()) {
         let namespace = object.namespace().to_owned();
         let uid_of = |owner: &Value| {

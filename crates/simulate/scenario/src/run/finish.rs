@@ -7,6 +7,7 @@ use super::{
 use crate::format::{RunRule, Scenario};
 use crate::key::Key;
 use controlplane::World;
+use object::OrderBy;
 use rules::faultless::Tally;
 use rules::property::{Monitor, Verdict};
 use std::sync::Arc;
@@ -76,7 +77,7 @@ impl PreparedRun {
         let bounds = properties.iter().filter(|_| broken_off.is_none());
         verdicts.extend(bounds.filter_map(|property| run_rules::bound(property, world, at, &figures)));
         verdicts
-            .sort_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
+            .order_by_key(|verdict| properties.iter().position(|property| property.name == verdict.property));
 
         let courses = self.figures.borrow().courses();
         let control = self.cluster.sim.control();

@@ -9,7 +9,7 @@ use super::controller_rules::is_listed;
 use super::{Finding, FindingKind, Users, is_activity};
 use crate::format::Scenario;
 use controlplane::{Commit, ErrorCause, ProgramError, World};
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -204,7 +204,7 @@ impl Health {
         let is_accepted = |key: &str| is_listed(key, &self.scenario.accepted_problems);
         let mut keys = BTreeSet::new();
         problems.retain(|problem| !is_accepted(&problem.key) && keys.insert(problem.key.clone()));
-        problems.sort_by(|one, other| (one.kind, &one.key).cmp(&(other.kind, &other.key)));
+        problems.order_by(|one, other| (one.kind, &one.key).cmp(&(other.kind, &other.key)));
 
         // A log line may only repeat what a request or a connection has already shown.
         let is_effect =

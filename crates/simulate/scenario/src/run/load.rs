@@ -7,6 +7,7 @@ pub use causes::FeedbackLoop;
 use super::{Finding, FindingKind, TimeSeries};
 use crate::format::Scenario;
 use controlplane::{LoadLog, Measure, World};
+use object::{CollectMap, OrderBy};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -63,7 +64,7 @@ pub(super) fn summary(world: &World) -> Option<LoadSummary> {
         cpu_seconds: stats.cpu.as_secs_f64(),
     });
     let mut requests: Vec<RequestSummary> = rows.collect();
-    requests.sort_by(|one, other| other.cpu_seconds.total_cmp(&one.cpu_seconds));
+    requests.order_by(|one, other| other.cpu_seconds.total_cmp(&one.cpu_seconds));
     let is_overloaded = world.work.meters.borrow().values().any(|meter| !meter.overloaded_until.is_zero());
     Some(LoadSummary {
         loops: if is_overloaded { causes::plain_load(&requests, &log, world) } else { Vec::new() },
@@ -97,7 +98,7 @@ pub(super) fn series(world: &World, end: Duration) -> BTreeMap<Measure, Vec<Time
         });
         (measure, series.collect())
     };
-    Measure::ALL.into_iter().map(of).collect()
+    Measure::ALL.into_iter().map(of).collect_map()
 }
 
 /// Reports the clients that were to send requests and sent none, because a run without its load proves nothing.

@@ -5,7 +5,7 @@ use super::objects::ObjectChanges;
 use super::{Direction, EXAMPLES_MAX, Swap, counted, shown_values};
 use crate::api::{Listing, ObjectKey};
 use object::diff::changes;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use report::{Evidence, Finding, Impact, ObjectRef, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ fn revision_number(revision: &Value) -> i64 {
 }
 
 fn workloads(listing: &Listing) -> BTreeMap<ObjectKey, Workload<'_>> {
-    let by_uid: BTreeMap<&str, &Value> = listing.objects.values().map(|it| (it.uid(), it)).collect();
+    let by_uid: BTreeMap<&str, &Value> = listing.objects.values().map(|it| (it.uid(), it)).collect_map();
     let owner_of = |object: &Value| by_uid.get(object.controller_of()?.uid).copied();
     let mut workloads = BTreeMap::new();
     for (key, object) in &listing.objects {

@@ -1,7 +1,7 @@
 //! Detects outages during a step: Services without a ready pod, and an unavailable API server.
 
 use futures_util::future::{Either, select};
-use object::{GroupVersionResource, ObjectExt, Text, Value};
+use object::{CollectMap, GroupVersionResource, ObjectExt, Text, Value};
 use scenario::{OutageTracker, ServiceOutage};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -76,7 +76,7 @@ impl AvailabilityMonitor {
         // A terminating pod is not a ready endpoint, although its Ready condition can outlast its containers.
         let listed = list["items"].items().iter().filter(|pod| !pod.is_deleting());
         let listed = listed.map(|pod| (pod.uid().into(), pod.clone()));
-        let listed: BTreeMap<Text, Value> = listed.collect();
+        let listed: BTreeMap<Text, Value> = listed.collect_map();
         for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
             self.tracker.note(Some(gone), None, now);
         }

@@ -3,7 +3,7 @@
 use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, retry, retry_for};
 use crate::{ClusterPart, LossyEviction, Plan, PlanStep, Release};
 use api::Request;
-use object::{GroupVersionResource, ObjectExt, Value, value};
+use object::{CollectMap, GroupVersionResource, ObjectExt, Value, value};
 use report::Finding;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
@@ -170,7 +170,7 @@ pub(super) async fn upgrade<C: LiveClient>(
 /// Returns an error if nodes of a completed plan do not have their version, for example because their step was skipped.
 pub(super) fn left_behind(plan: &Plan, view: &View) -> Option<String> {
     let planned = plan.steps.iter().flat_map(|step| step.nodes().iter().map(|node| (node.as_str(), step.to)));
-    let mut versions: BTreeMap<&str, Release> = planned.collect();
+    let mut versions: BTreeMap<&str, Release> = planned.collect_map();
 
     versions.retain(|name, release| {
         view.get("nodes", "", name)

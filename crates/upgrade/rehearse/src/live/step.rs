@@ -14,7 +14,7 @@ use crate::blocked_drains::BlockedDrains;
 use crate::codes;
 use crate::{ClusterPart, Plan, PlanStep, findings, format};
 use futures_util::future::join_all;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use report::{Chapter, Finding, Outcome, duration};
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison};
@@ -285,7 +285,7 @@ fn is_failure(review: Review<'_>, findings: Vec<Finding>, view: &View) -> bool {
 fn link_to_canary(findings: &mut [Finding]) {
     let of_canary = findings.iter().filter(|finding| finding.code == codes::UPGRADE_CANARY_FAILED);
     let causes: BTreeMap<_, _> =
-        of_canary.map(|finding| (finding.object.clone(), finding.identity.clone())).collect();
+        of_canary.map(|finding| (finding.object.clone(), finding.identity.clone())).collect_map();
 
     for finding in findings.iter_mut().filter(|finding| finding.code != codes::UPGRADE_CANARY_FAILED) {
         let cause = causes.get(finding.owner.as_ref().unwrap_or(&finding.object));

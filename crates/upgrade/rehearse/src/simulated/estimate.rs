@@ -9,7 +9,7 @@ use super::sample::Outage;
 use crate::findings::service;
 use crate::pod_times::{PodTimes, UNMEASURED_START};
 use crate::{ClusterPart, DurationRange, ServiceDowntime, StepForecast};
-use object::{ObjectExt, Selector, Value};
+use object::{CollectMap, ObjectExt, Selector, Value};
 use report::{ObjectRef, duration, plural};
 use rules::{NodeUpgrade, Platform};
 use scenario::ServiceOutage;
@@ -62,7 +62,7 @@ impl Runner<'_> {
         let backlog = self.backlog(nodes);
         let omitted = self.omitted_downtimes(nodes).into_iter();
         let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> =
-            omitted.map(|downtime| (downtime.service.clone(), downtime)).collect();
+            omitted.map(|downtime| (downtime.service.clone(), downtime)).collect_map();
         for outage in outages {
             let selector = before.get("services", &outage.namespace, &outage.service);
             let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));

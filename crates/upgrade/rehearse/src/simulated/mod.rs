@@ -18,7 +18,7 @@ mod user_rules;
 
 use crate::pod_times::WorkloadTimes;
 use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, format, platform};
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use progress::ProgressCounter;
 use report::runbook::Runbook;
 use report::{Chapter, Evidence, Figure, Gap, GapKind, Outcome, plural};
@@ -121,7 +121,7 @@ pub fn rehearse_copy(
     }
 
     let managers: BTreeMap<Release, RealControllerManager> =
-        releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect();
+        releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect_map();
 
     let waves = plan.steps.iter().filter_map(|step| match &step.part {
         ClusterPart::Nodes(nodes) => Some(nodes.as_slice()),

@@ -6,7 +6,7 @@ use crate::error::ActiveCheckError;
 use crate::pod::{CanaryPod, is_running_normally};
 use crate::resources::{CLAIMS, PODS, TestResources};
 use futures_util::future::join_all;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use report::ObjectRef;
 use std::collections::BTreeMap;
 
@@ -108,7 +108,7 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
 /// Returns the PVCs that running pods have mounted, and a note for each PVC that a second pod cannot mount.
 fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String>>, Vec<String>) {
     let known: BTreeMap<(&str, &str), &Value> =
-        claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect();
+        claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect_map();
     let mut mounts = BTreeMap::<MountGroup, Vec<String>>::new();
     let mut left_out = Vec::new();
     let mut seen = Vec::new();

@@ -3,7 +3,7 @@
 //! The pod has the variables of each of the caller's containers under a prefix, so that none of them configures this program.
 
 use futures_util::future::join_all;
-use object::{Value, json, value};
+use object::{CollectMap, Value, json, value};
 use probe::ProbeFinding;
 use probe::caller::{CallResult, Callee};
 use report::{Code, Outcome};
@@ -73,7 +73,7 @@ fn variables(prefix: &str) -> BTreeMap<String, String> {
     let own = std::env::vars_os().filter_map(|(name, value)| {
         Some((name.to_str()?.strip_prefix(prefix)?.to_owned(), value.into_string().ok()?))
     });
-    own.collect()
+    own.collect_map()
 }
 
 /// Lists the addresses in variables, without anything that could be a part of a password.

@@ -2,7 +2,7 @@
 //! workloads behind a failed route.
 
 use super::{findings, routes};
-use object::ObjectExt;
+use object::{CollectMap, ObjectExt};
 use report::{CheckResult, Code, Finding, Impact, ObjectRef, Outcome};
 use rules::calls::CallGraph;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,7 +111,7 @@ fn leads_to(outages: &[Outage<'_>], from: usize, to: usize) -> bool {
     let causes: BTreeMap<&str, &str> = outages
         .iter()
         .filter_map(|of| Some((of.finding.identity.as_str(), of.finding.caused_by.as_deref()?)))
-        .collect();
+        .collect_map();
     let chain =
         std::iter::successors(Some(outages[from].finding.identity.as_str()), |own| causes.get(own).copied());
 

@@ -2,7 +2,7 @@
 
 use super::Reach;
 use super::pod::Template;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, OrderBy, Value};
 use probe::caller::{Callee, known_scheme, scheme_of_port};
 use report::{Gap, GapKind, ObjectRef, plural};
 use rules::calls::{Call, CallGraph, Caller, Origin, Server, UnreadVariables};
@@ -249,7 +249,7 @@ fn ready_endpoints(view: &View, call: &Call<'_>) -> usize {
 fn running_pods(view: &View) -> BTreeMap<ObjectRef, &Value> {
     let mut pods: Vec<&Value> =
         view.list("pods").filter(|pod| pod.phase() == "Running" && !pod.is_deleting()).collect();
-    pods.sort_by_key(|pod| pod.is_ready());
+    pods.order_by_key(|pod| pod.is_ready());
 
-    pods.into_iter().map(|pod| (rules::workload_of(view, pod), pod)).collect()
+    pods.into_iter().map(|pod| (rules::workload_of(view, pod), pod)).collect_map()
 }

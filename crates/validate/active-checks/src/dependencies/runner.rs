@@ -9,7 +9,7 @@ use crate::{LABEL, Options};
 use futures_util::{StreamExt, stream};
 use host::clock;
 use kubeclient::Client;
-use object::{ObjectExt, Value, value};
+use object::{CollectMap, ObjectExt, Value, value};
 use probe::caller::CallResult;
 use report::Gap;
 use rules::calls::{Caller, UnreadVariables};
@@ -131,7 +131,7 @@ impl<'a> Runner<'_, 'a> {
             probes.iter().filter(|probe| probe.callee.may_log_in()).map(|probe| probe.call.container);
         let containers = logging_in.chain(unread.iter().map(|unread| unread.container));
         let sources: BTreeMap<String, &Value> =
-            containers.map(|container| (prefix(container), container)).collect();
+            containers.map(|container| (prefix(container), container)).collect_map();
 
         let request = agent::request(&callees, &searched);
         let mut pod = visit.template.pod(self.options.image, &request, &Vec::from_iter(sources));

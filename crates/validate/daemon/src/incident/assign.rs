@@ -7,6 +7,7 @@ use crate::engine::Engine;
 use crate::history::{self, FindingRow, History};
 use crate::store::{DbResult, Store};
 use crate::task::Task;
+use object::{CollectMap, OrderBy};
 use regex::Regex;
 use report::{CheckResult, Finding, Impact, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,7 +79,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
     let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL AND standing = 'counted'";
     let rows = store.rows::<FindingRow>(sql, &[&run.task, &scope])?;
     let by_identity: BTreeMap<&str, &FindingRow> =
-        rows.iter().map(|row| (row.identity.as_str(), row)).collect();
+        rows.iter().map(|row| (row.identity.as_str(), row)).collect_map();
 
     let mut assignment = Assignment {
         order: Vec::new(),
@@ -89,7 +90,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
 
     // The ranking has each cause before its symptoms, except for steps.
     let mut found = history::ranked(report, &history.checks);
-    found.sort_by_cached_key(|(check, finding)| cause_of_step(check, finding).is_some());
+    found.order_by_key(|(check, finding)| cause_of_step(check, finding).is_some());
 
     let mut incidents: BTreeMap<&str, i64> = BTreeMap::new();
     for (check, finding) in found {

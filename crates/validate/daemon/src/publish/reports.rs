@@ -4,7 +4,7 @@
 
 use crate::codes;
 use crate::history::{checks_of, truncated};
-use object::{Key, ObjectExt, Time, Value, json, value};
+use object::{Key, ObjectExt, OrderBy, Time, Value, json, value};
 use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +70,7 @@ fn fit_into_budget(
     checks: &BTreeMap<String, CheckResult>,
 ) -> BTreeMap<String, Value> {
     // Errors come first, so they are never omitted.
-    all.sort_by_cached_key(|(_, result)| {
+    all.order_by_key(|(_, result)| {
         ["error", "skip", "fail", "warn"].iter().position(|of| *of == result["result"].str())
     });
 
@@ -82,7 +82,7 @@ fn fit_into_budget(
 
     // Small Reports come first, so that their unused share of the budget goes to larger ones.
     let mut groups = Vec::from_iter(groups);
-    groups.sort_by_key(|(_, found)| found.len());
+    groups.order_by_key(|(_, found)| found.len());
 
     let mut left = BYTES_MAX;
     let mut contents = BTreeMap::new();

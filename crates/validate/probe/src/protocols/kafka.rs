@@ -17,6 +17,7 @@ use futures_util::future::join_all;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::MetadataResponse;
 use kafka_protocol::messages::metadata_response::{MetadataResponseBroker, MetadataResponsePartition};
+use object::OrderBy;
 use report::{Outcome, count_of};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -208,7 +209,7 @@ impl Session for Kafka {
             result.add_finding(codes::SERVER_MEMBERS, title);
         }
         let mut all: Vec<_> = partitions(&metadata).collect();
-        all.sort_by_key(|(topic, partition)| (*topic, partition.partition_index));
+        all.order_by_key(|(topic, partition)| (*topic, partition.partition_index));
         let (offline, mut lacking): (Vec<_>, _) = all.into_iter().partition(|(_, it)| it.leader_id.0 < 0);
         if !offline.is_empty() {
             let names: Vec<String> = offline.iter().take(NAMED_MAX).map(partition_name).collect();

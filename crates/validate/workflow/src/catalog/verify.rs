@@ -6,7 +6,7 @@ use super::roles::CommandRoles;
 use crate::codes;
 use crate::pool::map_parallel;
 use crate::{Library, Manifest, workflow_ref};
-use object::Value;
+use object::{OrderBy, Value};
 use report::{Chapter, CheckResult, Code, Evidence, Finding, Outcome, plural};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -49,7 +49,7 @@ impl Verifier<'_> {
                 }
             }
         }
-        runs.sort_by_key(|(workflow, fixture)| (workflow.name.clone(), fixture.name.clone()));
+        runs.order_by_key(|(workflow, fixture)| (workflow.name.clone(), fixture.name.clone()));
         let threads = std::thread::available_parallelism().map_or(2, usize::from).min(THREADS_MAX);
         checks.extend(map_parallel(&runs, threads, |_, (workflow, fixture)| {
             self.check_fixture(library, workflow, fixture)

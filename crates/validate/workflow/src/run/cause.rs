@@ -3,6 +3,7 @@
 //! A `seaworthy` command inside a step leaves its report among the step's outputs, which every runner can read back.
 //! Any program in the step can write there, so these files are untrusted.
 
+use object::{CollectMap, OrderBy};
 use report::{Chapter, Draft, Finding, GapKind, Outcome, Report, Source};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -92,7 +93,7 @@ impl Causes {
                 self.findings.push(finding.clone());
             }
         }
-        self.findings.sort_by_key(|finding| finding.outcome != Outcome::Fail);
+        self.findings.order_by_key(|finding| finding.outcome != Outcome::Fail);
         self.findings.truncate(FINDINGS_MAX);
         self.forbidden.extend(report.chapters.iter().flat_map(|chapter| chapter.prose.iter().cloned()));
         self.forbidden.truncate(NAMED_MAX);
@@ -124,7 +125,7 @@ impl Causes {
             .iter()
             .zip(&adopted)
             .map(|(old, new)| (&old.identity, new.identity.clone()))
-            .collect();
+            .collect_map();
         for finding in &mut adopted {
             finding.caused_by = finding.caused_by.as_ref().and_then(|old| identities.get(old).cloned());
         }

@@ -7,6 +7,7 @@ use crate::phrase::plural;
 use crate::write::outline::{Cause, Outline, more};
 use crate::write::{decisive_gaps, errors, runbook, source_facts};
 use crate::{Chapter, Decision, Outcome, Report, Table};
+use object::OrderBy;
 
 const ROWS_IF_PASSED: usize = 25;
 const ROWS_MAX: usize = 60;
@@ -114,7 +115,7 @@ impl Page {
 
     fn sections(&mut self, chapters: &[Chapter], lines_max: usize) {
         let mut worst_first: Vec<usize> = (0..chapters.len()).collect();
-        worst_first.sort_by_key(|at| std::cmp::Reverse(chapters[*at].outcome));
+        worst_first.order_by_key(|at| std::cmp::Reverse(chapters[*at].outcome));
         let count = if chapters.len() > SECTIONS_MAX { SECTIONS_MAX - 1 } else { chapters.len() };
         let (shown, others) = worst_first.split_at_mut(count);
         shown.sort_unstable();

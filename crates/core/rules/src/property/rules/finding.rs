@@ -5,6 +5,7 @@ use crate::parameters::{Arguments, GracePeriods, Parameters};
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use crate::{Check, find_rule};
+use object::CollectMap;
 use report::{Code, Finding, Outcome};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -63,7 +64,7 @@ impl CheckFinding {
             let is_in_scope = self.scope.covers(&about.namespace, &about.name);
             is_in_scope.then(|| (Subject::named(&about.kind, &about.namespace, &about.name), finding.title))
         });
-        found.collect()
+        found.collect_map()
     }
 
     fn remember(&mut self, at: Duration, view: &View) {

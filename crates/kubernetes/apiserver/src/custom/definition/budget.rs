@@ -3,6 +3,7 @@
 //! Upstream: `cel_validation.go` in `k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation`.
 
 use crate::field_error::{FieldError, FieldPath};
+use object::OrderBy;
 
 /// The cost limit of one rule.
 const RULE_MAX: u64 = 10_000_000;
@@ -26,7 +27,7 @@ impl CostBudget {
         self.total = self.total.saturating_add(cost);
         if cost >= SCHEMA_MAX / 100 {
             self.dearest.push((cost, path.clone()));
-            self.dearest.sort_by_key(|(cost, _)| std::cmp::Reverse(*cost));
+            self.dearest.order_by_key(|(cost, _)| std::cmp::Reverse(*cost));
             self.dearest.truncate(NAMED_MAX);
         }
         (cost > RULE_MAX).then(|| FieldError::forbidden(path, &exceeds(name, cost, RULE_MAX)))

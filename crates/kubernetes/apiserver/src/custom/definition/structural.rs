@@ -4,7 +4,7 @@
 
 use crate::custom::schema::Schema;
 use crate::field_error::{FieldError, FieldPath};
-use object::Value;
+use object::{OrderBy, Value};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Level {
@@ -39,7 +39,7 @@ pub(super) fn validate(schema: &Schema, path: &FieldPath) -> Vec<FieldError> {
     let mut errors = Vec::new();
     invariants(schema, Level::Root, path, &mut errors);
     complete(schema, Some(schema), path, path, &mut errors);
-    errors.sort_by_key(ToString::to_string);
+    errors.order_by_key(ToString::to_string);
     errors
 }
 

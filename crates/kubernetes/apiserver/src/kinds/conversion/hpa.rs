@@ -5,7 +5,7 @@
 use crate::edit::{default_to, each};
 use crate::kinds::autoscaler::cpu_metric;
 use crate::kinds::go_format;
-use object::{ObjectExt, Quantity, Value, json, value};
+use object::{ObjectExt, OrderBy, Quantity, Value, json, value};
 
 const METRICS: &str = "autoscaling.alpha.kubernetes.io/metrics";
 const STATUSES: &str = "autoscaling.alpha.kubernetes.io/current-metrics";
@@ -251,7 +251,7 @@ fn ordered(value: &Value) -> String {
                     (place.unwrap_or(ORDER.len()), key.as_str(), field)
                 })
                 .collect();
-            fields.sort_by_key(|(place, ..)| *place);
+            fields.order_by_key(|(place, ..)| *place);
             let texts = fields.iter().map(|(_, key, field)| format!("\"{key}\":{}", ordered(field)));
             format!("{{{}}}", texts.collect::<Vec<_>>().join(","))
         }

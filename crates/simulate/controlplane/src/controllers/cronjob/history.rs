@@ -3,7 +3,7 @@
 use super::{CronJobController, CronJobSync};
 use crate::kinds::JOBS;
 use crate::machinery::{DeleteOptions, EventType};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 
 /// Returns whether a Job has finished.
 pub(super) fn is_finished(job: &Value) -> bool {
@@ -20,7 +20,7 @@ impl CronJobController {
             let mut ended: Vec<&Value> = jobs.iter().filter(|job| job.is_condition_true(kind)).collect();
             let started = |job: &Value| job["status"]["startTime"].str().to_owned();
             // Jobs that never started come last.
-            ended.sort_by_key(|job| (started(job).is_empty(), started(job), job.name().to_owned()));
+            ended.order_by_key(|job| (started(job).is_empty(), started(job), job.name().to_owned()));
             let beyond = ended.len().saturating_sub(usize::try_from(kept).unwrap_or(0));
             for job in ended.into_iter().take(beyond) {
                 self.delete_job(work, job).await;

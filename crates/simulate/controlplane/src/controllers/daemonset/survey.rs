@@ -5,7 +5,7 @@ use super::{ByNode, DaemonSetController, DaemonSetSync};
 use crate::hashed::Map;
 use crate::indexes::{Group, Grouping, changes, controller};
 use crate::machinery::{ApiError, ObjectKey, is_pod_active};
-use object::{ObjectExt, Text, Time, Value};
+use object::{ObjectExt, OrderBy, Text, Time, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All nodes, as the group `""`.
@@ -158,7 +158,7 @@ impl DaemonSetController {
         names.extend(survey.open.iter().map(|name| &**name));
         let mut candidates: Vec<Value> =
             names.iter().filter_map(|name| survey.pods_by_node.get(*name)).flatten().cloned().collect();
-        candidates.sort_by(|a, b| (a.namespace(), a.name()).cmp(&(b.namespace(), b.name())));
+        candidates.order_by(|a, b| (a.namespace(), a.name()).cmp(&(b.namespace(), b.name())));
         let nodes = names.iter().filter_map(|name| sync.nodes.get_key_value(&ObjectKey::new("", name)));
         let all = survey.serving.len() as i64;
         let found = OpenNodes {

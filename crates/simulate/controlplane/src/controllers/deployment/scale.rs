@@ -3,7 +3,7 @@
 use super::{DeploymentController, Rollout, active, by_age, replicas};
 use crate::kinds::REPLICASETS;
 use crate::machinery::{ApiError, EventType};
-use object::{ObjectExt, Value, int_or_percent};
+use object::{ObjectExt, OrderBy, Value, int_or_percent};
 
 pub(super) const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
 pub(super) const MAX: &str = "deployment.kubernetes.io/max-replicas";
@@ -121,7 +121,7 @@ impl DeploymentController {
         if to_add > 0 {
             sets.reverse();
         }
-        sets.sort_by_key(|rs| std::cmp::Reverse(replicas(rs)));
+        sets.order_by_key(|rs| std::cmp::Reverse(replicas(rs)));
 
         let mut sizes = Vec::new();
         let mut added = 0;

@@ -5,7 +5,7 @@ use super::{MANAGED_BY, MANAGER_LABEL, SERVICE_LABEL};
 use crate::controllers::backends::{Backend, Backends, has_texts, refers_to};
 use crate::controllers::controller_reference;
 use crate::hashed::Map;
-use object::{ObjectExt, Time, Value, value};
+use object::{ObjectExt, OrderBy, Time, Value, value};
 
 /// The maximum number of endpoints of one slice (`--max-endpoints-per-slice`).
 const ENDPOINTS_MAX: usize = 100;
@@ -134,7 +134,7 @@ fn group_by_ports(backends: &Backends) -> Vec<(Value, Map<&str, &Value>)> {
         groups[at].1.insert(uid, entry);
     }
 
-    groups.sort_by_cached_key(|(ports, _)| object::json::to_string(ports));
+    groups.order_by_key(|(ports, _)| object::json::to_string(ports));
     groups
 }
 

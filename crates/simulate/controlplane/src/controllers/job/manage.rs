@@ -11,7 +11,7 @@ use crate::constants::{JOB_BURST, JOB_SYNC_BATCH_PERIOD};
 use crate::controllers::pod_from_template;
 use crate::machinery::{ApiError, ObjectKey, by_deletion_order, slow_start};
 use futures_util::future::join_all;
-use object::{ObjectExt, Time, Value, value};
+use object::{ObjectExt, OrderBy, Time, Value, value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -173,13 +173,13 @@ fn pods_to_remove(job: &Value, active: &[Value], least: usize) -> Vec<Value> {
             }
         }
         for (_, mut same) in by_index {
-            same.sort_by(by_deletion_order);
+            same.order_by(by_deletion_order);
             left.extend(same.pop());
             to_delete.extend(same);
         }
     }
     if to_delete.len() < least {
-        left.sort_by(by_deletion_order);
+        left.order_by(by_deletion_order);
         let more = least - to_delete.len();
         to_delete.extend(left.into_iter().take(more));
     }

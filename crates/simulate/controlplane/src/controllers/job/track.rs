@@ -9,7 +9,7 @@ use super::{JobController, policy};
 use crate::constants::JOB_UNCOUNTED_MAX;
 use crate::machinery::{ApiError, ObjectKey};
 use futures_util::future::join_all;
-use object::{ObjectExt, Text, Value};
+use object::{ObjectExt, OrderBy, Text, Value};
 use std::collections::BTreeSet;
 
 const SUCCEEDED: [&str; 3] = ["status", "uncountedTerminatedPods", "succeeded"];
@@ -34,7 +34,7 @@ impl JobController {
         needs_write: bool,
     ) -> Result<(), ApiError> {
         if is_indexed(&state.job) {
-            state.pods.sort_by_key(|pod| index_of(pod).unwrap_or(-1));
+            state.pods.order_by_key(|pod| index_of(pod).unwrap_or(-1));
         }
 
         let mut with_finalizer: BTreeSet<Text> =

@@ -8,7 +8,7 @@ use crate::kinds::{NODES, PODS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Lister, StoreIndex, is_pod_terminal, with_condition,
 };
-use object::{ObjectExt, Text, Value, value};
+use object::{ObjectExt, OrderBy, Text, Value, value};
 use sim::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -116,7 +116,7 @@ impl Collector {
         if ended.len() <= POD_GC_THRESHOLD {
             return true;
         }
-        ended.sort_by_key(|pod| (pod["metadata"]["creationTimestamp"].str(), pod.name()));
+        ended.order_by_key(|pod| (pod["metadata"]["creationTimestamp"].str(), pod.name()));
         for pod in &ended[..ended.len() - POD_GC_THRESHOLD] {
             self.remove(pod, None).await;
         }

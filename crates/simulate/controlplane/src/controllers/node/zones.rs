@@ -4,7 +4,7 @@
 use crate::constants::{
     LARGE_CLUSTER_NODES, NODE_EVICTION_QPS, NODE_EVICTION_QPS_SECONDARY, UNHEALTHY_ZONE_THRESHOLD,
 };
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use std::collections::BTreeMap;
 
 /// The state of one zone.
@@ -48,7 +48,7 @@ pub(super) fn states<'a>(
         };
         (state, total)
     };
-    counts.into_iter().map(|(zone, count)| (zone, evaluate(count))).collect()
+    counts.into_iter().map(|(zone, count)| (zone, evaluate(count))).collect_map()
 }
 
 /// Returns how many nodes per second may be tainted in a zone; zero stops it.

@@ -2,7 +2,7 @@
 //! `pkg/controller/controller_utils.go`).
 
 use crate::machinery::{is_pod_active, pod_ready_since};
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, OrderBy, Time, Value};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub(super) fn pods_to_delete(pods: &[Value], related: &[Value], count: usize, no
     }
     let mut ranked: Vec<&Value> = pods.iter().collect();
     if count < ranked.len() {
-        ranked.sort_by_cached_key(|pod| rank(pod, on_node.get(pod.node_name()).copied().unwrap_or(0), now));
+        ranked.order_by_key(|pod| rank(pod, on_node.get(pod.node_name()).copied().unwrap_or(0), now));
     }
     ranked.into_iter().take(count).cloned().collect()
 }

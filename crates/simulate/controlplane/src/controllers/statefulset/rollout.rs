@@ -12,7 +12,7 @@ use crate::constants::STATEFULSET_BATCH_MAX;
 use crate::controllers::revisions;
 use crate::hashed::Map;
 use crate::machinery::{is_pod_available, is_pod_terminal, slow_start_within};
-use object::{ObjectExt, Time, Value, int_or_percent};
+use object::{ObjectExt, OrderBy, Time, Value, int_or_percent};
 
 /// Whether to go on with the next pod or to leave the rest for another sync.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,7 +57,7 @@ fn partition(
     });
     let beyond = |pod: &&Value| !is_wanted(set, pod) && ordinal(pod) >= 0;
     let mut condemned: Vec<Value> = pods.iter().filter(beyond).cloned().collect();
-    condemned.sort_by_key(|pod| std::cmp::Reverse(ordinal(pod)));
+    condemned.order_by_key(|pod| std::cmp::Reverse(ordinal(pod)));
     (wanted.collect(), condemned)
 }
 

@@ -7,7 +7,7 @@ use crate::scheduler::lookup::Lookup;
 use crate::scheduler::node::NodeInfo;
 use crate::scheduler::profile::Profile;
 use crate::volumes::{SELECTED_NODE, capacity_of, is_bound_to, mode_of, request_of};
-use object::{ObjectExt, Quantity, Selector, Value};
+use object::{ObjectExt, OrderBy, Quantity, Selector, Value};
 use view::placement::{matches_selector, matches_term};
 
 /// The provisioner of a StorageClass whose PVs are created manually.
@@ -76,7 +76,7 @@ impl<'a> Binder<'a> {
         self.open.push(OpenClaim { claim, class, volumes, spacious });
 
         let open = &self.open;
-        self.order.sort_by_key(|at| {
+        self.order.order_by_key(|at| {
             let claim = &open[*at].claim;
             (claim.annotation(SELECTED_NODE).is_none(), request_of(claim).value())
         });

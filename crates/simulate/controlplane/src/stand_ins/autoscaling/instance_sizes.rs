@@ -5,7 +5,7 @@
 
 use super::model::{INSTANCE_TYPE, Model};
 use super::template::{allows, listed};
-use object::Value;
+use object::{OrderBy, Value};
 use view::placement::Resources;
 
 const GIB: i64 = 1 << 30;
@@ -83,7 +83,7 @@ pub(super) fn sizes(requirements: &[Value], models: &[Model]) -> Vec<Size> {
         }
     }
     sizes.retain(|size| allows_cpus(requirements, size.cpus));
-    sizes.sort_by_key(|size| (size.cpus, size.memory));
+    sizes.order_by_key(|size| (size.cpus, size.memory));
     sizes
 }
 

@@ -20,7 +20,7 @@ use super::{StandIn, StandIns};
 use crate::kinds::group_resource;
 use controller::Controller;
 use model::{Model, Zones};
-use object::{ObjectExt, Text, Time, Value};
+use object::{CollectMap, ObjectExt, Text, Time, Value};
 use plan::Planner;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -142,7 +142,7 @@ impl Autoscaling {
     /// A pool that should have added a node for a stuck pod has a problem that the input does not show, such as a quota.
     fn doubt_idle_pools(&mut self, dump: &View, stuck: &[&Value], changed: &[&str]) {
         let by_workload: BTreeMap<String, &Value> =
-            stuck.iter().map(|pod| (super::workload_name(pod), *pod)).collect();
+            stuck.iter().map(|pod| (super::workload_name(pod), *pod)).collect_map();
 
         let is_changed = |pool: &Pool| pool.node_pool.as_deref().is_some_and(|name| changed.contains(&name));
 

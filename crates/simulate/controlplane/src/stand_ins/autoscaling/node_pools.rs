@@ -4,7 +4,7 @@ use super::Pool;
 use super::controller::Controller;
 use super::model::{Model, ZONE, capacity};
 use super::template::Template;
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, OrderBy, Value, value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use view::View;
@@ -23,7 +23,7 @@ pub(super) fn learn(dump: &View, controller: &Arc<Controller>) -> Vec<Pool> {
     let instance_types = Model::of_nodes(dump, &nodes, false);
 
     let mut node_pools: Vec<&Value> = dump.list(NODE_POOLS).collect();
-    node_pools.sort_by_key(|node_pool| std::cmp::Reverse(node_pool["spec"]["weight"].int()));
+    node_pools.order_by_key(|node_pool| std::cmp::Reverse(node_pool["spec"]["weight"].int()));
 
     let mut pools = Vec::new();
     for node_pool in &node_pools {

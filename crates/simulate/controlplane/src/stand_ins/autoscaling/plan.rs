@@ -5,7 +5,7 @@ use super::template::{Template, allows, listed};
 use super::{ADDED_BY, Autoscaling, Pool};
 use crate::controllers::daemon_pod;
 use crate::scheduler::DryRun;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use std::collections::BTreeSet;
 use store::Snapshot;
 use view::placement::{Resources, matches_node, requests, tolerated};
@@ -93,7 +93,7 @@ impl<'a> Planner<'a> {
             return None;
         }
 
-        offers.sort_by_key(|offer| offer.doubt.is_some());
+        offers.order_by_key(|offer| offer.doubt.is_some());
         offers.into_iter().find(|offer| {
             let name = self.next_name();
             let daemons = self.suppose(&offer.model);

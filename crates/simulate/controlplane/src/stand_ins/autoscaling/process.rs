@@ -12,7 +12,7 @@ use crate::kinds::{CSINODES, NODES};
 use crate::machinery::{ApiError, Client, ObjectKey, Transport};
 use crate::stand_ins::StandIns;
 use crate::world::{Commit, World};
-use object::{ObjectExt, Time, Value, value};
+use object::{ObjectExt, OrderBy, Time, Value, value};
 use sim::sync::Notify;
 use sim::{Ctx, Instant};
 use std::cell::{Cell, RefCell};
@@ -177,7 +177,7 @@ impl Autoscaler {
         }
 
         // Both autoscalers pack the largest pods first.
-        pods.sort_by_cached_key(|pod| {
+        pods.order_by_key(|pod| {
             let requested = requests(pod);
             std::cmp::Reverse((requested.get("cpu"), requested.get("memory")))
         });

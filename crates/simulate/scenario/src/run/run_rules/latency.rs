@@ -7,6 +7,7 @@
 use crate::format::{PropertySpec, RequestClass};
 use crate::run::result::Latency;
 use controlplane::World;
+use object::OrderBy;
 use report::{plural, quantity};
 use rules::property::Verdict;
 use schema::Verb;
@@ -46,7 +47,7 @@ pub(in crate::run) fn summary(world: &World) -> Vec<Latency> {
     });
 
     let mut rows: Vec<Latency> = rows.collect();
-    rows.sort_by(|one, other| {
+    rows.order_by(|one, other| {
         one.class.cmp(&other.class).then(other.p99_seconds.total_cmp(&one.p99_seconds))
     });
     rows

@@ -7,7 +7,7 @@ use crate::load::data::{DataPlan, FileCopy, TIMEOUT};
 use crate::load::{CONCURRENCY, RETRY, objects, ready};
 use futures_util::{StreamExt, stream};
 use kubeclient::{Client, Request, RequestError, escape};
-use object::{GroupResource, ObjectExt, Value, name_fits};
+use object::{CollectMap, GroupResource, ObjectExt, Value, name_fits};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -142,7 +142,7 @@ fn wanted(
     let names = claims.iter().filter(|claim| !is_ephemeral(claim)).map(|claim| claim.full_name());
 
     let mut wanted: BTreeMap<String, Vec<FileCopy>> =
-        names.filter(|name| !is_dumped(name)).map(|name| (name, Vec::new())).collect();
+        names.filter(|name| !is_dumped(name)).map(|name| (name, Vec::new())).collect_map();
     for entry in &data.files {
         let mut matching = wanted.iter_mut().filter(|(name, _)| name_fits(&entry.pattern, name)).peekable();
 

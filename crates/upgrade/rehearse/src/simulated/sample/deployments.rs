@@ -2,7 +2,7 @@
 
 use super::room::{HOSTNAME, Room, hard_constraints};
 use crate::smoke_tests::choice;
-use object::{ObjectExt, Selector, Value};
+use object::{CollectMap, ObjectExt, Selector, Value};
 use scenario::InitialState;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -34,7 +34,7 @@ pub(super) fn unconstrained<'a>(whole: &'a View, room: &Room) -> Vec<Deployment<
     let autoscalers = whole.list("horizontalpodautoscalers.autoscaling");
     let autoscalers: BTreeMap<(&str, &str), &Value> = autoscalers
         .map(|hpa| ((hpa.namespace(), hpa["spec"]["scaleTargetRef"]["name"].str()), hpa))
-        .collect();
+        .collect_map();
 
     let examine = |object: &'a Value| {
         let namespace = object.namespace();

@@ -21,7 +21,7 @@ use crate::codes;
 use crate::pod_times::WorkloadTimes;
 use crate::smoke_tests::choice;
 use drain::Drained;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, Outcome, plural};
 use room::Room;
 use scenario::{InitialState, Run};
@@ -98,7 +98,7 @@ impl<'a> Sample<'a> {
         let mut representatives = BTreeSet::new();
         for mut members in classes.into_values().filter(|members| members.len() > 1) {
             // The one that is slowest to drain would be the first to block a drain.
-            members.sort_by_key(|member| (member.time, Reverse(member.deployment.pods.len())));
+            members.order_by_key(|member| (member.time, Reverse(member.deployment.pods.len())));
             let Drained { deployment, goes_down, .. } = members.pop().expect("the class has members");
 
             representatives.insert(ObjectRef::of(deployment.object));

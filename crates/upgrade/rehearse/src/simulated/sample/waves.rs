@@ -2,7 +2,7 @@
 
 use crate::Plan;
 use crate::waves::canary_step;
-use object::{ObjectExt, Value};
+use object::{CollectMap, ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -50,7 +50,7 @@ impl<'p> Waves<'p> {
 
     /// Makes each node a wave of its own.
     pub(super) fn of_single_nodes(whole: &'p View) -> Self {
-        let by_node: BTreeMap<&str, usize> = whole.list("nodes").map(ObjectExt::name).zip(0..).collect();
+        let by_node: BTreeMap<&str, usize> = whole.list("nodes").map(ObjectExt::name).zip(0..).collect_map();
         Self { backlogs: vec![Duration::ZERO; by_node.len()], by_node, canary: None }
     }
 

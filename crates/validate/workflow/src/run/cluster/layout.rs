@@ -3,7 +3,7 @@
 use super::super::directories::{SHARED_MOUNTS, is_below};
 use super::super::sandbox::{ContainerTask, SandboxSpec};
 use crate::expression::absolute_path;
-use object::Value;
+use object::{CollectMap, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The container that runs its image's entrypoint. It runs only once.
@@ -55,7 +55,7 @@ impl Common {
         let is_fixed = |mount: &&Value| mount["subPathExpr"].is_null() && !mount.to_string().contains("{{");
         let shared = spec.shared.iter().filter(is_fixed).cloned();
         let by_path: BTreeMap<String, Value> =
-            shared.rev().chain(own).map(|mount| (mount["mountPath"].str().to_owned(), mount)).collect();
+            shared.rev().chain(own).map(|mount| (mount["mountPath"].str().to_owned(), mount)).collect_map();
         Self {
             security_context: task.container["securityContext"].clone(),
             mounts: by_path.into_values().collect(),

@@ -12,7 +12,7 @@ use crate::constants::{ATTACH_RECONCILE_PERIOD, ATTACH_VERIFY_PERIOD, FORCE_DETA
 use crate::kinds::NODES;
 use crate::machinery::ApiError;
 use crate::volumes::may_be_attached_twice;
-use object::{ObjectExt, Text, Value, value};
+use object::{ObjectExt, OrderBy, Text, Value, value};
 use sim::Instant;
 use std::rc::Rc;
 
@@ -76,7 +76,7 @@ impl Controller {
                 true
             }
         });
-        all_wanted.sort_by(|one, other| one.node.cmp(&other.node));
+        all_wanted.order_by(|one, other| one.node.cmp(&other.node));
         (all_held, all_wanted)
     }
 

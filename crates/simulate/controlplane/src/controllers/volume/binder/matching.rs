@@ -1,7 +1,7 @@
 //! Matches PVCs with PVs (`persistentvolume/index.go`, `storage/volume/pv_helpers.go`).
 
 use crate::volumes::{capacity_of, class_of, is_bound_to, mode_of, request_of};
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, OrderBy, Selector, Value};
 
 /// Chooses a PV among those with the fewest sufficient access modes: one pre-bound to the PVC, or else the
 /// smallest available one that is large enough. A WaitForFirstConsumer PVC only gets a pre-bound PV.
@@ -15,7 +15,7 @@ pub(super) fn best_match(volumes: &[Value], claim: &Value, waits: bool) -> Optio
             wanted.iter().all(|mode| has.contains(mode)) && could_hold(volume, claim)
         })
         .collect();
-    candidates.sort_by_key(|volume| (modes(volume), capacity_of(volume)));
+    candidates.order_by_key(|volume| (modes(volume), capacity_of(volume)));
     candidates.chunk_by(|a, b| modes(a) == modes(b)).find_map(|group| {
         let held = group.iter().find(|volume| is_bound_to(volume, claim));
         let free = || group.iter().find(|volume| !waits && is_free_for(volume, claim));
