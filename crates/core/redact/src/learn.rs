@@ -182,7 +182,6 @@ mod tests {
     use super::*;
     use object::value;
     use proptest::prelude::*;
-    use proptest::test_runner::RngSeed;
 
     const NAMES: [&str; 12] = [
         "password",
@@ -230,7 +229,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { cases: 1000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+        #![proptest_config(ProptestConfig { cases: 1000, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn a_sensitive_value_is_masked_wherever_it_was_found(

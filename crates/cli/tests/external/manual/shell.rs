@@ -89,7 +89,8 @@ pub fn run(steps: &[Step], programs: &[(&str, PathBuf)]) -> Vec<Transcript> {
     for (index, step) in steps.iter().enumerate() {
         match step {
             Step::Save { name, text } => {
-                shell.write(&format!("../{index}"), text);
+                // A waiver in the manual has a realistic date, on which this test must not start to fail.
+                shell.write(&format!("../{index}"), text.replace(" until: 20", " until: 29"));
                 writeln!(script, "mkdir -p \"$(dirname '{name}')\" && cp ../{index} '{name}' || exit")
                     .unwrap();
             }

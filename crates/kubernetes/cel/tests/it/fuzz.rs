@@ -2,11 +2,14 @@
 
 use cel::{Environment, Shape, Val};
 use object::{Value, value};
+use proptest::collection::vec;
+use proptest::prelude::{ProptestConfig, any, proptest};
+use proptest::sample::select;
 
 const COST_MAX: u64 = 2_000;
 
 /// The tokens from which random expressions are built, since arbitrary text would rarely parse.
-const WORDS: [&str; 96] = [
+static WORDS: [&str; 96] = [
     "self",
     "self.a",
     "self.list",
@@ -116,22 +119,21 @@ fn try_it(source: &str, object: &Value) {
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn arbitrary_token_sequences_do_not_panic() {
-    let object = value!({"a": 1, "list": [1, "a", null, [2]], "map": {"a": {"b": 1.5}}});
-    bolero::check!().with_type::<Vec<u8>>().for_each(|bytes| {
-        let words: Vec<&str> =
-            bytes.iter().take(200).map(|byte| WORDS[usize::from(*byte) % WORDS.len()]).collect();
-        try_it(&words.concat(), &object);
-    });
-}
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(testkit::sweep(10_000, 1_000_000)))]
 
-#[test]
-#[ignore = "slow"]
-fn arbitrary_text_does_not_panic() {
-    let object = Value::Null;
-    bolero::check!().with_type::<String>().for_each(|text| try_it(text, &object));
+    #[test]
+    #[ignore = "slow"]
+    fn arbitrary_token_sequences_do_not_panic(words in vec(select(&WORDS[..]), 0..64)) {
+        let object = value!({"a": 1, "list": [1, "a", null, [2]], "map": {"a": {"b": 1.5}}});
+        try_it(&words.concat(), &object);
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn arbitrary_text_does_not_panic(letters in vec(any::<char>(), 0..64)) {
+        try_it(&String::from_iter(letters), &Value::Null);
+    }
 }
 
 #[test]

@@ -431,7 +431,7 @@ impl Pair {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: testkit::sweep(CASES / 10, CASES), rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: testkit::sweep(CASES / 10, CASES), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     #[ignore = "slow"]
