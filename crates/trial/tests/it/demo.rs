@@ -174,7 +174,7 @@ fn rehearsed(demo: &DemoCluster, rollback: Outcome) -> Chapter {
 #[test]
 #[ignore = "slow"]
 fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
-    for seed in 1..4 {
+    for seed in 1..=testkit::sweep(2, 3) {
         let chapter = rehearsed(&run_demo(seed, &BTreeSet::new()).unwrap(), Outcome::Pass);
         assert_eq!(chapter.outcome, Outcome::Pass, "seed {seed}: {chapter:?}");
         assert!(!chapter.findings.is_empty(), "seed {seed}: the leaking cart has one pod, which moves");

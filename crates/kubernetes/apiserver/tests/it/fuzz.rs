@@ -9,15 +9,12 @@ use proptest::prelude::any;
 use proptest::test_runner::{Config, TestRunner};
 use schema::KubernetesVersion;
 
-/// The default number of cases per test.
-const DRAWS: u32 = 1_000;
-
 /// The number of random bytes per case.
 const DRAWN_BYTES: usize = 200;
 
 /// Runs a test on random bytes. The test fails by panicking.
 fn each_draw(test: impl Fn(&[u8])) {
-    let wanted = Config::default().cases.max(DRAWS);
+    let wanted = Config::default().cases.max(testkit::sweep(300, 1_000));
     let mut runner =
         TestRunner::new(Config { cases: wanted, failure_persistence: None, ..Config::default() });
     let outcome = runner.run(&vec(any::<u8>(), 0..DRAWN_BYTES), |bytes| {

@@ -130,7 +130,7 @@ fn findings_appear_with_their_faults_and_clear_when_healed() {
 #[ignore = "slow"]
 fn a_partitioned_node_is_reported_and_harms_no_workload() {
     let file = library::scenario("node-cut-off").expect("the library has it");
-    for seed in 0..5 {
+    for seed in 0..testkit::sweep(2, 5) {
         let result =
             scenario::run(&file, &Settings::default(), seed, &RecordOptions::default()).unwrap().result;
         assert!(!result.is_violated() && result.findings.is_empty(), "seed {seed}: {:?}", result.findings);

@@ -7,7 +7,7 @@ fn check(name: &str) {
     let file = library::scenario(name).expect("the library has it");
     let settings = if file.matrix().is_empty() { vec![Settings::default()] } else { file.matrix().to_vec() };
     for settings in &settings {
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = run(&file, settings, seed, &RecordOptions::default()).unwrap().result;
             assert!(result.findings.is_empty(), "{settings:?}, seed {seed}: {:?}", result.findings);
             assert!(!result.is_violated(), "{settings:?}, seed {seed}: {:?}", result.verdicts);

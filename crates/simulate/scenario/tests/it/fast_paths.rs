@@ -11,7 +11,7 @@ fn violated_properties(file: &ScenarioFile, seed: u64) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "slow: runs each corpus scenario four times"]
+#[ignore = "slow: runs each corpus scenario"]
 fn corpus_bugs_violate_the_same_properties_with_fast_paths() {
     let mut compared = 0;
     for name in library::corpus() {
@@ -25,7 +25,7 @@ fn corpus_bugs_violate_the_same_properties_with_fast_paths() {
         let fast = exact.with_contents(contents.with(&["topology", "fastPaths"], true));
         assert!(fast.resolve(&Settings::default()).unwrap().topology.fast_paths, "{name}");
 
-        for seed in [1, 2] {
+        for seed in 1..=testkit::sweep(1, 2) {
             let expected = violated_properties(&exact, seed);
             assert!(!expected.is_empty(), "{name}, seed {seed}");
             assert_eq!(violated_properties(&fast, seed), expected, "{name}, seed {seed}");

@@ -9,7 +9,7 @@ fn only_a_restore_that_raises_the_revision_is_noticed() {
     let file = library::scenario("k8s-107457").expect("the library has it");
     assert_eq!(file.matrix().len(), 4);
     for settings in file.matrix() {
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = run(&file, settings, seed, &RecordOptions::default()).unwrap().result;
             assert!(result.findings.is_empty(), "{settings:?}: {:?}", result.findings);
             let verdict = result.verdict("replicas-converge").unwrap();

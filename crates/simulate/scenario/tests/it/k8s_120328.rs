@@ -10,7 +10,7 @@ fn volumes_have_one_writer_only_without_force_detach() {
     assert_eq!(file.matrix().len(), 2);
     for settings in file.matrix() {
         let is_forced = settings.parameters["forceDetach"] == "true";
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = run(&file, settings, seed, &RecordOptions::default()).unwrap().result;
             assert!(result.findings.is_empty(), "{settings:?}: {:?}", result.findings);
             let forced = if is_forced { 1.0 } else { 0.0 };

@@ -9,7 +9,7 @@ fn healthy_nodes_are_spared_only_if_the_manager_reads_leases_from_the_api() {
     let file = library::scenario("k8s-121793").expect("the library has it");
     assert_eq!(file.matrix().len(), 4);
     for settings in file.matrix() {
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = run(&file, settings, seed, &RecordOptions::default()).unwrap().result;
             assert!(result.findings.is_empty(), "{settings:?}, seed {seed}: {:?}", result.findings);
             let verdict = result.verdict("silent-nodes-have-old-leases").unwrap();

@@ -29,7 +29,7 @@ fn outcome(result: &RunResult, property: &str) -> Outcome {
 #[test]
 #[ignore = "slow"]
 fn with_the_gate_off_there_are_three_hundred_pods() {
-    for seed in 0..5 {
+    for seed in 0..testkit::sweep(2, 5) {
         let result = once(&settings(false, &[]), seed);
         assert_eq!(result.figure("peakPods"), Some(300.0), "seed {seed}");
         assert_eq!(result.figure("podsAtEnd"), Some(100.0), "the surplus goes when the watch goes on");
@@ -49,7 +49,7 @@ fn with_the_gate_off_there_are_three_hundred_pods() {
 
 #[test]
 fn with_the_gate_on_there_are_one_hundred() {
-    for seed in 0..5 {
+    for seed in 0..testkit::sweep(2, 5) {
         let result = once(&settings(true, &[]), seed);
         assert_eq!(result.figure("peakPods"), Some(100.0), "seed {seed}");
         assert_eq!(result.figure("podsCreated"), Some(100.0));

@@ -16,7 +16,7 @@ fn the_predicted_pod_count_holds_for_every_setting_of_the_matrix() {
     let file = library::scenario("k8s-134937").unwrap();
     assert_eq!(file.matrix().len(), 8);
     for settings in file.matrix() {
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = once(settings, seed);
             assert!(result.findings.is_empty(), "{settings:?}: {:?}", result.findings);
             let is_stale = !settings.gates[GATE] && settings.parameters["lag"] != "4m";

@@ -14,7 +14,7 @@ fn the_replicaset_stalls_for_five_minutes_with_the_gate_off_and_on() {
     let file = library::scenario("k8s-129795-missed-add").unwrap();
     assert_eq!(file.matrix().len(), 12);
     for settings in file.matrix() {
-        for seed in 0..3 {
+        for seed in 0..testkit::sweep(1, 3) {
             let result = once(settings, seed);
             assert!(!result.is_violated() && result.findings.is_empty(), "{settings:?} {seed}: {result:#?}");
             let stall = result.figure("timeToRecover").unwrap();
