@@ -72,3 +72,19 @@ fn ci_rewrites_only_the_files_that_differ_in_another_clone() {
 
     assert_eq!(shell("cd copy; find * -newer ../built"), "added\ndamaged\nedited\n");
 }
+
+#[test]
+fn only_the_test_binaries_of_the_dev_profile_lose_their_optimization() {
+    let is_unoptimized = |arguments: &str| {
+        let mut wrapper = Command::new(testkit::in_workspace(".cargo/rustc.sh"));
+        let output = wrapper.arg("echo").args(arguments.split(' ')).output().expect("the script starts");
+
+        let passed = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert!(passed.starts_with(arguments), "{output:?}");
+        passed.contains("opt-level=0")
+    };
+
+    assert!(is_unoptimized("-C opt-level=1 -C overflow-checks=on --test"));
+    assert!(!is_unoptimized("-C opt-level=1 -C overflow-checks=on --crate-type lib"));
+    assert!(!is_unoptimized("-C opt-level=3 --test"));
+}

@@ -124,7 +124,8 @@ pub(super) fn sorts_are_shared(repo: &Repo) -> Vec<Finding> {
     let mut findings = Vec::new();
 
     for (path, file) in repo.under("crates/", ".rs") {
-        if !path.contains("/src/") || OWN_SORTS.iter().any(|directory| path.starts_with(directory)) {
+        let is_product = path.contains("/src/") && !path.contains("/tests/");
+        if !is_product || OWN_SORTS.iter().any(|directory| path.starts_with(directory)) {
             continue;
         }
 

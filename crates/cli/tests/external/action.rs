@@ -142,7 +142,7 @@ fn the_workflows_and_scripts_pass_their_linters() {
         Cli::new(&shellcheck).run(scripts).exits(0);
 
         Cli::new(&shellcheck)
-            .run([".ci/run", ".ci/sync", "xtask/time-test.sh"].map(testkit::in_workspace))
+            .run([".cargo/rustc.sh", ".ci/run", ".ci/sync", "xtask/time-test.sh"].map(testkit::in_workspace))
             .exits(0);
 
         let cluster = std::fs::read_dir(format!("{ROOT}/xtask/cluster")).expect("a committed directory");
