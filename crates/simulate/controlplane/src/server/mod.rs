@@ -4,6 +4,8 @@
 mod active_checks;
 mod cache;
 mod container_output;
+#[cfg(test)]
+mod conversion_tests;
 mod crds;
 mod driver;
 mod external;

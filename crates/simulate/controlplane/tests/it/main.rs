@@ -3,8 +3,6 @@
 mod aggregation;
 mod attach;
 mod autoscaling;
-mod conversion;
-mod crd_watches;
 mod cronjobs;
 mod dataplane;
 mod definitions;

@@ -239,7 +239,7 @@ impl<'a> Message<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use report::{Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source};
+    use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source};
 
     fn report(count: usize, title: &str) -> Report {
         let findings = (0..count).map(|number| {

@@ -19,7 +19,7 @@ use aws_sigv4::http_request::{self as signing, SignableBody, SignableRequest, Si
 use host::url::{escape, unescape};
 use http::{HeaderMap, Method};
 use report::duration::largest_unit;
-use report::{Code, Outcome};
+use report::Outcome;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 

@@ -1,8 +1,8 @@
 //! Custom resources whose versions differ: a ship has a `crew` in v1, which is stored, and `hands` in v2.
 
+use crate::machinery::{Client, DeleteOptions, ListScope, ReadFrom};
+use crate::{Cluster, ClusterConfig, kinds};
 use apiserver::WatchEventKind;
-use controlplane::machinery::{Client, DeleteOptions, ListScope, ReadFrom};
-use controlplane::{Cluster, ClusterConfig, kinds};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use schema::KubernetesVersion;
 use sim::Instant;
