@@ -2,6 +2,7 @@
 //!
 //! A scheduler extender sees the nodes that pass all filters and rejects them by name, so that each pod stays pending and its
 //! condition tells the whole verdict. `SEAWORTHY_SEED=100` plays the cases from that seed on instead of the recorded ones.
+//! CI plays only the first cases, so record them with `UPDATE_EXPECT=1 cargo xtask sweeps external::scheduler`.
 
 use crate::external::real_control_plane::installed;
 use conformance::scheduling::{
@@ -191,16 +192,22 @@ fn generated_pods_fit_on_the_same_nodes_as_with_kube_scheduler() {
         let mut found = Vec::new();
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let (plane, client) = runtime.block_on(ControlPlane::start(binaries, &extender));
-        for seed in SEEDS.map(|seed| first + seed) {
+        let all = SEEDS.count();
+        let played = testkit::sweep(all / 10, all);
+        for seed in SEEDS.take(played).map(|seed| first + seed) {
             let verdicts = runtime.block_on(plane.play(&client, &Case::generate(seed)));
             recording.extend(verdicts.iter().map(|verdict| format!("{seed}: {verdict}\n")));
             found.extend(disagreements(seed, &verdicts));
         }
 
-        if first == 0 {
-            let name = "../testing/conformance/recordings/scheduling.txt";
+        let name = "../testing/conformance/recordings/scheduling.txt";
+        if first == 0 && played == all {
             testkit::expect_file(name, &recording);
+        } else if first == 0 {
+            let recorded = std::fs::read_to_string(testkit::in_crate(name)).unwrap();
+            assert_eq!(recording, recorded[..recording.len()], "the start of {name}");
         }
+
         let total = recording.lines().count() - 1;
         assert!(found.is_empty(), "{} of {total} pods differ:\n{}", found.len(), found.join("\n"));
         Ok(())
