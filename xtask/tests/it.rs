@@ -71,6 +71,16 @@ fn ci_rewrites_only_the_files_that_differ_in_another_clone() {
     );
 
     assert_eq!(shell("cd copy; find * -newer ../built"), "added\ndamaged\nedited\n");
+
+    let rewritten_after = |change: &str| {
+        shell(&format!(
+            r#"find copy/* -type f -exec touch -t 200101010000 {{}} +; (cd second; {change})
+            bash "$SYNC" second copy; cd copy; find * -type f -newer ../built | LC_ALL=C sort"#
+        ))
+    };
+    assert_eq!(rewritten_after("touch module.rs"), "module.rs\n");
+    assert_eq!(rewritten_after("mkdir module; touch module/mod.rs"), "module.rs\nmodule/mod.rs\n");
+    assert!(rewritten_after("ln -s same link").contains("same\n"));
 }
 
 #[test]
