@@ -80,6 +80,7 @@ fn ci_rewrites_only_the_files_that_differ_in_another_clone() {
     };
     assert_eq!(rewritten_after("touch module.rs"), "module.rs\n");
     assert_eq!(rewritten_after("mkdir module; touch module/mod.rs"), "module.rs\nmodule/mod.rs\n");
+    assert!(rewritten_after("touch clippy.toml").contains("same\n"));
     assert!(rewritten_after("ln -s same link").contains("same\n"));
 }
 

@@ -56,8 +56,8 @@ pub(super) fn home_paths(repo: &Repo) -> Vec<Finding> {
 
 /// Checks that no crate has the path of its checkout or of its build compiled in.
 pub(super) fn compiled_paths(repo: &Repo) -> Vec<Finding> {
-    let pattern =
-        Regex::new(r#"env!\("CARGO_(?:MANIFEST_|BIN_EXE_|TARGET_TMPDIR)"#).expect("a valid pattern");
+    let pattern = Regex::new(r#"env!\("(?:CARGO_(?:MANIFEST_|BIN_EXE_|TARGET_TMPDIR)|OUT_DIR)"#)
+        .expect("a valid pattern");
     let mut findings = Vec::new();
 
     for (path, file) in repo.rust() {
@@ -171,6 +171,7 @@ mod tests {
         let count = |text: &str| compiled_paths(&Repo::of(&[("a.rs", text)])).len();
 
         assert_eq!(count("env!(\"CARGO_MANIFEST_DIR\")"), 1);
+        assert_eq!(count("env!(\"OUT_DIR\")"), 1);
         assert_eq!(count("var(\"CARGO_MANIFEST_DIR\"); env!(\"CARGO_PKG_VERSION\")"), 0);
     }
 
