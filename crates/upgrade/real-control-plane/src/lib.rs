@@ -1,6 +1,6 @@
 //! Tests an upgrade and its rollback on a real etcd, kube-apiserver and kube-controller-manager.
 //!
-//! [`Binaries::find`] selects the binaries of each version. [`rehearse`] starts the old version on this machine, loads a copy
+//! [`Binaries::find`] selects the binaries of each version. [`rehearse()`] starts the old version on this machine, loads a copy
 //! of the cluster, and waits until the controllers have settled. It then swaps in each newer version, and swaps back. The
 //! result is one report chapter for the loaded copy and one for each swap. Their ids start with `real-control-plane`.
 //! [`LocalApiServer`] starts only etcd and one API server, for measurements, and [`LocalControlPlane`] starts any
