@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
 use report::write::sentence;
 use report::{Code, Outcome, Rule};
-use rules::{Check, FileRule, Grace, Parameter, RuleSet};
+use rules::{Check, FileRule, Grace, Parameter};
 use serde_json::json;
 
 const EXAMPLES: &str = "\
@@ -174,9 +174,7 @@ impl Page {
         let mut facts =
             vec![("Severity", severity), ("Reported by", format!("`{}`", self.code.family().commands()))];
         facts.extend(self.check.map(|check| ("Check", format!("`{}`", check.name))));
-        let of_code = RuleSet::operators().rules().filter(|rule| rule.code == self.code);
-        let mut operators: Vec<&str> = of_code.map(|rule| rule.file.trim_end_matches(".yaml")).collect();
-        operators.dedup();
+        let operators = rules::operators_that_report(self.code);
         if !operators.is_empty() {
             facts.push(("Built-in rule files", format!("`{}`", operators.join("`, `"))));
         }

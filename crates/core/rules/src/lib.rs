@@ -88,7 +88,7 @@ pub use call_health::{CALL_READS, callers_without_dns};
 pub use check::{Check, Layer, Stage};
 pub use diagnosis::{DIAGNOSIS_READS, mismatched_label, suggest_logs};
 pub use logs::{logs_max, logs_to_read};
-pub use operators::{OPERATOR_FILES, not_checked, unfinished_state};
+pub use operators::{OPERATOR_FILES, not_checked, operators_that_report, unfinished_state};
 pub use parameters::{Arguments, GracePeriods, Parameter, ParameterError, ParameterType, Parameters};
 pub use pods::config_maps_used_by_key;
 pub use registry::{ALL, find, find_rule, run_all};

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use object::{GroupResource, ObjectExt};
-use report::{Finding, ObjectRef};
+use report::{Code, Finding, ObjectRef};
 use schema::{KubernetesVersion, Schema};
 use view::{Unread, View};
 
@@ -99,6 +99,19 @@ pub(crate) fn is_custom(group: &str) -> bool {
             .collect()
     });
     group == "*" || group.contains('.') && !BUILT_IN.contains(group)
+}
+
+/// Returns the names of the built-in rule files that report a code.
+pub fn operators_that_report(code: Code) -> Vec<&'static str> {
+    // Parsing the files takes longer than all the rest of `seaworthy explain`.
+    if !CHECK.rules.iter().any(|rule| rule.code == code) {
+        return Vec::new();
+    }
+
+    let of_code = RULES.rules().filter(|rule| rule.code == code);
+    let mut names: Vec<&str> = of_code.map(|rule| rule.file.trim_end_matches(".yaml")).collect();
+    names.dedup();
+    names
 }
 
 /// Returns whether another check reads the status of a resource.

@@ -18,8 +18,8 @@ use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{self as signing, SignableBody, SignableRequest, SigningSettings};
 use host::url::{escape, unescape};
 use http::{HeaderMap, Method};
-use report::duration::largest_unit;
 use report::Outcome;
+use report::duration::largest_unit;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
