@@ -38,6 +38,7 @@ struct ViewMetadata {
     converted: Vec<(Text, Value)>,
     requested_deprecated_apis: Option<Result<Vec<RequestedApi>, Text>>,
     logs: Option<Arc<Logs>>,
+    leases_listed_at: Option<Time>,
 }
 
 static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
@@ -158,6 +159,24 @@ impl View {
     /// Returns the logs of containers, or `None` if they were not requested.
     pub fn logs(&self) -> Option<&Arc<Logs>> {
         self.about.logs.as_ref()
+    }
+
+    /// Records the time on the API server's clock just before its Leases were listed.
+    #[must_use]
+    pub fn with_leases_listed_at(mut self, time: Time) -> Self {
+        Arc::make_mut(&mut self.about).leases_listed_at = Some(time);
+        self
+    }
+
+    /// Returns what [`View::with_leases_listed_at`] recorded. Only a view of a live cluster has it.
+    pub fn leases_listed_at(&self) -> Option<Time> {
+        self.about.leases_listed_at
+    }
+
+    /// Replaces the objects, and keeps all that is known about their source.
+    #[must_use]
+    pub fn with_snapshot(self, snapshot: Snapshot) -> Self {
+        Self { snapshot, lookups: Arc::default(), ..self }
     }
 
     /// Records the result of API discovery.
