@@ -83,7 +83,8 @@ fn absorb(all: &mut Draft, context: &str, mut draft: Draft) -> (Chapter, String)
     all.source.objects = Some(all.source.objects.unwrap_or_default() + objects.unwrap_or_default());
     all.now = all.now.take().max(draft.now);
     all.strict = draft.strict;
-    all.omission = draft.omission;
+    all.is_partial |= draft.is_partial;
+    all.omission = all.omission.take().or(draft.omission);
     (chapter, summary)
 }
 

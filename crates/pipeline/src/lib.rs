@@ -31,6 +31,7 @@ pub mod rule_files;
 pub mod select;
 mod stages;
 pub mod trial;
+mod unknown;
 pub mod upgrade;
 pub mod waivers;
 

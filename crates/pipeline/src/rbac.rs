@@ -130,7 +130,7 @@ fn for_installed(
     let loaded = source.in_namespace(None).load(frontend, Some(&[CRDS]))?;
     let view = &loaded.view;
     let is_live = matches!(loaded.origin, Origin::Cluster { .. });
-    if let Some(unread) = view.readable(CRDS).err().filter(|unread| !unread.is_not_given) {
+    if let Some(unread) = view.listed(CRDS).err().filter(|unread| !unread.is_not_given) {
         return Err(Failure::unchecked(format!("--operators needs the CRDs, but {unread}"))
             .hint("run the command as a user who may list CRDs, or pass the CRDs with -f"));
     }
@@ -160,7 +160,7 @@ fn for_installed(
         let resource =
             if is_resource(entry) { GroupResource::new(group, name) } else { view.resource_of(group, name) };
         // An aggregated API, such as OpenShift's Routes, has no CRD. A view has a served resource as not requested.
-        let is_served = is_live && view.readable(&resource).is_err_and(|unread| unread.is_not_given);
+        let is_served = is_live && view.listed(&resource).is_err_and(|unread| unread.is_not_given);
         let is_granted = if is_crd_group(group) { is_served } else { is_resource(entry) };
         granted.extend(Some(resource.to_string()).filter(|resource| is_granted && is_resource(resource)));
     }

@@ -8,7 +8,7 @@ use crate::load::LoadedCluster;
 use crate::publish::Destinations;
 use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
-use crate::{baseline, clusters, files, rbac};
+use crate::{baseline, clusters, files, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
 use report::{Chapter, Code, Draft, Finding, Report, Standing};
@@ -17,7 +17,7 @@ use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Instant;
-use view::View;
+use view::{Unknown, View};
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
 const COLLECTIVE: [Code; 4] = [
@@ -177,6 +177,25 @@ pub struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
+    /// Runs a job, and records the unread objects on which its results depend.
+    fn run(&self, job: &dyn Job, draft: &mut Draft) -> Result<(), Failure> {
+        // What the earlier stages have looked at is not part of the result.
+        self.take_unknown();
+
+        // The admission, the scheduler and the controllers of a copy may read any object.
+        if job.needs(&self.pipeline.config).copy {
+            self.loaded.view.record_whole_cluster();
+        }
+        job.run(self, draft)?;
+
+        unknown::record(&self.take_unknown(), self.loaded, draft);
+        Ok(())
+    }
+
+    fn take_unknown(&self) -> BTreeSet<Unknown> {
+        self.views.iter().chain([&self.loaded.view]).flat_map(View::take_unknown).collect()
+    }
+
     /// Applies the selection, the severities and the waivers to a chapter. Returns the hidden findings, and notes about
     /// invalid annotations.
     pub(crate) fn review(
@@ -343,7 +362,7 @@ impl Pipeline {
             frontend,
         };
 
-        job.run(&cluster, &mut draft)?;
+        cluster.run(job, &mut draft)?;
         let found: Vec<_> = draft
             .chapters
             .iter()

@@ -34,7 +34,7 @@ fn existing_problems_count_only_with_an_upgrade() {
     let cli = with_change(&deployment("500m"));
 
     let text = trial(&cli, "", 0);
-    assert_eq!(text.lines().last(), Some("The change is safe: nothing restarts, and there is no downtime"));
+    assert_eq!(text.lines().last(), Some("The change has no failures; nothing restarts (partial input)"));
     assert!(
         text.contains("that the cluster has without the change") && !text.contains("Fix first"),
         "{text}"

@@ -42,6 +42,7 @@ mod probe_http;
 mod probe_kafka;
 mod probe_s3;
 mod rbac;
+mod reading_less;
 mod reads;
 mod real_control_plane;
 mod real_run;

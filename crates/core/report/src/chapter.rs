@@ -74,6 +74,9 @@ pub struct CheckResult {
     pub partial: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_given: Vec<NotGiven>,
+    /// The resources that it needed, and that could not be listed or are outside the selected namespaces.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown: Vec<String>,
     /// Why the check does not apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
@@ -101,6 +104,7 @@ impl CheckResult {
             errors: Vec::new(),
             partial: false,
             not_given: Vec::new(),
+            unknown: Vec::new(),
             skipped: None,
             findings: Vec::new(),
             notes: Vec::new(),

@@ -153,7 +153,7 @@ impl Coverage {
         problems: &[Problem],
     ) -> Self {
         let mut gaps: BTreeSet<Gap> = recorded.iter().cloned().collect();
-        gaps.extend(unread.iter().filter(|unread| !unread.not_given).map(of_unread));
+        gaps.extend(unread.iter().filter(|unread| !unread.not_given).map(Gap::from));
         gaps.extend(accepted(chapters));
 
         // An error that is the reason of a recorded gap is not a gap of its own.
@@ -186,6 +186,11 @@ impl Coverage {
                     "a check needs objects that the files do not contain",
                 ));
             }
+        }
+
+        // A list that failed is recorded again if the decision depends on it.
+        for gap in recorded.iter().filter(|gap| gap.prevents_go) {
+            gaps.remove(&Gap { prevents_go: false, ..gap.clone() });
         }
 
         let mut coverage = Self { summary: String::new(), gaps: gaps.into_iter().collect() };
@@ -261,10 +266,12 @@ pub(crate) fn hidden<'a>(gaps: impl Iterator<Item = &'a Gap>) -> Option<String> 
     }
 }
 
-fn of_unread(unread: &Unread) -> Gap {
-    let kind = if unread.forbidden { GapKind::Forbidden } else { GapKind::Unreadable };
-    let place = unread.namespace.as_ref().map(|name| format!(" in namespace {name}")).unwrap_or_default();
-    Gap::new(kind, format!("{}{place}", unread.resource), &unread.reason)
+impl From<&Unread> for Gap {
+    fn from(unread: &Unread) -> Self {
+        let kind = if unread.forbidden { GapKind::Forbidden } else { GapKind::Unreadable };
+        let place = unread.namespace.as_ref().map(|name| format!(" in namespace {name}")).unwrap_or_default();
+        Self::new(kind, format!("{}{place}", unread.resource), &unread.reason)
+    }
 }
 
 /// Returns one gap for each code and reason of the findings that a waiver or the baseline accepts.

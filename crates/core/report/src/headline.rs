@@ -67,6 +67,7 @@ impl Headline {
 pub(crate) struct Terms {
     pub(crate) headline: Headline,
     pub(crate) strict: bool,
+    pub(crate) is_partial: bool,
     pub(crate) omission: Option<String>,
     pub(crate) gaps: Vec<Gap>,
 }
@@ -87,15 +88,12 @@ impl LastLine<'_> {
     pub(crate) fn words(&self, result: Verdict) -> String {
         let is_about_change = self.terms.headline.is_about_change;
         let line = match result {
-            Verdict::Proven | Verdict::NothingWrong if is_about_change => self.passed(false),
+            Verdict::Proven | Verdict::NothingWrong => self.passed(),
             Verdict::Findings if is_about_change => format!("The change is not safe: {}", self.failed()),
             Verdict::CouldNotLook if is_about_change => {
                 let errors = self.errors() + self.incomplete_checks();
                 format!("The change could not be verified, because of {}", plural(errors, "error"))
             }
-            Verdict::Proven => self.passed(false),
-            Verdict::NothingWrong => self
-                .passed(self.chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial)),
             Verdict::Findings => self.failed(),
             Verdict::CouldNotLook => self.incomplete(),
             Verdict::Usage | Verdict::Internal => result.words().to_owned(),
@@ -104,7 +102,8 @@ impl LastLine<'_> {
         (line + &caveat.unwrap_or_default()).replace('\n', " ")
     }
 
-    fn passed(&self, is_partial: bool) -> String {
+    fn passed(&self) -> String {
+        let is_partial = self.terms.is_partial;
         let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
         let custom = self.terms.headline.passed.as_ref();
         let mut line = match (custom, &warnings) {

@@ -153,7 +153,7 @@ impl Report {
         let Self {
             command, source, now, chapters, unread, problems, notes, next, fixes, runbook, terms, ..
         } = self;
-        let Terms { headline, strict, omission, gaps } = terms;
+        let Terms { headline, strict, is_partial, omission, gaps } = terms;
         Draft {
             command,
             source,
@@ -167,6 +167,7 @@ impl Report {
             runbook,
             headline,
             strict,
+            is_partial,
             omission,
             gaps,
             records_coverage,
@@ -209,7 +210,9 @@ pub struct Draft {
     pub headline: Headline,
     /// Whether warnings count as findings.
     pub strict: bool,
-    /// What the user excluded. The verdict on a partial view then names this instead of listing what was checked.
+    /// Whether the command needed objects that were not read. The verdict is then never [`crate::Verdict::Proven`].
+    pub is_partial: bool,
+    /// What was not read. The verdict on a partial view then names this instead of listing what was checked.
     pub omission: Option<String>,
     /// What the command left out. The gaps of chapters, checks, waivers and unread resources are added to these.
     pub gaps: Vec<Gap>,
@@ -232,6 +235,7 @@ impl Draft {
             runbook: None,
             headline: Headline::default(),
             strict: false,
+            is_partial: false,
             omission: None,
             gaps: Vec::new(),
             records_coverage: false,
@@ -256,7 +260,10 @@ impl Draft {
 
         let gaps = self.take_gaps();
         let coverage = Coverage::collect(&gaps, &self.chapters, &self.unread, &self.problems);
-        let terms = Terms { headline: self.headline, strict: self.strict, omission: self.omission, gaps };
+        let mut checks = self.chapters.iter().flat_map(|chapter| &chapter.checks);
+        let is_partial = self.is_partial || checks.any(|check| check.partial || !check.unknown.is_empty());
+        let terms =
+            Terms { headline: self.headline, strict: self.strict, is_partial, omission: self.omission, gaps };
         let verdict = judge(&self.chapters, &self.problems, &terms);
 
         // An existing failure does not count against a change, but it still blocks the upgrade.

@@ -35,6 +35,8 @@ pub struct Rule {
     pub effect: Effect,
     /// The codes of its symptoms. A finding of this rule suppresses them on the objects that it affects.
     pub explains: &'static [Code],
+    /// A resource that the rule is about, although its check runs without it. With `--only`, it must be readable.
+    pub requires: Option<&'static str>,
 }
 
 /// How the impact of a finding is determined.
@@ -66,6 +68,7 @@ impl Rule {
             is_drift: false,
             effect: Effect::Fixed(Impact::AtRisk),
             explains: &[],
+            requires: None,
         }
     }
 

@@ -193,7 +193,6 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     }
 
     let has_checked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
-    let is_partial = checks(chapters).any(|check| check.partial);
     if !has_checked && verdicts.is_empty() {
         verdicts.push((Verdict::CouldNotLook, nothing_checked(chapters).to_owned()));
     }
@@ -201,7 +200,7 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     verdicts.order_by_key(|(verdict, _)| rank(*verdict));
     let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
-    let otherwise = if is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
+    let otherwise = if terms.is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);
 
     let mut reasons: Vec<String> = verdicts.into_iter().map(|(_, reason)| reason).collect();

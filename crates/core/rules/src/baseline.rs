@@ -197,7 +197,14 @@ fn would_have_found(check: &CheckResult, before: &Finding, view: &View) -> bool 
             && object.namespace() == subject.namespace
             && object.name() == subject.name
     };
+
+    let resource = view.resource_of(schema::split_api_version(&subject.api_version).0, &subject.kind);
+    let required = crate::find_rule(&before.code).and_then(|(_, rule)| rule.requires);
+    let has_failed = |name: &str| view.listed(name).is_err() && check.unknown.iter().any(|it| it == name);
+
     check.errors.is_empty()
+        && !has_failed(&resource.to_string())
+        && !required.is_some_and(has_failed)
         && (!check.partial || view.snapshot().iter().any(|(_, object)| is_subject(object)))
 }
 

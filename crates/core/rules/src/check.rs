@@ -92,19 +92,26 @@ pub struct Check {
 impl Check {
     /// Runs the check. With a `previous` view, restart rates are counted instead of estimated.
     pub fn run(&self, view: &View, previous: Option<&View>, parameters: &Parameters) -> CheckResult {
-        self.judge(view, Rc::new(ViewIndexes::of(view)), previous, parameters)
+        let recording = view.recording();
+        self.judge(view, Rc::new(ViewIndexes::of(&recording)), previous, parameters)
     }
 
+    /// Runs the check on the view of `indexes`, which must have its own record, because other threads may read `input`.
+    /// What was unknown is added to the result and to the record of `input`.
     pub(crate) fn judge<'a>(
         &self,
-        view: &'a View,
+        input: &View,
         indexes: Rc<ViewIndexes<'a>>,
         previous: Option<&'a View>,
         parameters: &Parameters,
     ) -> CheckResult {
+        let view = indexes.start_check();
         let mut context = CheckContext::new(self, view, indexes, previous, parameters);
         (self.evaluate)(&mut context);
-        context.finish(self)
+
+        let unknown = view.take_unknown();
+        input.record_unknown(&unknown);
+        context.finish(self, &unknown)
     }
 
     pub fn stages_of(&self, rule: &Rule) -> &'static [Stage] {

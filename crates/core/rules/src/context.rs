@@ -1,4 +1,4 @@
-//! The context of a running check. It counts reads, and records unread resources as errors.
+//! The context of a running check. It counts reads, and turns an unread resource into an error if the check asks for that.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use object::{Time, Value};
 use report::{CheckResult, Code, Finding, Gap, NotGiven, Note, ObjectRef, ResourceCount, Rule};
-use view::{Unread, View};
+use view::{Lookup, Unknown, Unread, UnreadCause, View};
 
 use crate::age::{Age, created_at};
 use crate::check::{Check, Stage};
@@ -19,15 +19,6 @@ use crate::rule_file::{GraceSettings, RuleSet};
 const NOTES_MAX: usize = 50;
 /// The number of example objects named for a resource that the input lacks.
 const NAMED_MAX: usize = 20;
-
-/// The result of looking up one object.
-pub(crate) enum Lookup<'a> {
-    Found(&'a Value),
-    /// The object does not exist.
-    Absent,
-    /// The resource could not be read; the error has been recorded.
-    Unknown,
-}
 
 /// A resource that could not be read, and the questions that remain open as a result.
 #[derive(Default)]
@@ -109,12 +100,12 @@ impl<'a> CheckContext<'a> {
         }
     }
 
-    /// Returns the view, for optional information. Reading it directly records no error.
+    /// Returns the view. What it lacks makes the result unknown, but is no error.
     pub(crate) fn view(&self) -> &'a View {
         self.view
     }
 
-    /// Returns the shared indexes. Reading them records no error.
+    /// Returns the shared indexes, which are read like the view.
     pub(crate) fn indexes(&self) -> Rc<ViewIndexes<'a>> {
         self.indexes.clone()
     }
@@ -233,14 +224,15 @@ impl<'a> CheckContext<'a> {
         name: &str,
         consequence: impl FnOnce() -> String,
     ) -> Lookup<'a> {
-        match self.view.get(resource, namespace, name) {
-            Some(object) => Lookup::Found(object),
-            None if self.knows_of(resource, namespace, name, consequence) => Lookup::Absent,
-            None => Lookup::Unknown,
+        let lookup = self.view.look_up(resource, namespace, name);
+        if matches!(lookup, Lookup::Unknown) {
+            self.knows_of(resource, namespace, name, consequence);
         }
+        lookup
     }
 
-    /// Returns whether a resource was read completely in a namespace. If not, records what remains unknown.
+    /// Returns whether a resource was read completely in a namespace, or in all selected ones if it is empty. If not, records
+    /// what remains unknown.
     pub(crate) fn knows(
         &mut self,
         resource: &str,
@@ -257,12 +249,7 @@ impl<'a> CheckContext<'a> {
         name: &str,
         consequence: impl FnOnce() -> String,
     ) -> bool {
-        let readable = if namespace.is_empty() {
-            self.view.readable(resource)
-        } else {
-            self.view.readable_in(resource, namespace)
-        };
-        let Err(unread) = readable else { return true };
+        let Err(unread) = self.view.would_have(resource, namespace, name) else { return true };
         if unread.is_not_given {
             self.misses(resource, namespace, name);
         } else {
@@ -274,8 +261,7 @@ impl<'a> CheckContext<'a> {
     /// Records that an optional resource is missing from the input files.
     pub(crate) fn misses(&mut self, resource: &str, namespace: &str, name: &str) {
         // A resource outside the role is in the coverage record instead.
-        if self.view.readable(resource).is_err_and(|unread| unread.is_not_given && !unread.is_outside_role())
-        {
+        if self.view.listed(resource).is_err_and(|unread| unread.is_not_given && !unread.is_outside_role()) {
             self.lacks(resource, namespace, name);
         }
     }
@@ -288,7 +274,7 @@ impl<'a> CheckContext<'a> {
         }
     }
 
-    /// Returns whether a resource was read completely.
+    /// Returns whether a resource was read in the whole cluster.
     pub(crate) fn has_all(&self, resource: &str) -> bool {
         self.view.readable(resource).is_ok()
     }
@@ -335,14 +321,14 @@ impl<'a> CheckContext<'a> {
 
     /// Skips the check because the cluster, or the input, has no such objects.
     pub(crate) fn skip_without(&mut self, resource: &str, plural: &str) {
-        self.skip(&match self.view.readable(resource) {
+        self.skip(&match self.view.listed(resource) {
             Err(unread) if unread.is_outside_role() => format!("not allowed to list {resource}"),
             Err(unread) if unread.is_not_given => format!("no {plural} in the input"),
             _ => format!("no {plural} found"),
         });
     }
 
-    pub(crate) fn finish(mut self, check: &Check) -> CheckResult {
+    pub(crate) fn finish(mut self, check: &Check, unknown: &BTreeSet<Unknown>) -> CheckResult {
         if self.notes.len() > NOTES_MAX {
             let more = self.notes.len() - NOTES_MAX;
             self.notes.truncate(NOTES_MAX);
@@ -350,10 +336,21 @@ impl<'a> CheckContext<'a> {
         }
         let gaps = self.gaps.iter().map(|((resource, reason), gap)| gap.text(resource, reason));
         self.errors.extend(gaps.collect::<Vec<String>>());
-        let is_partial =
-            check.reads.iter().any(|resource| self.view.readable(*resource).is_err_and(|u| u.is_not_given));
+
+        let mut declared = check.reads.iter().flat_map(|resource| self.view.unread_of((*resource).into()));
+        let mut is_partial = declared.any(|unread| unread.is_not_given);
+        let mut unknown_resources = BTreeSet::new();
+        for unknown in unknown {
+            match unknown.cause {
+                // The check does not declare the resource, or is partial already.
+                UnreadCause::NotRequested => {}
+                UnreadCause::NotInInput => is_partial = true,
+                _ => _ = unknown_resources.insert(unknown.resource.to_string()),
+            }
+        }
+
         let is_forbidden =
-            |resource: &&String| self.view.readable(resource.as_str()).is_err_and(Unread::is_outside_role);
+            |resource: &&String| self.view.listed(resource.as_str()).is_err_and(Unread::is_outside_role);
         let subjects = self.looked_at.values().filter(|read| read.judged);
         let forbidden = subjects.map(|read| &read.resource).find(is_forbidden).cloned();
         let not_given =
@@ -373,6 +370,7 @@ impl<'a> CheckContext<'a> {
             .with_errors(self.errors)
             .with_notes(self.notes)
             .with_findings(self.findings);
+        result.unknown.extend(unknown_resources);
         result.gaps = self.not_covered;
         if let Some(reason) = self.skipped {
             // Objects that the role cannot see may still exist.

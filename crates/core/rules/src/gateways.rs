@@ -2,10 +2,11 @@
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, Outcome};
+use view::Lookup;
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::{kubectl, listed};
 use crate::{Parameter, condition};
 
@@ -78,7 +79,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
 /// Returns whether an unlisted custom resource is known not to exist. For files this holds only in a full
 /// dump.
 fn knows_all(context: &CheckContext<'_>, resource: &str) -> bool {
-    ["namespaces", "services", resource].iter().all(|resource| context.has_all(resource))
+    ["namespaces", "services", resource].iter().all(|resource| context.view().listed(*resource).is_ok())
 }
 
 /// Finds a condition that has been False for longer than the grace period.

@@ -1,11 +1,11 @@
 //! Indexes over a view that several rules need. Each is computed once, on first use.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, OrderBy, OwnerReference, Selector, Value};
-use view::View;
 use view::placement::{Resources, during_resize, requests};
+use view::{Unknown, View};
 
 use crate::attempts::Successes;
 use crate::calls::CallGraph;
@@ -25,35 +25,48 @@ pub(crate) struct Load {
 
 pub(crate) struct ViewIndexes<'a> {
     view: &'a View,
-    successes: OnceCell<Successes<'a>>,
-    calls: OnceCell<CallGraph<'a>>,
-    pods: OnceCell<ByLabel<'a, &'a Value>>,
-    templates: OnceCell<ByLabel<'a, Template<'a>>>,
-    controlled: OnceCell<BTreeMap<Named<'a>, Vec<&'a Value>>>,
-    events: OnceCell<BTreeMap<Named<'a>, Vec<&'a Value>>>,
-    loads: OnceCell<BTreeMap<&'a str, Load>>,
-    ready_nodes: OnceCell<BTreeSet<&'a str>>,
+    /// The number of the running check.
+    check: Cell<usize>,
+    successes: Cached<Successes<'a>>,
+    calls: Cached<CallGraph<'a>>,
+    pods: Cached<ByLabel<'a, &'a Value>>,
+    templates: Cached<ByLabel<'a, Template<'a>>>,
+    controlled: Cached<BTreeMap<Named<'a>, Vec<&'a Value>>>,
+    events: Cached<BTreeMap<Named<'a>, Vec<&'a Value>>>,
+    loads: Cached<BTreeMap<&'a str, Load>>,
+    ready_nodes: Cached<BTreeSet<&'a str>>,
 }
 
 impl<'a> ViewIndexes<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
         Self {
             view,
-            successes: OnceCell::new(),
-            calls: OnceCell::new(),
-            pods: OnceCell::new(),
-            templates: OnceCell::new(),
-            controlled: OnceCell::new(),
-            events: OnceCell::new(),
-            loads: OnceCell::new(),
-            ready_nodes: OnceCell::new(),
+            check: Cell::new(0),
+            successes: Cached::new(),
+            calls: Cached::new(),
+            pods: Cached::new(),
+            templates: Cached::new(),
+            controlled: Cached::new(),
+            events: Cached::new(),
+            loads: Cached::new(),
+            ready_nodes: Cached::new(),
         }
+    }
+
+    /// Returns the view, with an empty record for the next check.
+    pub(crate) fn start_check(&self) -> &'a View {
+        self.check.update(|number| number + 1);
+        self.view.take_unknown();
+        self.view
     }
 
     /// Returns the pods of a namespace that match a selector.
     pub(crate) fn pods(&self, namespace: &str, selector: &Selector) -> Vec<&'a Value> {
+        // The index is of the selected namespaces, and this may be another one.
+        _ = self.view.readable_in("pods", namespace);
+
         let all = || self.view.list("pods").map(|pod| (pod.namespace(), pod.labels(), pod));
-        self.pods.get_or_init(|| ByLabel::of(all())).matching(namespace, selector)
+        self.pods.get(self, || ByLabel::of(all())).matching(namespace, selector)
     }
 
     /// Returns the pod templates of a namespace that match a selector.
@@ -68,7 +81,7 @@ impl<'a> ViewIndexes<'a> {
 
     fn by_template(&self) -> &ByLabel<'a, Template<'a>> {
         let all = || workload::templates(self.view).map(|of| (of.workload.namespace(), of.labels, of));
-        self.templates.get_or_init(|| ByLabel::of(all()))
+        self.templates.get(self, || ByLabel::of(all()))
     }
 
     /// Returns the pods and Jobs that a workload controls.
@@ -85,20 +98,20 @@ impl<'a> ViewIndexes<'a> {
                 owner(object).map(|(kind, name)| ((object.namespace(), kind, name), object))
             }))
         };
-        self.controlled.get_or_init(all).get(&(namespace, kind, name)).map_or(&[], Vec::as_slice)
+        self.controlled.get(self, all).get(&(namespace, kind, name)).map_or(&[], Vec::as_slice)
     }
 
     pub(crate) fn is_ready_node(&self, name: &str) -> bool {
         let all = || self.view.list("nodes").filter(|node| node.is_ready()).map(|node| node.name()).collect();
-        self.ready_nodes.get_or_init(all).contains(name)
+        self.ready_nodes.get(self, all).contains(name)
     }
 
     pub(crate) fn calls(&self) -> &CallGraph<'a> {
-        self.calls.get_or_init(|| CallGraph::of(self.view))
+        self.calls.get(self, || CallGraph::of(self.view))
     }
 
     pub(crate) fn successes(&self) -> &Successes<'a> {
-        self.successes.get_or_init(|| Successes::of(self.view))
+        self.successes.get(self, || Successes::of(self.view))
     }
 
     pub(crate) fn load(&self, node: &str) -> Load {
@@ -127,7 +140,7 @@ impl<'a> ViewIndexes<'a> {
             }
             loads
         };
-        self.loads.get_or_init(all).get(node).cloned().unwrap_or_default()
+        self.loads.get(self, all).get(node).cloned().unwrap_or_default()
     }
 
     /// Returns the Events that name an object. They may refer to another object with the same name.
@@ -141,7 +154,35 @@ impl<'a> ViewIndexes<'a> {
             }))
         };
         let name = (object.namespace(), object.kind(), object.name());
-        self.events.get_or_init(all).get(&name).map_or(&[], Vec::as_slice)
+        self.events.get(self, all).get(&name).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// An index, with what was unknown when it was built. Every check that uses the index depends on that too.
+struct Cached<T> {
+    index: OnceCell<T>,
+    unknown: OnceCell<BTreeSet<Unknown>>,
+    last_check: Cell<Option<usize>>,
+}
+
+impl<T> Cached<T> {
+    fn new() -> Self {
+        Self { index: OnceCell::new(), unknown: OnceCell::new(), last_check: Cell::new(None) }
+    }
+
+    fn get(&self, indexes: &ViewIndexes<'_>, build: impl FnOnce() -> T) -> &T {
+        let view = indexes.view;
+        let check = Some(indexes.check.get());
+        if self.last_check.replace(check) == check {
+            return self.index.get_or_init(build);
+        }
+
+        let earlier = view.take_unknown();
+        let index = self.index.get_or_init(build);
+
+        view.record_unknown(self.unknown.get_or_init(|| view.take_unknown()));
+        view.record_unknown(&earlier);
+        index
     }
 }
 

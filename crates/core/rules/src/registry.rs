@@ -93,7 +93,7 @@ pub fn find_rule(code: &str) -> Option<(&'static Check, &'static Rule)> {
 /// Symptoms are suppressed: a pod that waits for a volume is reported once, by the check that knows the
 /// cause. Each remaining finding gets its impact and its diagnosis.
 pub fn run_all(
-    view: &View,
+    input: &View,
     previous: Option<&View>,
     parameters: &Parameters,
     wanted: &[&str],
@@ -106,9 +106,11 @@ pub fn run_all(
             || wanted.iter().any(|w| names(check, w) || check.rule(w).is_some())
     };
     let checks: Vec<&Check> = ALL.iter().filter(is_wanted).collect();
+
+    let view = &input.recording();
     let indexes = Rc::new(ViewIndexes::of(view));
     let mut results: Vec<CheckResult> =
-        checks.iter().map(|check| check.judge(view, indexes.clone(), previous, parameters)).collect();
+        checks.iter().map(|check| check.judge(input, indexes.clone(), previous, parameters)).collect();
     explain(&mut results);
 
     for (check, result) in checks.iter().zip(&mut results) {

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence};
+use view::Lookup;
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::listed;
 use crate::parameters::Parameter;
 use crate::workload::{self, Template, WITH_TEMPLATES, with_templates};

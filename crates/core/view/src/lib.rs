@@ -17,8 +17,8 @@
 //! assert_eq!(view.readable("secrets").unwrap_err().reason.as_ref(), "forbidden");
 //! ```
 //!
-//! Invariant: absent and unread are different. A resource that could not be listed is an error for the code
-//! that needs it, never an empty list.
+//! Invariant: absent and unread are different. A query that touches something unread is [recorded](View::recording), so
+//! the code that runs a check or a job learns of it even if the caller took the answer for an empty list.
 //!
 //! [`placement`] has the scheduling predicates that the simulated scheduler and the checks share.
 
@@ -35,6 +35,7 @@ pub mod placement;
 mod plurals;
 mod shift;
 mod times;
+mod unknown;
 mod unread;
 mod view;
 
@@ -46,5 +47,6 @@ pub use lookup::{FieldContent, LookupField, required_values};
 pub use plurals::{Plurals, group_of_today};
 pub use shift::shift_times;
 pub use times::mend_times;
+pub use unknown::{Lookup, Unknown};
 pub use unread::{METADATA_ONLY, Unread, UnreadCause, is_metadata_only};
 pub use view::View;

@@ -26,7 +26,7 @@ impl NodeAutoscaler {
             return has_controller() || cluster_autoscaler_status(view).is_some();
         }
 
-        let would_list_pools = view.readable(NODE_POOLS).is_ok()
+        let would_list_pools = view.listed(NODE_POOLS).is_ok()
             && view.get("customresourcedefinitions.apiextensions.k8s.io", "", NODE_POOLS).is_some();
         view.count(NODE_POOLS) > 0
             || view.list("nodes").any(|node| karpenter_pool(node).is_some())

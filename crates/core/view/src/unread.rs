@@ -13,7 +13,7 @@ pub fn is_metadata_only(object: &Value) -> bool {
     object[METADATA_ONLY].bool()
 }
 
-/// Why a list failed, as far as the remedy depends on it.
+/// Why objects were not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum UnreadCause {
@@ -21,6 +21,13 @@ pub enum UnreadCause {
     Forbidden,
     /// The objects exceed one of Seaworthy's limits.
     TooLarge,
+    /// The input files may omit them.
+    NotInInput,
+    /// Nothing that was selected needs them.
+    NotRequested,
+    /// They are outside the selected namespaces.
+    OtherNamespace,
+    /// The request failed in another way.
     #[serde(other)]
     Other,
 }
@@ -62,7 +69,12 @@ impl Unread {
         reason: &str,
         given_in: BTreeSet<Text>,
     ) -> Self {
-        Self { is_not_given: true, given_in, ..Self::new(resource, None, reason) }
+        Self {
+            is_not_given: true,
+            given_in,
+            cause: UnreadCause::NotInInput,
+            ..Self::new(resource, None, reason)
+        }
     }
 
     #[must_use]

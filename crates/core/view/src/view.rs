@@ -6,24 +6,28 @@ use crate::known_kind::KnownKind;
 use crate::logs::Logs;
 use crate::lookup::{FieldContent, LookupField, Lookups};
 use crate::plurals::Plurals;
-use crate::unread::Unread;
+use crate::unknown::{Accesses, Lookup};
+use crate::unread::{Unread, UnreadCause};
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value};
 use std::collections::BTreeSet;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 use store::{IndexBy, Indexes, ResourceName, Snapshot};
 
 /// All objects at one moment, and the resources that could not be read.
 ///
 /// Resources are named `"pods"`, `"deployments.apps"`, or by a [`GroupResource`]. Lists are sorted by
-/// `namespace/name`, like an API server's. Cloning increments three reference counts.
+/// `namespace/name`, like an API server's. Cloning only increments reference counts.
+///
+/// Every query that touches something unread is noted if the view is [recording](Self::recording).
 #[derive(Clone, Debug)]
 pub struct View {
-    snapshot: Snapshot,
+    pub(crate) snapshot: Snapshot,
     now: Time,
     latest: Time,
     about: Arc<ViewMetadata>,
     lookups: Arc<Lookups>,
+    pub(crate) accesses: Option<Arc<Mutex<Accesses>>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -32,7 +36,8 @@ struct ViewMetadata {
     problems: Vec<Problem>,
     source: String,
     kubernetes_version: Option<Text>,
-    namespace: Option<Text>,
+    /// Its `given_in` are the selected namespaces.
+    other_namespaces: Option<Unread>,
     plurals: Plurals,
     served_kinds: Vec<KnownKind>,
     converted: Vec<(Text, Value)>,
@@ -52,7 +57,7 @@ static SELECTOR: LazyLock<LookupField> =
 impl View {
     /// Wraps a snapshot in O(1).
     pub fn new(snapshot: Snapshot, now: Time) -> Self {
-        Self { snapshot, now, latest: now, about: NOTHING.clone(), lookups: Arc::default() }
+        Self { snapshot, now, latest: now, about: NOTHING.clone(), lookups: Arc::default(), accesses: None }
     }
 
     /// Builds a view from objects or Lists. Resources are derived from kinds by [`Plurals`].
@@ -65,13 +70,8 @@ impl View {
     /// Like [`View::from_objects`], with known plurals.
     pub fn from_objects_with(objects: impl IntoIterator<Item = Value>, now: Time, plurals: Plurals) -> Self {
         let (snapshot, problems) = collect(objects, plurals.clone(), &Indexes::kubernetes());
-        Self {
-            snapshot,
-            now,
-            latest: now,
-            about: Arc::new(ViewMetadata { problems, plurals, ..ViewMetadata::default() }),
-            lookups: Arc::default(),
-        }
+        let about = Arc::new(ViewMetadata { problems, plurals, ..ViewMetadata::default() });
+        Self { about, ..Self::new(snapshot, now) }
     }
 
     #[must_use]
@@ -92,7 +92,7 @@ impl View {
     /// that the cluster has none.
     #[must_use]
     pub fn with_absent_unread<'a>(self, resources: impl IntoIterator<Item = &'a str>, reason: &str) -> Self {
-        let unknown = |view: &Self, resource| view.count(resource) == 0 && view.readable(resource).is_ok();
+        let unknown = |view: &Self, resource| view.count(resource) == 0 && view.listed(resource).is_ok();
         resources.into_iter().fold(self, |view, resource| {
             if unknown(&view, resource) {
                 view.with_unread(Unread::new(resource, None, reason))
@@ -118,8 +118,27 @@ impl View {
 
     /// Records that only this namespace and cluster-scoped objects were read.
     #[must_use]
-    pub fn with_namespace(mut self, namespace: &str) -> Self {
-        Arc::make_mut(&mut self.about).namespace = Some(namespace.into());
+    pub fn with_namespace(self, namespace: &str) -> Self {
+        self.with_namespaces(&[namespace])
+    }
+
+    /// Records that only these namespaces and cluster-scoped objects were read.
+    #[must_use]
+    pub fn with_namespaces(mut self, namespaces: &[&str]) -> Self {
+        let selected = namespaces.iter().copied().map(Text::from).collect();
+        let others = Unread::not_given("*", "other namespaces were not read", selected);
+
+        Arc::make_mut(&mut self.about).other_namespaces =
+            Some(others.with_cause(UnreadCause::OtherNamespace));
+        self
+    }
+
+    /// Makes the view as incomplete as the one that its objects were derived from.
+    #[must_use]
+    pub fn with_coverage_of(mut self, input: &Self) -> Self {
+        let about = Arc::make_mut(&mut self.about);
+        about.unread.clone_from(&input.about.unread);
+        about.other_namespaces.clone_from(&input.about.other_namespaces);
         self
     }
 
@@ -186,11 +205,16 @@ impl View {
         self
     }
 
+    pub(crate) fn served_kinds(&self) -> &[KnownKind] {
+        &self.about.served_kinds
+    }
+
     /// Returns the kinds of API discovery, then those of the CRDs, then those of the objects. A kind may be repeated.
     pub fn known_kinds(&self) -> impl Iterator<Item = KnownKind> {
-        let defined = self.list("customresourcedefinitions.apiextensions.k8s.io").map(KnownKind::of_crd);
-        let present = self.resources().filter_map(|resource| {
-            let kind = self.list(resource).next()?.kind().into();
+        let defined =
+            self.snapshot.list("customresourcedefinitions.apiextensions.k8s.io", None).map(KnownKind::of_crd);
+        let present = self.snapshot.resources().filter_map(|resource| {
+            let kind = self.snapshot.list(resource, None).next()?.kind().into();
             Some(KnownKind { resource: resource.clone(), kind, aliases: Vec::new(), is_namespaced: None })
         });
 
@@ -220,7 +244,9 @@ impl View {
         self.latest
     }
 
+    /// Returns all objects, which counts as an access to every resource.
     pub fn snapshot(&self) -> &Snapshot {
+        self.record_scan();
         &self.snapshot
     }
 
@@ -233,9 +259,14 @@ impl View {
         self.about.kubernetes_version.as_deref()
     }
 
-    /// Returns the only namespace that was read, or `None` for the whole cluster.
+    /// Returns the only namespace that was read, or `None` if there are more.
     pub fn namespace(&self) -> Option<&str> {
-        self.about.namespace.as_deref()
+        let selected = &self.other_namespaces()?.given_in;
+        selected.first().filter(|_| selected.len() == 1).map(|only| &**only)
+    }
+
+    pub(crate) fn other_namespaces(&self) -> Option<&Unread> {
+        self.about.other_namespaces.as_ref()
     }
 
     pub fn unread(&self) -> &[Unread] {
@@ -247,38 +278,23 @@ impl View {
         &self.about.problems
     }
 
-    /// Succeeds if a resource was read in all namespaces, so that an unlisted object does not exist.
-    pub fn readable<'a>(&self, resource: impl Into<ResourceName<'a>>) -> Result<(), &Unread> {
-        let resource = resource.into();
-        let found = self.unread().iter().find(|unread| ResourceName::from(&unread.resource) == resource);
-        found.map_or(Ok(()), Err)
-    }
-
-    /// Succeeds if a resource was read in this namespace.
-    pub fn readable_in<'a>(
-        &self,
-        resource: impl Into<ResourceName<'a>>,
-        namespace: &str,
-    ) -> Result<(), &Unread> {
-        let resource = resource.into();
-        let found = self
-            .unread()
-            .iter()
-            .find(|unread| unread.concerns(namespace) && ResourceName::from(&unread.resource) == resource);
-        found.map_or(Ok(()), Err)
-    }
-
-    /// `namespace` is empty for a cluster-scoped object.
+    /// Returns an object if it was read; [`View::look_up`] also says why not. `namespace` is empty for a cluster-scoped one.
     pub fn get<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
         namespace: &str,
         name: &str,
     ) -> Option<&Value> {
-        self.snapshot.get(resource, namespace, name)
+        match self.look_up(resource, namespace, name) {
+            Lookup::Found(object) => Some(object),
+            Lookup::Absent | Lookup::Unknown => None,
+        }
     }
 
+    /// Returns the objects of a resource in all selected namespaces.
     pub fn list<'a>(&self, resource: impl Into<ResourceName<'a>>) -> impl Iterator<Item = &Value> {
+        let resource = resource.into();
+        self.record_list(resource, None);
         self.snapshot.list(resource, None)
     }
 
@@ -287,29 +303,35 @@ impl View {
         resource: impl Into<ResourceName<'a>>,
         namespace: &str,
     ) -> impl Iterator<Item = &Value> {
+        let resource = resource.into();
+        self.record_list(resource, Some(namespace));
         self.snapshot.list(resource, Some(namespace))
     }
 
     pub fn count<'a>(&self, resource: impl Into<ResourceName<'a>>) -> usize {
+        let resource = resource.into();
+        self.record_list(resource, None);
         self.snapshot.count(resource)
     }
 
     /// Returns the resources that have objects.
     pub fn resources(&self) -> impl Iterator<Item = &GroupResource> {
-        self.snapshot.resources()
+        self.snapshot().resources()
     }
 
     /// Returns the resource of a kind. Without objects of the kind or API discovery, its plural is a guess.
     pub fn resource_of(&self, group: &str, kind: &str) -> GroupResource {
         let has_kind = |resource: &&GroupResource| {
-            *resource.group == *group && self.list(*resource).next().is_some_and(|first| first.kind() == kind)
+            *resource.group == *group
+                && self.snapshot.list(*resource, None).next().is_some_and(|first| first.kind() == kind)
         };
         let served = || {
             let found = self.about.served_kinds.iter().find(|served| served.is_called(group, kind));
             found.map(|served| &served.resource)
         };
 
-        self.resources()
+        self.snapshot
+            .resources()
             .find(has_kind)
             .or_else(served)
             .cloned()
@@ -318,10 +340,11 @@ impl View {
 
     /// Returns the objects with an owner reference to `uid`, and their resources.
     pub fn owned_by<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = (&'a GroupResource, &'a Value)> {
-        self.snapshot.owned_by(uid)
+        self.snapshot().owned_by(uid)
     }
 
     pub fn pods_on_node<'a>(&'a self, node: &'a str) -> impl Iterator<Item = &'a Value> {
+        self.record_list("pods".into(), None);
         self.snapshot.on_node(node)
     }
 
@@ -376,7 +399,9 @@ impl View {
         field: &LookupField,
         strings: &[&str],
     ) -> Vec<&Value> {
-        self.lookups.candidates(&self.snapshot, resource.into().into(), namespace, field, strings)
+        let resource = resource.into();
+        self.record_list(resource, namespace);
+        self.lookups.candidates(&self.snapshot, resource.into(), namespace, field, strings)
     }
 
     pub fn with_label<'a>(
@@ -385,11 +410,15 @@ impl View {
         key: &str,
         value: &'a str,
     ) -> impl Iterator<Item = &'a Value> {
+        let resource = resource.into();
+        self.record_list(resource, None);
         self.snapshot.with_label(resource, key, value)
     }
 
     /// Returns the Events about an object, from both Event APIs, without duplicates.
     pub fn events_about<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = &'a Value> {
+        self.record_list("events".into(), None);
+
         let core = self.snapshot.find("events", &INVOLVED_UID, uid, None);
         let seen: BTreeSet<&str> = core.map(ObjectExt::uid).filter(|uid| !uid.is_empty()).collect();
         let core = self.snapshot.find("events", &INVOLVED_UID, uid, None);

@@ -160,7 +160,7 @@ fn with_record(mut view: View, record: &Record, options: &Options<'_>) -> View {
 fn with_not_given(mut view: View, given: &InputCoverage) -> View {
     for resource in kinds::built_in() {
         if let (Ok(()), Coverage::Namespaces(namespaces)) =
-            (view.readable(&resource), given.coverage(&resource))
+            (view.listed(&resource), given.coverage(&resource))
         {
             let reason = if given.met.contains(&resource) { SOME } else { ABSENT };
             view = view.with_unread(Unread::not_given(&resource, reason, namespaces));

@@ -96,7 +96,8 @@ impl From<&Unread> for UnreadList {
             resource: unread.resource.to_string(),
             namespace: unread.namespace.as_deref().map(str::to_owned),
             reason: unread.reason.to_string(),
-            cause: Some(unread.cause).filter(|cause| *cause != UnreadCause::Other),
+            cause: Some(unread.cause)
+                .filter(|cause| matches!(cause, UnreadCause::Forbidden | UnreadCause::TooLarge)),
             is_not_given: unread.is_not_given,
         }
     }

@@ -24,7 +24,8 @@ pub(crate) fn conclude(cluster: &Cluster<'_>, draft: &mut Draft, tests_upgrade: 
         return;
     }
 
-    draft.headline = Headline::default().about_change().passed(trial::describe_passed_change(change));
+    draft.headline =
+        Headline::default().about_change().passed(trial::describe_passed_change(change, draft.is_partial));
     draft.chapters.iter_mut().filter(|chapter| chapter.id != CHAPTER).for_each(mark_existing);
 }
 

@@ -110,7 +110,8 @@ impl<'a> Checks<'a> {
     fn named_resources(&self) -> BTreeSet<String> {
         let CheckOptions { only, require_secrets, .. } = &self.options;
 
-        let mut named = only::subjects(only);
+        let mut named: BTreeSet<&str> =
+            only.iter().filter_map(|code| rules::find_rule(code)?.1.requires).collect();
         match require_secrets {
             Some(true) => named.insert("secrets"),
             Some(false) => named.remove("secrets"),
@@ -197,7 +198,7 @@ impl Job for Checks<'_> {
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         self.note_omissions(draft);
 
-        let secrets = cluster.loaded.view.readable("secrets").err().filter(|unread| !unread.is_not_given);
+        let secrets = cluster.loaded.view.listed("secrets").err().filter(|unread| !unread.is_not_given);
         if let Some(unread) = secrets.filter(|_| self.options.require_secrets == Some(true)) {
             draft
                 .problems

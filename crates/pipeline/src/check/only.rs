@@ -3,28 +3,9 @@
 use crate::failure::{Failure, did_you_mean};
 use report::Code;
 use rules::{Check, Layer, RuleSet, USER_RULES};
-use std::collections::BTreeSet;
 
 /// More suggestions would not help to choose.
 const SUGGESTIONS_MAX: usize = 3;
-
-/// The prefixes of codes that are about a resource which `view` lacks, although their check also runs without it.
-const SUBJECTS: [(&str, &str); 8] = [
-    ("BINDING_", "rolebindings.rbac.authorization.k8s.io"),
-    ("HELM_RELEASE_", "secrets"),
-    ("PRIORITY_CLASS_MISSING", "priorityclasses.scheduling.k8s.io"),
-    ("PULL_SECRET_MISSING", "secrets"),
-    ("ROUTE_TLS_", "secrets"),
-    ("RUNTIME_CLASS_MISSING", "runtimeclasses.node.k8s.io"),
-    ("SECRET_MISSING", "secrets"),
-    ("UPGRADE_RELEASE_BROKEN", "secrets"),
-];
-
-/// Returns the resources without which a code of `--only` could never be found.
-pub(crate) fn subjects(given: &[String]) -> BTreeSet<&'static str> {
-    let is_given = |prefix: &str| given.iter().any(|name| name.starts_with(prefix));
-    SUBJECTS.iter().filter(|(prefix, _)| is_given(prefix)).map(|(_, resource)| *resource).collect()
-}
 
 /// What `--only` and `--layer` select.
 pub(crate) struct Selected<'r> {

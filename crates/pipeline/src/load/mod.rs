@@ -37,7 +37,7 @@ impl Pipeline {
             let whole = self.load(job, &input.in_namespace(None), frontend);
 
             // The user's role may cover only the selected namespace.
-            let has_all_pods = whole.as_ref().is_ok_and(|whole| whole.loaded.view.readable("pods").is_ok());
+            let has_all_pods = whole.as_ref().is_ok_and(|whole| whole.loaded.view.listed("pods").is_ok());
             if has_all_pods || input.live().is_none() || input.namespace().is_none() {
                 return whole;
             }
@@ -64,7 +64,7 @@ impl Pipeline {
                 // No finding about the selected objects depends on unrelated ones, so they do not make the result partial.
                 (!unrelated.contains(&resource)).then_some(Unread { is_not_given, ..unread })
             });
-            *view = forbidden::tolerate(related, &needs, loaded.is_namespaced_user);
+            *view = forbidden::tolerate(related, &needs, loaded.is_namespaced_user).recording();
         }
         if needs.copy {
             input::note_lost_custom_resources(&mut loaded, &reads);

@@ -51,7 +51,7 @@ pub(crate) fn read(
     let objects =
         objects.filter(|(resource, object)| seen.insert((*resource, object.namespace(), object.name())));
     let unread: BTreeSet<&Unread> = views.iter().flat_map(View::unread).collect();
-    loaded.view = view_like(&loaded.view, objects, unread);
+    loaded.view = view_like(&loaded.view, objects, unread).with_namespaces(&namespaces);
     loaded.objects = seen.len();
     Ok((loaded, views))
 }
@@ -134,6 +134,7 @@ fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
     append_new(&mut result.errors, other.errors);
     append_new(&mut result.notes, other.notes);
     append_new(&mut result.not_given, other.not_given);
+    append_new(&mut result.unknown, other.unknown);
     if rules::find(&result.name).is_some() {
         append_new(&mut result.gaps, other.gaps);
     } else {

@@ -200,7 +200,7 @@ impl Selection {
             let resource = built_in(&target.type_name).or_else(|| custom(&target.type_name, view));
             let resource = resource.ok_or_else(|| unknown_type(&target.type_name, view))?;
             roots.extend(self.find(&resource, target.name.as_deref(), view)?);
-            unreadable.extend(view.readable(&resource).err().filter(|unread| !unread.is_not_given));
+            unreadable.extend(view.listed(&resource).err().filter(|unread| !unread.is_not_given));
         }
 
         if let (Some(selector), []) = (&self.selector, &self.targets[..]) {
@@ -214,7 +214,7 @@ impl Selection {
             let is_candidate =
                 |object: &&Value| !["Event", "Namespace"].contains(&object.kind()) && self.includes(object);
             roots.extend(objects.filter(is_candidate).filter(has_labels));
-            let unread = WORKLOADS.iter().filter_map(|resource| view.readable(*resource).err());
+            let unread = WORKLOADS.iter().filter_map(|resource| view.listed(*resource).err());
             unreadable.extend(unread.filter(|unread| !unread.is_not_given));
         }
 
@@ -272,7 +272,7 @@ impl Selection {
         };
         let found: Vec<&Value> = all.iter().copied().filter(is_selected).collect();
         let Some(name) = name.filter(|_| found.is_empty()) else { return Ok(found) };
-        if let Some(unread) = view.readable(resource).err().filter(|unread| !unread.is_not_given) {
+        if let Some(unread) = view.listed(resource).err().filter(|unread| !unread.is_not_given) {
             return Err(Failure::unchecked(format!("cannot find {resource} {name:?}: {unread}")));
         }
         let names: BTreeSet<&str> = all.iter().map(|object| object.name()).collect();

@@ -120,10 +120,7 @@ fn like(input: &View, mut view: View) -> View {
     if let Some(version) = input.kubernetes_version() {
         view = view.with_kubernetes_version(version);
     }
-    if let Some(namespace) = input.namespace() {
-        view = view.with_namespace(namespace);
-    }
 
     let requested = input.requested_deprecated_apis().map(<[_]>::to_vec).map_err(Into::into);
-    input.unread().iter().cloned().fold(view, View::with_unread).with_requested_deprecated_apis(requested)
+    view.with_coverage_of(input).with_requested_deprecated_apis(requested)
 }

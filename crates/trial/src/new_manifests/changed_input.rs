@@ -57,7 +57,10 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     }
 
     update_release(&mut snapshot, plan, &indexes);
-    with_api_versions(like(input, snapshot), plan.sent().map(|item| &item.object))
+    with_api_versions(
+        input.clone().with_snapshot(snapshot).with_served_kinds(input.known_kinds().collect()),
+        plan.sent().map(|item| &item.object),
+    )
 }
 
 /// Records in a view which API versions some manifests use, so that an upgrade that removes one reports them. The stored
@@ -100,24 +103,4 @@ fn update_release(snapshot: &mut Snapshot, plan: &Plan<'_>, indexes: &Indexes) {
             snapshot.insert(&resource, updated, indexes).expect("the input has the Secret");
         }
     }
-}
-
-/// Returns a view of other objects, with what the input says about the cluster.
-fn like(input: &View, snapshot: Snapshot) -> View {
-    let mut view = View::new(snapshot, input.now())
-        .up_to(input.latest())
-        .with_source(input.source())
-        .with_served_kinds(input.known_kinds().collect())
-        .with_converted_manifests(input.converted_manifests().to_vec())
-        .with_requested_deprecated_apis(
-            input.requested_deprecated_apis().map(<[_]>::to_vec).map_err(Into::into),
-        );
-
-    if let Some(version) = input.kubernetes_version() {
-        view = view.with_kubernetes_version(version);
-    }
-    if let Some(namespace) = input.namespace() {
-        view = view.with_namespace(namespace);
-    }
-    input.unread().iter().cloned().fold(view, View::with_unread)
 }

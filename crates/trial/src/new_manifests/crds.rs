@@ -18,7 +18,7 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
             continue;
         }
 
-        if let Err(unread) = plan.cluster.readable(new.name()) {
+        if let Err(unread) = plan.cluster.listed(new.name()) {
             let reason = format!("its existing objects are unknown: {unread}");
             results.doubt(Doubt::Essential, item.name(), reason);
             continue;

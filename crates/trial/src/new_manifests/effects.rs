@@ -88,8 +88,8 @@ fn restarted_pods(count: u64) -> String {
     }
 }
 
-/// Returns the last line for a change without failures, from its chapter.
-pub fn describe_passed_change(chapter: &Chapter) -> String {
+/// Returns the last line for a change without failures, from its chapter. On a part of a cluster, no change is safe.
+pub fn describe_passed_change(chapter: &Chapter, is_partial: bool) -> String {
     let figure = |name| figure(chapter, name);
     let unverified: BTreeSet<&ObjectRef> =
         chapter.gaps.iter().filter_map(|gap| gap.object.as_ref()).collect();
@@ -108,7 +108,7 @@ pub fn describe_passed_change(chapter: &Chapter) -> String {
         .then(|| format!("is not verified for {}", plural(unverified.len(), "object")));
 
     match downtime.into_iter().chain(doubt).collect::<Vec<_>>().join(" and ").as_str() {
-        "" if chapter.findings.iter().any(Finding::counts) => {
+        "" if is_partial || chapter.findings.iter().any(Finding::counts) => {
             format!("The change has no failures; {restarts}")
         }
         "" => format!("The change is safe: {restarts}, and there is no downtime"),

@@ -249,7 +249,7 @@ impl<'a> Plan<'a> {
         let mut created = Vec::new();
         for (name, users) in users.into_iter().filter(|(name, _)| !existing.contains(name)) {
             let object = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
-            if view.readable("namespaces").is_ok() && view.namespace().is_none() {
+            if view.readable("namespaces").is_ok() {
                 results.findings.push(missing_namespace(&object, users, self.is_helm));
             }
             created.push(Item { resource: GroupVersionResource::new("", "v1", "namespaces"), object });

@@ -210,7 +210,7 @@ fn not_ready(of: &Loaded) -> Option<Inventory> {
     resources
         .iter()
         .try_for_each(|resource| {
-            of.view.readable(*resource).or_else(|unread| if unread.is_not_given { Ok(()) } else { Err(()) })
+            of.view.listed(*resource).or_else(|unread| if unread.is_not_given { Ok(()) } else { Err(()) })
         })
         .ok()?;
     // Manifests have no status.
@@ -277,7 +277,7 @@ fn settings(of: &Loaded) -> Option<Inventory> {
 
 /// Returns a text for each object of the resources, or `None` if one of them could not be read.
 fn each(of: &Loaded, resources: &[&str], describe: fn(&Value) -> String) -> Option<Inventory> {
-    if resources.iter().any(|resource| of.view.readable(*resource).is_err()) {
+    if resources.iter().any(|resource| of.view.listed(*resource).is_err()) {
         return None;
     }
     let objects = resources.iter().flat_map(|resource| of.view.list(*resource));

@@ -100,7 +100,7 @@ fn read_services(input: &Input, console: &Console, fetch: Fetch<'_>) -> Result<A
         return Ok(services);
     }
 
-    Err(match view.readable("services") {
+    Err(match view.listed("services") {
         Err(unread) if !unread.is_not_given => Failure::unchecked(unread.to_string()),
         _ => Failure::usage(format!(
             "no Service has the annotation probe.seaworthy.dev/url (checked {})",
@@ -118,7 +118,7 @@ fn read_routes(input: &Input, console: &Console, address: RouteAddress<'_>) -> R
     if input.namespace().is_some() && input.live().is_some() && view.count(http_routes) > 0 {
         let whole = Input { namespace: Vec::new(), ..input.clone() };
         let whole = whole.load(console, Some(&Routes::GATEWAY_RESOURCES))?.view;
-        if whole.readable(gateways).is_ok() {
+        if whole.listed(gateways).is_ok() {
             return Ok(Routes::find(&view, &whole, address));
         }
     }

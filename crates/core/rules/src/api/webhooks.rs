@@ -2,10 +2,11 @@
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef};
+use view::Lookup;
 
 use super::{GRACE, certificate};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::routes::endpoints::{self, EndpointState};
 use crate::workloads::rejected;
 

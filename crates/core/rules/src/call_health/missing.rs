@@ -72,8 +72,7 @@ pub(super) fn judge(
     // Files may omit Services, but those that have some of a namespace usually have all that belong to its workloads.
     let has_others = view.list_in("services", namespace).next().is_some();
     let consequence = || format!("cannot check the Services that {} calls", call.caller.workload);
-    let is_complete = view.namespace().is_none_or(|only| only == namespace)
-        && context.knows("services", namespace, consequence);
+    let is_complete = context.knows("services", namespace, consequence);
     if !is_complete && !has_others {
         return Judgement::NotVerified("the Services of the server's namespace were not read".to_owned());
     }

@@ -89,8 +89,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         let caller = &unread.caller;
 
         // In a cluster, the coverage already says that Secrets were left out.
-        let is_left_out =
-            |resource| context.view().readable(resource).is_err_and(|unread| unread.is_not_given);
+        let is_left_out = |resource| context.view().listed(resource).is_err_and(|unread| unread.is_not_given);
         let omits_secrets = is_left_out("secrets") && !caller.object.uid().is_empty();
 
         for holder in unread.holders.iter().filter(|holder| !(holder.is_secret && omits_secrets)) {

@@ -5,6 +5,7 @@ report::define_codes! {
 
     BINDING_FOR_NOBODY {
         outcome: Warn,
+        requires: Some("rolebindings.rbac.authorization.k8s.io"),
         meaning: "none of the ServiceAccounts in a RoleBinding or ClusterRoleBinding exist",
         example: "RoleBinding shop/old: binding grants role \"reader\" to ServiceAccount \"gone\", which does not exist",
         causes: &[

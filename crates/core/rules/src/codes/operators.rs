@@ -307,6 +307,7 @@ report::define_codes! {
 
     HELM_RELEASE_FAILED {
         outcome: Warn,
+        requires: Some("secrets"),
         meaning: "the latest revision of a Helm release has the status failed",
         example: "Secret shop/sh.helm.release.v1.cart.v7: revision 7 of Helm release \"cart\" failed",
         causes: &[
@@ -321,6 +322,7 @@ report::define_codes! {
 
     HELM_RELEASE_STUCK {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "a Helm install, upgrade or rollback has not finished after 30 minutes",
         reasons: &["pending-install", "pending-upgrade", "pending-rollback"],
         example: "Secret shop/sh.helm.release.v1.cart.v7: revision 7 of Helm release \"cart\" is stuck in pending-upgrade",

@@ -141,6 +141,7 @@ report::define_codes! {
 
     ROUTE_TLS_EXPIRED {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "the TLS certificate of an Ingress or Gateway has expired",
         example: "Ingress shop/front: TLS for shop.example.com: the certificate in Secret \"shop-tls\" expired 3d ago",
         causes: &[
@@ -156,6 +157,7 @@ report::define_codes! {
 
     ROUTE_TLS_EXPIRES_SOON {
         outcome: Warn,
+        requires: Some("secrets"),
         meaning: "the TLS certificate of an Ingress or Gateway expires soon",
         example: "Ingress shop/front: TLS for shop.example.com: the certificate in Secret \"shop-tls\" expires in 9d",
         causes: &[
@@ -172,6 +174,7 @@ report::define_codes! {
 
     ROUTE_TLS_HOST_MISMATCH {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "the TLS certificate of an Ingress or Gateway is not valid for one of its hosts",
         example: "Ingress shop/front: TLS for shop.example.com: the certificate in Secret \"shop-tls\" is not valid for shop.example.com",
         causes: &[
@@ -188,6 +191,7 @@ report::define_codes! {
 
     ROUTE_TLS_INVALID {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "the TLS Secret of an Ingress or Gateway has no valid PEM certificate or private key",
         example: "Ingress shop/front: TLS for shop.example.com: Secret \"shop-tls\" has no tls.key",
         causes: &[
@@ -203,6 +207,7 @@ report::define_codes! {
 
     ROUTE_TLS_NOT_YET_VALID {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "the TLS certificate of an Ingress or Gateway is not valid yet",
         example: "Ingress shop/front: TLS for shop.example.com: the certificate in Secret \"shop-tls\" is not valid before 2026-04-01T00:00:00Z",
         causes: &[
@@ -218,6 +223,7 @@ report::define_codes! {
 
     ROUTE_TLS_SECRET_MISSING {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "the TLS Secret of an Ingress or Gateway does not exist",
         example: "Ingress shop/front: TLS for shop.example.com: Secret \"shop-tls\" not found",
         causes: &[
@@ -235,6 +241,7 @@ report::define_codes! {
 
     ROUTE_TLS_TYPE {
         outcome: Warn,
+        requires: Some("secrets"),
         meaning: "the TLS Secret of an Ingress or Gateway does not have the type kubernetes.io/tls",
         example: "Ingress shop/front: TLS for shop.example.com: Secret \"shop-tls\" has type Opaque, not kubernetes.io/tls",
         causes: &["The Secret was created with `kubectl create secret generic`, or by a tool that creates Opaque Secrets."],

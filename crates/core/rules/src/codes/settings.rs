@@ -20,6 +20,7 @@ report::define_codes! {
 
     BINDING_ROLE_MISSING {
         outcome: Warn,
+        requires: Some("rolebindings.rbac.authorization.k8s.io"),
         meaning: "a RoleBinding or ClusterRoleBinding refers to a role that does not exist",
         example: "RoleBinding shop/deployer: Role \"deployer\" in roleRef not found",
         causes: &[
@@ -90,6 +91,7 @@ report::define_codes! {
 
     PRIORITY_CLASS_MISSING {
         outcome: Warn,
+        requires: Some("priorityclasses.scheduling.k8s.io"),
         meaning: "the PriorityClass in a workload's pod template does not exist",
         example: "Deployment shop/cart: PriorityClass \"high\" not found",
         causes: &["The PriorityClass was deleted, or exists only in another cluster."],
@@ -101,6 +103,7 @@ report::define_codes! {
 
     PULL_SECRET_MISSING {
         outcome: Warn,
+        requires: Some("secrets"),
         meaning: "a Secret in a workload's imagePullSecrets does not exist",
         reasons: &["FailedToRetrieveImagePullSecret"],
         example: "Deployment shop/cart: image pull Secret \"registry\" not found",
@@ -116,6 +119,7 @@ report::define_codes! {
 
     RUNTIME_CLASS_MISSING {
         outcome: Warn,
+        requires: Some("runtimeclasses.node.k8s.io"),
         meaning: "the RuntimeClass in a workload's pod template does not exist",
         example: "Deployment ml/trainer: RuntimeClass \"nvidia\" not found",
         causes: &["The add-on that creates the RuntimeClass, such as the GPU operator or gVisor, is not installed."],
@@ -127,6 +131,7 @@ report::define_codes! {
 
     SECRET_MISSING {
         outcome: Warn,
+        requires: Some("secrets"),
         meaning: "a workload's pod template refers to a Secret that does not exist",
         example: "Deployment shop/cart: Secret \"cart-db\" not found",
         causes: &[

@@ -97,6 +97,7 @@ report::define_codes! {
 
     UPGRADE_RELEASE_BROKEN {
         outcome: Fail,
+        requires: Some("secrets"),
         meaning: "a Helm release contains API versions that the target Kubernetes version does not serve",
         example: "Release shop/web: Helm release contains policy/v1beta1 PodDisruptionBudget, which Kubernetes 1.36 does not serve",
         causes: &["The release was last deployed from an old chart, and Helm's stored manifest still has the removed `apiVersion`."],

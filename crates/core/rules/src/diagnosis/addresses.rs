@@ -136,10 +136,8 @@ fn missing_service(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &V
             .iter()
             .any(|kind| view.get(*kind, namespace, name).is_some());
         let is_own = namespace == pod.namespace() && crate::workload::of_pod(view, pod).name == name;
-        let is_known = view.readable_in("services", namespace).is_ok()
-            && view.namespace().is_none_or(|only| only == namespace);
 
-        let is_missing = is_known && view.get("services", namespace, name).is_none();
+        let is_missing = view.look_up("services", namespace, name) == view::Lookup::Absent;
         (is_missing && (host.contains(".svc") || is_workload && !is_own)).then_some((namespace, name))
     });
     if let Some((namespace, name)) = missing {

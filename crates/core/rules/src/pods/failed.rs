@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, Note, ObjectRef, Outcome, count_of};
+use view::Lookup;
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence};
 use crate::age::created_at;
 use crate::codes;
 use crate::container;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::{cause, kubectl};
 use crate::later_runs::later_success;
 use crate::workload::{self, DesiredState};
@@ -118,7 +119,7 @@ fn of_job<'a>(
     let job = match context.get("jobs.batch", namespace, name, consequence) {
         Lookup::Unknown => {
             // If the input has no Jobs at all, the pods are evaluated on their own.
-            let lacks_jobs = context.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
+            let lacks_jobs = context.view().listed("jobs.batch").is_err_and(|unread| unread.is_not_given);
             return pods.iter().filter(|_| lacks_jobs).map(|pod| alone(context, pod)).collect();
         }
         Lookup::Absent => {

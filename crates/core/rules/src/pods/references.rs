@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, Outcome};
+use view::Lookup;
 
 use super::START_GRACE;
 use super::symptom::Symptom;
 use crate::codes;
 use crate::container;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
 
 /// A required ConfigMap or Secret.

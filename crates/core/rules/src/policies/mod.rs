@@ -257,6 +257,9 @@ impl<'a> Policies<'a> {
     /// Returns why policies may be missing. Files that omit a kind have none of it, but a denied request hides them.
     fn unread(&self, resource: &str, namespace: &str) -> Option<String> {
         let unread = self.view.readable_in(resource, namespace).err()?;
+        if unread.cause == view::UnreadCause::OtherNamespace {
+            return Some(format!("the policies of namespace {namespace} were not read"));
+        }
         (!unread.is_not_given || unread.is_forbidden()).then(|| unread.to_string())
     }
 }

@@ -37,7 +37,7 @@ pub fn judge_once(rule: &mut dyn Judge, view: &View) -> Result<Evaluation, Evalu
         return Err(EvaluationError::NeedsHistory);
     }
     for resource in rule.reads() {
-        let unread = if *resource == "*" { view.unread().first() } else { view.readable(*resource).err() };
+        let unread = if *resource == "*" { view.unread().first() } else { view.listed(*resource).err() };
         unread.map_or(Ok(()), |unread| Err(EvaluationError::Unread(unread.clone())))?;
     }
     Ok(judge_all(rule, view))

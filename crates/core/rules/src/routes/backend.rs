@@ -2,12 +2,13 @@
 
 use object::{GroupResource, ObjectExt, Value, value};
 use report::{Evidence, ObjectRef, Outcome};
+use view::Lookup;
 use view::Plurals;
 
 use super::service::Services;
 use super::{AffectedRoute, RouteProblem, RouteProblems};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 

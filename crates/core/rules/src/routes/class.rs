@@ -2,11 +2,11 @@
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, Outcome};
-use view::View;
+use view::{Lookup, View};
 
 use super::{AffectedRoute, RouteProblem, RouteProblems};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 
 const DEFAULT: &str = "ingressclass.kubernetes.io/is-default-class";
 /// The predecessor of IngressClass. Controllers that support it need no object.

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Time, Value};
 use report::{Evidence, ObjectRef, Outcome, count_of};
+use view::Lookup;
 
 use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
 use crate::age::created_at;
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::listed;
 use crate::workload::{DesiredState, WITH_TEMPLATES};
 
@@ -96,16 +97,6 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
     }
     let target = service["spec"]["externalName"].str();
     if let Some((name, namespace)) = inside(target) {
-        if context.view().namespace().is_some_and(|only| only != namespace) {
-            context.note_on(
-                service,
-                format!(
-                    "Service {}: its externalName {target} is in another namespace and was not checked",
-                    service.full_name()
-                ),
-            );
-            return None;
-        }
         let consequence = || {
             format!("cannot check that {target}, the externalName of Service {}, exists", service.full_name())
         };

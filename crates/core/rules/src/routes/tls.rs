@@ -6,11 +6,12 @@ use std::time::Duration;
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
+use view::Lookup;
 
 use super::certificate::{self, Certificate, CertificateError};
 use super::{AffectedRoute, EXPIRY_WARN, ISSUE_GRACE, RouteProblem, RouteProblems};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::format::{listed, span};
 use crate::gateways::GATEWAYS;
 

@@ -39,13 +39,7 @@ impl<'a> Gap<'a> {
         resource: &GroupResource,
         is_relevant: impl Fn(&Unread) -> bool,
     ) -> impl Iterator<Item = Self> {
-        let is_of_resource = move |unread: &&Unread| {
-            let is_whole_group = &*unread.resource.resource == "*"
-                && (unread.resource.group == resource.group
-                    || &*unread.resource.group == "*" && !resource.group.is_empty());
-            unread.resource == *resource || is_whole_group && view.count(resource) == 0
-        };
-        let unread = view.unread().iter().filter(is_of_resource).filter(move |unread| is_relevant(unread));
+        let unread = view.unread_of(resource.into()).filter(move |unread| is_relevant(unread));
         unread.map(|unread| {
             if unread.is_not_given { Self::NotGiven(unread.resource.clone()) } else { Self::Failed(unread) }
         })

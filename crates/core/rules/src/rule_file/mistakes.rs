@@ -56,7 +56,7 @@ impl FileRule {
             mistakes.doubts.extend(out_of_scope);
         }
 
-        if view.namespace().is_none() && view.readable("namespaces").is_ok() && view.count("namespaces") > 0 {
+        if view.readable("namespaces").is_ok() && view.count("namespaces") > 0 {
             let exists = |pattern: &str| {
                 view.list("namespaces").any(|namespace| crate::glob::matches(pattern, namespace.name()))
             };

@@ -214,7 +214,7 @@ fn no_removed_apis(context: &CheckContext<'_>, to: ClusterVersion) -> String {
         .reads
         .iter()
         .copied()
-        .filter(|resource| *resource != "*.*" && !context.has_all(resource))
+        .filter(|resource| *resource != "*.*" && context.view().listed(*resource).is_err())
         .collect();
     let except =
         if unread.is_empty() { String::new() } else { format!("; not checked: {}", listed(&unread)) };

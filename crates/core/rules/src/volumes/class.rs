@@ -77,7 +77,7 @@ fn driver(view: &View, class: &Value) -> Driver {
         || has_own_pod(view, provisioner);
     if is_installed {
         Driver::Installed
-    } else if ["csidrivers.storage.k8s.io", "pods"].iter().all(|resource| view.readable(*resource).is_ok()) {
+    } else if ["csidrivers.storage.k8s.io", "pods"].iter().all(|resource| view.listed(*resource).is_ok()) {
         Driver::Missing
     } else {
         Driver::Unknown

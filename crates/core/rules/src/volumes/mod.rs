@@ -243,7 +243,7 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
         let found = context.get("persistentvolumeclaims", namespace, name, consequence);
         let oldest_created = pods.iter().filter_map(|pod| created_at(pod)).min();
         let is_young = context.since(oldest_created).is_within(context.duration(&ATTACH_GRACE));
-        if !matches!(found, crate::context::Lookup::Absent) || is_young {
+        if !matches!(found, view::Lookup::Absent) || is_young {
             continue;
         }
 

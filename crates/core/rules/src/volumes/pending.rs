@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
-use view::Unread;
+use view::{Lookup, Unread};
 
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
 use super::users::ClaimUsers;
 use crate::age::created_at;
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::events;
 use crate::format::cause;
 

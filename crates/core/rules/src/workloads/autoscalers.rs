@@ -2,10 +2,11 @@
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
+use view::Lookup;
 
 use super::{AUTOSCALER_GRACE, LIMIT_WARN};
 use crate::codes;
-use crate::context::{CheckContext, Lookup};
+use crate::context::CheckContext;
 use crate::{condition, workload};
 
 /// `autoscaling/v1` has no `status.conditions`, and keeps them in this annotation as JSON.

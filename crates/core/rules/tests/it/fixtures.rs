@@ -13,7 +13,7 @@ use rules::Parameters;
 use testkit::{Case, each_file};
 use view::{RequestedApi, Unread, View};
 
-fn view(case: &Case) -> View {
+pub fn view(case: &Case) -> View {
     let now = case.text("now").unwrap_or("2026-03-02T12:00:00Z");
     let now = Time::parse(now).unwrap_or_else(|error| panic!("{}: {error}", case.at));
     let objects = object::yaml::parse_all(&case.input).unwrap_or_else(|error| panic!("{}: {error}", case.at));
@@ -69,7 +69,7 @@ fn view(case: &Case) -> View {
     view
 }
 
-fn parameters(case: &Case) -> Parameters {
+pub fn parameters(case: &Case) -> Parameters {
     let mut parameters = Parameters::default();
     for check in rules::ALL {
         for parameter in check.parameters {

@@ -16,6 +16,7 @@ mod objects;
 mod operators;
 mod outages;
 mod properties;
+mod reading_less;
 mod rule_files;
 mod rule_mistakes;
 mod shop;

@@ -230,3 +230,25 @@ fn selectors_find_the_same_in_a_large_namespace_as_a_scan() {
         assert_eq!(names(view.services_selecting("shop", &labels).into_iter()), names(scanned), "{labels}");
     }
 }
+
+#[test]
+fn a_lookup_outside_the_selected_namespaces_is_unknown_and_recorded() {
+    let service =
+        value!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "a", "name": "web"}});
+    let view =
+        View::from_objects([service.clone()], Time::UNIX_EPOCH).with_namespaces(&["a", "b"]).recording();
+
+    assert_eq!(view.look_up("services", "a", "web"), view::Lookup::Found(&service));
+    assert_eq!(view.look_up("services", "b", "web"), view::Lookup::Absent);
+    assert_eq!(view.look_up("nodes", "", "worker"), view::Lookup::Absent);
+    assert!(view.readable("nodes").is_ok() && view.listed("pods").is_ok());
+    assert!(view.take_unknown().is_empty());
+
+    assert_eq!(view.look_up("services", "c", "web"), view::Lookup::Unknown);
+    assert_eq!(view.look_up("namespaces", "", "c"), view::Lookup::Unknown);
+    assert_eq!(view.list_in("secrets", "c").count(), 0);
+    assert!(view.readable("pods").is_err());
+
+    let unknown: Vec<String> = view.take_unknown().iter().map(|it| it.resource.to_string()).collect();
+    assert_eq!(unknown, ["namespaces", "pods", "secrets", "services"]);
+}

@@ -221,7 +221,9 @@ async fn read_objects(lister: Lister<'_>, overview: &Overview) -> Result<Loaded,
         .chain(served)
         .collect();
     // These are unknown, but they were not requested, so reports do not mention them.
-    let unwanted = unwanted.iter().map(|resource| Unread::not_given(resource, UNWANTED, BTreeSet::new()));
+    let unwanted = unwanted.iter().map(|resource| {
+        Unread::not_given(resource, UNWANTED, BTreeSet::new()).with_cause(view::UnreadCause::NotRequested)
+    });
 
     Ok(with_facts(
         loaded,

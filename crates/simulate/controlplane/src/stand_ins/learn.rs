@@ -54,7 +54,7 @@ impl StandIns {
     fn learned(self, dump: &View, objects: &mut Vec<Value>) -> Self {
         let mut stand_ins = self;
         stand_ins.assumes_service_accounts =
-            dump.readable("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
+            dump.listed("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
         let (custom, built_in): (Vec<&Value>, Vec<&Value>) =
             objects.iter().partition(|object| is_custom(object));
         let simulated: Set<&str> = built_in.iter().map(|object| object.uid()).collect();

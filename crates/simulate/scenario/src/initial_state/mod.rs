@@ -119,7 +119,6 @@ impl InitialState {
         let is_new = |object: &&Value| {
             object.kind() == "Namespace"
                 && input.readable("namespaces").is_ok()
-                && input.namespace().is_none()
                 && !self
                     .objects()
                     .any(|of| of.namespace() == object.name() || identity(of) == identity(object))
@@ -127,11 +126,10 @@ impl InitialState {
         let namespaces: Vec<Text> =
             new.iter().filter(is_new).map(|namespace| namespace.name().into()).collect();
         if !namespaces.is_empty() {
-            let unread = input.unread().iter().cloned().map(|mut unread| {
+            let input = input.clone().map_unread(|mut unread| {
                 unread.given_in.extend(namespaces.iter().cloned());
-                unread
+                Some(unread)
             });
-            let input = unread.fold(View::new(input.snapshot().clone(), input.now()), View::with_unread);
             Arc::make_mut(&mut self.origin).input = input;
         }
         let Origin { input, stand_ins, .. } = Arc::make_mut(&mut self.origin);
@@ -329,12 +327,9 @@ impl InitialState {
     /// Returns the copy as a view for checks, with the same coverage as the input.
     pub fn view(&self) -> View {
         let Origin { input, inert, .. } = &*self.origin;
-        let mut view = View::new(self.stored.clone().with_resources_of(inert), self.now);
-        if let Some(namespace) = input.namespace() {
-            view = view.with_namespace(namespace);
-        }
-        let view = input.unread().iter().cloned().fold(view, View::with_unread);
-        view.with_kubernetes_version(&self.version.to_string())
+        View::new(self.stored.clone().with_resources_of(inert), self.now)
+            .with_coverage_of(input)
+            .with_kubernetes_version(&self.version.to_string())
     }
 
     /// Returns the simulated objects, by resource and name.

@@ -27,8 +27,9 @@ use view::View;
 const BRING_UP: Duration = Duration::from_secs(300);
 /// The most names in one cell of a table.
 const NAMES_MAX: usize = 3;
-/// Without these, a copy would behave differently from its cluster.
-const ESSENTIAL: [&str; 9] = [
+/// A failed list of these gives exit code 3, on which scripts rely. Any other only makes the result unknown, so the list
+/// never grows.
+const ERROR_IF_UNREAD: [&str; 9] = [
     "daemonsets.apps",
     "deployments.apps",
     "nodes",
@@ -156,12 +157,12 @@ fn lasting(view: &View, object: &ObjectRef) -> ObjectRef {
     pod.map_or_else(|| object.clone(), |pod| rules::workload_of(view, pod))
 }
 
-/// Returns an error for each essential resource that could not be read.
+/// Returns the failed lists that change the exit code of a simulation.
 pub fn read_errors(view: &View) -> impl Iterator<Item = String> {
     let denied = view.unread().iter().filter(|unread| !unread.is_not_given);
-    let essential = denied.filter(|unread| ESSENTIAL.contains(&unread.resource.to_string().as_str()));
+    let errors = denied.filter(|unread| ERROR_IF_UNREAD.contains(&unread.resource.to_string().as_str()));
     // The checks report the same text, so a report lists it once.
-    essential.map(ToString::to_string)
+    errors.map(ToString::to_string)
 }
 
 /// Returns the entry for a part of a chapter; it passes unless it is marked as skipped.

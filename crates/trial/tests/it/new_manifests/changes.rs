@@ -150,7 +150,7 @@ fn recreate_has_downtime_and_a_rolling_update_has_none() {
     let rolling = check(&existing, std::slice::from_ref(&new), None);
     assert_eq!(row(&rolling, "Deployment shop/web"), ["changed", "1 restarted", ""]);
     assert_eq!(
-        trial::describe_passed_change(&rolling),
+        trial::describe_passed_change(&rolling, false),
         "The change is safe: 1 pod restarts, and there is no downtime"
     );
 
@@ -405,7 +405,11 @@ fn an_address_that_no_longer_leads_to_a_service_fails() {
     let added =
         check(&existing, &[caller(&format!("{working}, {{name: ADS_URL, value: 'http://ads'}}"))], None);
     assert_codes(&added, &[]);
-    assert!(trial::describe_passed_change(&added).contains("not verified for 1 object"), "{:?}", added.gaps);
+    assert!(
+        trial::describe_passed_change(&added, false).contains("not verified for 1 object"),
+        "{:?}",
+        added.gaps
+    );
 
     let cache =
         parse("{apiVersion: example.com/v1, kind: Cache, metadata: {name: frontend, namespace: shop}}");
@@ -419,7 +423,7 @@ fn an_address_that_no_longer_leads_to_a_service_fails() {
     );
 
     let external = check(&existing, &[caller("{name: WEB_URL, value: 'https://web.example.com'}")], None);
-    assert!(trial::describe_passed_change(&external).contains("is safe"), "{:?}", external.findings);
+    assert!(trial::describe_passed_change(&external, false).contains("is safe"), "{:?}", external.findings);
 }
 
 #[test]
@@ -436,7 +440,7 @@ fn data_in_a_pruned_claim_or_a_restarted_empty_dir_is_lost() {
     };
     assert_codes(&restart("pgdata"), &["ARRIVAL_DATA_LOST"]);
     assert_codes(&restart("tmp"), &[]);
-    assert!(!trial::describe_passed_change(&restart("pgdata")).contains("safe"));
+    assert!(!trial::describe_passed_change(&restart("pgdata"), false).contains("safe"));
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(super) fn findings(expected: &mut BTreeSet<ObjectRef>, after: &View, step: &
     let exists = |object: &ObjectRef| {
         let resource = after.resource_of(schema::split_api_version(&object.api_version).0, &object.kind);
         let found = after.get(&resource, &object.namespace, &object.name);
-        found.is_some_and(|found| !found.is_deleting()) || after.readable(&resource).is_err()
+        found.is_some_and(|found| !found.is_deleting()) || after.listed(&resource).is_err()
     };
 
     let mut findings = Vec::new();

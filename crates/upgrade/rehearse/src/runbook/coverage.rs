@@ -21,7 +21,7 @@ pub(super) fn gaps(
 ) -> Vec<Gap> {
     let Cluster { view, plan, .. } = *cluster;
 
-    let mut gaps = of_input(view, plan, chapters);
+    let mut gaps = of_input(view, plan);
 
     // A plan that stays at its version is still an upgrade if it brings old kubelets to that version.
     let to = plan.target();
@@ -48,24 +48,11 @@ fn incomplete(plan: &Plan) -> String {
     format!("the plan needs more steps to bring the whole cluster to {}", plan.target())
 }
 
-fn of_input(view: &View, plan: &Plan, chapters: &[Chapter]) -> Vec<Gap> {
+fn of_input(view: &View, plan: &Plan) -> Vec<Gap> {
     let mut gaps = Vec::new();
 
     if view.count("nodes") == 0 {
         gaps.push(Gap::new(GapKind::NotSimulated, "node drains", "the input has no Nodes"));
-    }
-
-    let is_missing = |resource: &str| view.readable(resource).is_err();
-    let is_partial = chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial);
-    if view.namespace().is_some() {
-        gaps.push(Gap::new(
-            GapKind::NotSimulated,
-            "other namespaces",
-            "their pods and PDBs can block a drain too",
-        ));
-    } else if is_partial || ["pods", "services", "poddisruptionbudgets.policy"].into_iter().any(is_missing) {
-        let reason = "files may lack PDBs; test the cluster itself, or an archive of `seaworthy copy take`";
-        gaps.push(Gap::new(GapKind::NotInInput, "the rest of the cluster", reason));
     }
 
     if let Some(runs) =

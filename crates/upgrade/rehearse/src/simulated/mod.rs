@@ -216,15 +216,6 @@ fn unverified_surge(copy: &InitialState, waves: &[&[String]]) -> Vec<Gap> {
 
 /// Returns the objects that the simulator could not load.
 fn left_out(copy: &InitialState) -> Vec<Gap> {
-    /// If one of these is missing, a drain that finishes proves nothing.
-    const ESSENTIAL: [&str; 6] = [
-        "MutatingWebhookConfiguration",
-        "Node",
-        "Pod",
-        "PodDisruptionBudget",
-        "Service",
-        "ValidatingWebhookConfiguration",
-    ];
     /// Nothing reacts to these.
     const RECORDS: [&str; 2] = ["ComponentStatus", "Event"];
 
@@ -237,10 +228,8 @@ fn left_out(copy: &InitialState) -> Vec<Gap> {
 
     let mut gaps = Vec::new();
     for objects in built_in.into_iter().filter(|objects| !RECORDS.contains(&objects.kind.as_str())) {
-        let mut gap =
-            Gap::new(GapKind::NotSimulated, format!("{} {}", objects.count, objects.what), &objects.why);
-        gap.prevents_go = ESSENTIAL.contains(&objects.kind.as_str());
-        gaps.push(gap);
+        let subject = format!("{} {}", objects.count, objects.what);
+        gaps.push(Gap::new(GapKind::NotSimulated, subject, &objects.why).preventing_go());
     }
     if !custom.is_empty() {
         let subject = plural(custom.iter().map(|objects| objects.count).sum(), "custom resource");

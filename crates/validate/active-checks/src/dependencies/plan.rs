@@ -75,7 +75,7 @@ impl<'a> Plan<'a> {
         is_partial: bool,
         is_covered: &dyn Fn(&Value) -> bool,
     ) -> Self {
-        let unread = super::READS.into_iter().filter_map(|resource| view.readable(resource).err());
+        let unread = super::READS.into_iter().filter_map(|resource| view.listed(resource).err());
         let errors = unread.filter(|unread| !unread.is_not_given).map(ToString::to_string).collect();
         let mut plan = Self { view, graph, reach, is_partial, visits: Vec::new(), gaps: Vec::new(), errors };
 

@@ -1,0 +1,129 @@
+//! Reading less of a cluster never hides a problem silently, and never invents one.
+
+use crate::common::{brief, harbor};
+use object::{ObjectExt, Value};
+use report::CheckResult;
+use rules::Parameters;
+use std::collections::BTreeSet;
+use view::{Unread, UnreadCause, View};
+
+/// A whole cluster, and the checks that it was written for.
+struct Fixture {
+    name: String,
+    view: View,
+    parameters: Parameters,
+    checks: Vec<&'static str>,
+}
+
+impl Fixture {
+    fn run(&self, view: &View) -> Vec<CheckResult> {
+        rules::run_all(view, None, &self.parameters, &self.checks)
+    }
+
+    fn without(&self, is_removed: impl Fn(&object::GroupResource, &Value) -> bool) -> View {
+        let mut snapshot = self.view.snapshot().clone();
+        for (resource, object) in self.view.snapshot().iter() {
+            if is_removed(resource, object) {
+                snapshot.remove(resource, object.namespace(), object.name());
+            }
+        }
+        self.view.clone().with_snapshot(snapshot)
+    }
+}
+
+fn fixtures() -> Vec<Fixture> {
+    let mut all = vec![Fixture {
+        name: "harbor".to_owned(),
+        view: harbor(),
+        parameters: Parameters::default(),
+        checks: Vec::new(),
+    }];
+
+    testkit::each_file("tests/fixtures", |file| {
+        for case in file.cases() {
+            let view = crate::fixtures::view(case);
+            if view.unread().is_empty() && view.namespace().is_none() {
+                let checks = rules::find(&case.command).iter().map(|check| check.name).collect();
+                let parameters = crate::fixtures::parameters(case);
+                all.push(Fixture { name: case.at.clone(), view, parameters, checks });
+            }
+        }
+    });
+    all
+}
+
+fn findings(result: &CheckResult) -> BTreeSet<String> {
+    result.findings.iter().map(brief).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_check_that_loses_a_finding_to_an_unreadable_resource_names_the_resource() {
+    let mut lost = 0;
+    let mut silent = Vec::new();
+
+    for fixture in fixtures() {
+        let whole = fixture.run(&fixture.view);
+
+        for resource in fixture.view.resources() {
+            let unread = Unread::new(resource, None, "forbidden").with_cause(UnreadCause::Forbidden);
+            let view = fixture.without(|of, _| of == resource).with_unread(unread);
+
+            for (before, after) in whole.iter().zip(fixture.run(&view)) {
+                if after.findings.len() >= before.findings.len() {
+                    continue;
+                }
+                lost += 1;
+                if !after.unknown.contains(&resource.to_string()) {
+                    silent.push(format!("{}: {} without {resource}", fixture.name, after.name));
+                }
+            }
+        }
+    }
+
+    assert!(silent.is_empty(), "{silent:#?}");
+    assert!(lost > 200, "{lost}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn selecting_a_namespace_adds_no_finding() {
+    let mut kept = 0;
+    let mut added = Vec::new();
+
+    for fixture in fixtures() {
+        let whole: BTreeSet<String> = fixture.run(&fixture.view).iter().flat_map(findings).collect();
+
+        // A namespace without objects stands for a team that has nothing to do with the fixture.
+        let used = fixture.view.snapshot().iter().map(|(_, object)| object.namespace());
+        let namespaces: BTreeSet<&str> = used.filter(|name| !name.is_empty()).chain(["empty"]).collect();
+
+        for namespace in namespaces {
+            let view = fixture.without(|_, object| match object.kind() {
+                "Namespace" => object.name() != namespace,
+                _ => !["", namespace].contains(&object.namespace()),
+            });
+
+            for finding in fixture.run(&view.with_namespace(namespace)).iter().flat_map(findings) {
+                if whole.contains(&finding) {
+                    kept += 1;
+                } else {
+                    added.push(format!("{}: -n {namespace}: {finding}", fixture.name));
+                }
+            }
+        }
+    }
+
+    assert!(added.is_empty(), "{added:#?}");
+    assert!(kept > 200, "{kept}");
+}
+
+#[test]
+fn an_unreadable_resource_concerns_only_the_checks_that_need_it() {
+    let view = harbor().with_unread(Unread::new("ingresses.networking.k8s.io", None, "timed out"));
+
+    let results = rules::run_all(&view, None, &Parameters::default(), &["route-health", "node-health"]);
+
+    assert_eq!(results[0].unknown, ["ingresses.networking.k8s.io"]);
+    assert!(results[1].unknown.is_empty(), "{:?}", results[1].unknown);
+}
