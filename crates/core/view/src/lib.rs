@@ -4,6 +4,9 @@
 //! rule does not know where it runs. A view also has its own current time and a list of the resources that
 //! could not be read.
 //!
+//! What objects mean is defined here too, in types that borrow from them: [`Workload`] and its [`RolloutStatus`], the
+//! [`WorkloadRef`] of a pod, [`PodTemplate`], [`PodSpec`] and its [`Reference`]s, and [`Route`].
+//!
 //! ```
 //! use object::{Time, value};
 //! use view::{Unread, View};
@@ -31,22 +34,34 @@ pub mod logs;
 mod lookup;
 pub mod managers;
 pub mod node_autoscalers;
+mod owners;
 pub mod placement;
 mod plurals;
+mod pod_spec;
+mod references;
+mod rollout;
+mod routes;
 mod shift;
 mod times;
 mod unknown;
 mod unread;
 mod view;
+mod workload;
 
 pub use collect::{InvalidObject, Problem, inherit_kind};
 pub use deprecated_api::RequestedApi;
 pub use dump_time::{latest_time, newest_time};
 pub use known_kind::KnownKind;
 pub use lookup::{FieldContent, LookupField, required_values};
+pub use owners::{WorkloadRef, is_controlled_by, is_static_pod, stays_on_node};
 pub use plurals::{Plurals, group_of_today};
+pub use pod_spec::{PodSpec, PodTemplate, claim_name, mounted_claims};
+pub use references::{Reference, ReferenceKind, ReferencePlace};
+pub use rollout::RolloutStatus;
+pub use routes::{Backend, BackendPort, BackendTarget, Route};
 pub use shift::shift_times;
 pub use times::mend_times;
 pub use unknown::{Lookup, Unknown};
 pub use unread::{METADATA_ONLY, Unread, UnreadCause, is_metadata_only};
 pub use view::View;
+pub use workload::{Replicas, Workload, WorkloadKind};
