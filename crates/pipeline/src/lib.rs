@@ -15,6 +15,7 @@ pub mod change;
 pub mod check;
 mod clusters;
 pub mod config;
+mod confirm;
 pub mod demo;
 pub mod failure;
 pub mod files;

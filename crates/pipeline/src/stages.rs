@@ -11,7 +11,7 @@ use crate::waivers::{Accepted, WaiverSources};
 use crate::{baseline, clusters, files, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
-use report::{Chapter, Code, Draft, Finding, Report, Standing};
+use report::{Chapter, CheckResult, Code, Draft, Finding, Report, Standing};
 use rules::baseline::{Baseline, FindingChange};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
@@ -135,6 +135,11 @@ pub trait Job: Sync {
         Ok(())
     }
 
+    /// Returns the checks whose failures a second read of a live cluster must confirm, as [`rules::run_all`] takes them.
+    fn checks(&self) -> Option<&[&str]> {
+        None
+    }
+
     /// Adds the chapters.
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure>;
 
@@ -171,6 +176,8 @@ pub struct Cluster<'a> {
     pub(crate) loaded: &'a Loaded,
     /// One view for each selected namespace, or one of the whole cluster.
     pub(crate) views: &'a [View],
+    /// The results of [`Job::checks`] on `views`, if the cluster is live.
+    pub(crate) confirmed: Option<Vec<CheckResult>>,
     pub(crate) scope: Scope<'a>,
     pub(crate) waivers: &'a Accepted,
     pub(crate) frontend: &'a dyn Frontend,
@@ -344,7 +351,10 @@ impl Pipeline {
     ) -> Result<(Draft, Vec<FindingChange>), Failure> {
         let input =
             context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
-        let LoadedCluster { input, loaded, views, mut draft } = self.load(job, &input, frontend)?;
+        let mut cluster = self.load(job, &input, frontend)?;
+        let confirmed = job.checks().and_then(|checks| self.confirm(checks, &mut cluster, frontend));
+
+        let LoadedCluster { input, loaded, views, mut draft } = cluster;
         if loaded.objects == 0 && !loaded.problems.is_empty() {
             // None of the input was usable, so the errors are the whole report.
             draft.unread.clear();
@@ -357,6 +367,7 @@ impl Pipeline {
             input: &input,
             loaded: &loaded,
             views: &views,
+            confirmed,
             scope,
             waivers,
             frontend,

@@ -39,6 +39,11 @@ impl Job for Trial {
         self.fixes.iter().try_for_each(FixDirectory::clear)
     }
 
+    fn checks(&self) -> Option<&[&str]> {
+        // No names stand for the default checks.
+        Some(&[])
+    }
+
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         let Self { upgrade, change, seed, .. } = self;
         let view = &cluster.loaded.view;

@@ -414,6 +414,11 @@ impl Finding {
         self.code == codes::REPLICASET_RUNAWAY && self.outcome == Outcome::Warn
     }
 
+    /// See [`Rule::concerns_all_objects`](crate::Rule::concerns_all_objects).
+    pub fn concerns_all_objects(&self) -> bool {
+        Code::parse(&self.code).is_some_and(|code| code.rule().concerns_all_objects)
+    }
+
     /// Returns the sort key: the most urgent first, then by object.
     pub(crate) fn urgency(&self) -> impl Ord + '_ {
         let object = &self.object;

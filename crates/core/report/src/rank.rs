@@ -2,6 +2,7 @@
 //!
 //! Counted findings come before accepted ones, failures before warnings, then the worst impact and the most
 //! consequences. A symptom directly follows its cause, and the two take the place of the more urgent one.
+//! A finding that makes all others doubtful comes before them, even as a warning.
 
 use object::{CollectMap, OrderBy};
 use std::collections::BTreeMap;
@@ -29,6 +30,11 @@ pub(crate) fn rank(chapters: &[Chapter]) -> Vec<Ranked<'_>> {
         of_chapters.flat_map(|(at, chapter)| chapter.unranked_findings().map(move |of| (at, of))).collect();
     let mut by_urgency: Vec<usize> = (0..all.len()).collect();
     by_urgency.order_by(|a, b| all[*a].1.urgency().cmp(&all[*b].1.urgency()));
+    if let Some(first) =
+        by_urgency.iter().position(|at| all[*at].1.counts() && all[*at].1.concerns_all_objects())
+    {
+        by_urgency[..=first].rotate_right(1);
+    }
 
     let causes = causes(&all);
     let mut parents: Vec<Option<usize>> = vec![None; all.len()];

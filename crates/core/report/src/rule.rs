@@ -31,6 +31,8 @@ pub struct Rule {
     pub source: &'static str,
     /// Whether the rule belongs to the drift stage, regardless of the stages of its check.
     pub is_drift: bool,
+    /// Whether a finding makes the status of every object doubtful. It is then listed first, and no selection hides it.
+    pub concerns_all_objects: bool,
     /// What a failure of a check does to the cluster. By default, it puts something at risk.
     pub effect: Effect,
     /// The codes of its symptoms. A finding of this rule suppresses them on the objects that it affects.
@@ -66,6 +68,7 @@ impl Rule {
             parameters: &[],
             source: "",
             is_drift: false,
+            concerns_all_objects: false,
             effect: Effect::Fixed(Impact::AtRisk),
             explains: &[],
             requires: None,

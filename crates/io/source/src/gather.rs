@@ -137,6 +137,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         notes,
         record,
         traffic: None,
+        rereader: None,
         is_namespaced_user: false,
     })
 }

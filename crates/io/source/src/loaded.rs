@@ -1,6 +1,6 @@
 //! The options and results that all sources share.
 
-use crate::{Origins, Record};
+use crate::{Origins, Record, Rereader};
 use object::{Time, Value};
 use std::fmt;
 use view::View;
@@ -103,6 +103,8 @@ pub struct Loaded {
     pub record: Option<Record>,
     /// The requests to a live cluster.
     pub traffic: Option<kubeclient::Traffic>,
+    /// Reads objects of a live cluster again.
+    pub rereader: Option<Rereader>,
     /// Whether one namespace was read by a user who has no access to the cluster as a whole.
     pub is_namespaced_user: bool,
 }

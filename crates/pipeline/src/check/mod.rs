@@ -195,6 +195,10 @@ impl Job for Checks<'_> {
         }
     }
 
+    fn checks(&self) -> Option<&[&str]> {
+        Some(&self.names)
+    }
+
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         self.note_omissions(draft);
 
@@ -218,7 +222,10 @@ impl Job for Checks<'_> {
             if self.reads_logs() { logs::views_with_logs(cluster, draft)? } else { cluster.views.to_vec() };
         let results = views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
 
-        let mut results = namespaces::merge(results, &cluster.loaded.view);
+        let mut results = match &cluster.confirmed {
+            Some(confirmed) if earlier.is_none() && !self.reads_logs() => confirmed.clone(),
+            _ => namespaces::merge(results, &cluster.loaded.view),
+        };
         if !self.reads_logs() {
             rules::suggest_logs(&mut results);
         }

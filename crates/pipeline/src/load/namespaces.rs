@@ -31,6 +31,9 @@ pub(crate) fn read(
                 append_new(&mut loaded.notes, other.notes);
                 append_new(&mut loaded.problems, other.problems);
                 views.push(other.view);
+                if let (Some(rereader), Some(other)) = (&mut loaded.rereader, other.rereader) {
+                    rereader.merge(other);
+                }
             }
             (loaded, views)
         }

@@ -29,7 +29,7 @@ const CLUSTER_WIDE: [Code; 19] = [
 
 /// Returns whether a finding concerns only excluded namespaces.
 pub(super) fn is_excluded(finding: &Finding, excluded: &BTreeSet<String>) -> bool {
-    if CLUSTER_WIDE.iter().any(|code| finding.code == *code) {
+    if finding.concerns_all_objects() || CLUSTER_WIDE.iter().any(|code| finding.code == *code) {
         return false;
     }
 

@@ -87,7 +87,7 @@ impl<'a> Scope<'a> {
         let mut concerned = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
         let is_selected =
             self.objects.is_none() || concerned.any(|object| self.contains(&key_of_reference(object)));
-        is_selected && !self.is_excluded(finding)
+        (is_selected || finding.concerns_all_objects()) && !self.is_excluded(finding)
     }
 
     /// A selection keeps the notes about its objects. An exclusion alone also keeps the notes about no object.

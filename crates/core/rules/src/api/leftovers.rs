@@ -73,8 +73,10 @@ fn request(context: &mut CheckContext<'_>, request: &Value) {
 
 fn leader(context: &mut CheckContext<'_>, lease: &Value) {
     let renewed = |lease: &Value| lease["spec"]["renewTime"].as_time();
-    // A dump has no time of its own, so compare with the newest Lease.
-    let last = context.view().list("leases.coordination.k8s.io").filter_map(renewed).max();
+    // A dump has no time of its own, so it is compared with the newest Lease.
+    let view = context.view();
+    let last =
+        view.leases_listed_at().or_else(|| view.list("leases.coordination.k8s.io").filter_map(renewed).max());
     let (Some(renewed), Some(last)) = (renewed(lease), last) else { return };
 
     let lag = last.since(renewed);

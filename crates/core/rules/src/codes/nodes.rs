@@ -5,6 +5,30 @@ use report::{Effect, Impact};
 report::define_codes! {
     family: Check;
 
+    CLUSTER_LEASES_STALE {
+        outcome: Fail,
+        meaning: "no node or control plane component renews its Lease, so the cluster probably cannot write",
+        example: "Cluster: no node or control plane component has renewed its Lease for 20m, so every status may be out of date",
+        causes: &[
+            "etcd is over its quota, and rejects writes with `mvcc: database space exceeded`.",
+            "An admission webhook that matches Leases is down.",
+            "A proxy in front of the API server sets the `Date` header from a clock that is ahead.",
+        ],
+        why: "while writes fail, nodes and pods keep their last status, and nothing that fails is replaced",
+        remedy: &[
+            "look for failed writes in the log of kube-apiserver or of a kubelet",
+            "if etcd has the alarm NOSPACE, compact and defragment it, and then disarm the alarm",
+        ],
+        advice: &[
+            "`etcdctl alarm list` shows the alarm. `/readyz` and server-side dry runs succeed despite it.",
+            "On a managed cluster, contact your provider.",
+        ],
+        parameters: &["ready-grace"],
+        source: "concepts/architecture/leases",
+        concerns_all_objects: true,
+        effect: Effect::Fixed(Impact::Outage),
+    }
+
     NODE_CORDONED {
         outcome: Warn,
         meaning: "a node has been cordoned (SchedulingDisabled) for a long time",

@@ -155,6 +155,8 @@ fn control_plane(findings: &[&Finding]) -> Vec<Link> {
     let mut links = Vec::new();
 
     for (cause, finding) in with_code(findings, codes::CONTROLLER_SILENT) {
+        links.extend(with_code(findings, codes::CLUSTER_LEASES_STALE).map(|(of_all, _)| (cause, of_all)));
+
         let symptoms: &[Code] = match finding.object.name.as_str() {
             "kube-scheduler" => &[codes::POD_NOT_SCHEDULED],
             _ => &[

@@ -11,8 +11,13 @@ pub(super) fn of(code: Code, outcome: Outcome) -> Effect {
         effect if outcome == Outcome::Fail => effect,
         // These are warnings only because they are recent.
         effect
-            if [codes::CONTROLLER_SILENT, codes::SERVICE_NO_ENDPOINTS, codes::SERVICE_UNAVAILABLE]
-                .contains(&code) =>
+            if [
+                codes::CLUSTER_LEASES_STALE,
+                codes::CONTROLLER_SILENT,
+                codes::SERVICE_NO_ENDPOINTS,
+                codes::SERVICE_UNAVAILABLE,
+            ]
+            .contains(&code) =>
         {
             effect
         }

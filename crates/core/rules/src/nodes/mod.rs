@@ -2,6 +2,7 @@
 
 mod conditions;
 mod deletion;
+mod stale_leases;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -79,6 +80,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let newest = nodes.iter().filter_map(|node| minor(kubelet(node))).chain(server).max();
     let newest_renewal = view.list_in(LEASES, "kube-node-lease").filter_map(renewed).max();
 
+    stale_leases::judge(context, &nodes);
     pools(context, &nodes);
     for node in nodes {
         match deletion::of(node) {

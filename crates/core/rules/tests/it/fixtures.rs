@@ -4,6 +4,7 @@
 //! `unread=RESOURCE@NAMESPACE`, joined by `+`, for what could not be read; `within=NAMESPACE` for a look at one; `set.NAME=VALUE` for a parameter; `all` as the check runs all
 //! of them. `server=VERSION` is the API server's, `until=TIME` the latest that "now" can be, `partial` says that of no resource all was given. `before now=TIME` gives the next case an earlier view.
 //! `requested=GROUP/VERSION/RESOURCE/REMOVED_RELEASE`, joined by `+`, are the deprecated APIs in the API server's metrics.
+//! `leases-listed=TIME` is the API server's time at the list of Leases, which only a live cluster has.
 
 use std::collections::BTreeSet;
 
@@ -41,6 +42,11 @@ pub fn view(case: &Case) -> View {
     }
     if let Some(latest) = case.text("until") {
         view = view.up_to(Time::parse(latest).unwrap_or_else(|error| panic!("{}: {error}", case.at)));
+    }
+    if let Some(listed) = case.text("leases-listed") {
+        view = view.with_leases_listed_at(
+            Time::parse(listed).unwrap_or_else(|error| panic!("{}: {error}", case.at)),
+        );
     }
     if let Some(server) = case.text("server") {
         view = view.with_kubernetes_version(server);

@@ -5,6 +5,7 @@
 
 use super::discovery::Resource;
 use super::list::{LISTS_AT_ONCE, ListError, ListOutcome, ListResults, Lister, PAGE_OBJECTS, items};
+use super::page_size::PageSize;
 use super::selection::Omission;
 use futures::{StreamExt, stream};
 use object::{OrderBy, Value, json};
@@ -58,9 +59,8 @@ impl Lister<'_> {
 
         let requests = resources.iter().filter(|resource| resource.omission().is_none());
         let requests = requests.map(|resource| async move {
-            let path =
-                format!("{}?limit={FIRST_PAGE_OBJECTS}", self.path(resource, self.namespace_of(resource)));
-            (*resource, self.page(&path, resource).await)
+            let path = self.path(resource, self.namespace_of(resource));
+            (*resource, self.page(&path, resource, &mut PageSize::new(Some(FIRST_PAGE_OBJECTS))).await)
         });
         let mut pages = stream::iter(requests).buffered(LISTS_AT_ONCE);
         while let Some((resource, page)) = pages.next().await {
@@ -142,7 +142,7 @@ impl Lister<'_> {
         self.count(objects.len());
         self.finish(resource);
         let namespace = self.namespace_of(resource).map(str::to_owned);
-        ListOutcome { resource, namespace, objects, error, revision, is_stored_form: false }
+        ListOutcome { resource, namespace, objects, error, revision, is_stored_form: false, began: None }
     }
 }
 

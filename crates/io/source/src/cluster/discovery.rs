@@ -93,20 +93,24 @@ pub(super) async fn version(client: &Client) -> Result<Option<String>, SourceErr
     }
 }
 
-/// Sends a GET request with client-go's retries. A 503 of an extension API is not retried, because its aggregated API
-/// server may stay down.
-pub(super) async fn get(
+/// Returns client-go's retries, with two exceptions. A 503 of an extension API is not retried, because its aggregated API
+/// server may stay down. Neither is a closed connection, if the caller can ask for a smaller page instead.
+pub(super) fn retry_policy(is_extension: bool, can_shrink: bool) -> Retry {
+    Retry::CLIENT_GO.when(match (is_extension, can_shrink) {
+        (false, false) => RequestError::invites_retry,
+        (false, true) => |error| error.invites_retry() && error.code().is_some(),
+        (true, false) => |error| error.invites_retry() && error.code() != Some(503),
+        (true, true) => |error| error.invites_retry() && !matches!(error.code(), None | Some(503)),
+    })
+}
+
+async fn get(
     client: &Client,
     path: &str,
     accept: &'static str,
     is_extension: bool,
 ) -> Result<Value, RequestError> {
-    let retry = if is_extension {
-        Retry::CLIENT_GO.when(|error| error.invites_retry() && error.code() != Some(503))
-    } else {
-        Retry::CLIENT_GO
-    };
-    client.request(Request::get(path).accept(accept).retry(retry)).await
+    client.request(Request::get(path).accept(accept).retry(retry_policy(is_extension, false))).await
 }
 
 /// Requests `/api` or `/apis`. `kind` and `field` describe the legacy form of the response.

@@ -1,6 +1,7 @@
 //! Lists resources in pages, and namespace by namespace if RBAC forbids a cluster-wide list.
 
-use super::discovery::{self, Discovered, Resource};
+use super::discovery::{Discovered, Resource, retry_policy};
+use super::page_size::{PageSize, has_broken_off, has_timed_out, with_parameter};
 use super::permissions::Permissions;
 use super::{is_namespace, names, watch_list};
 use crate::helm::{RELEASE_TYPE, keep_manifests};
@@ -8,8 +9,8 @@ use crate::redact::{redact_except, redact_for_copy};
 use crate::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
 use futures::stream;
-use kubeclient::{Client, JSON, RequestError, escape, expect_list, path_of};
-use object::{GroupResource, GroupVersionResource, ObjectExt, OrderBy, Value};
+use kubeclient::{Client, JSON, Request, RequestError, escape, expect_list, path_of};
+use object::{GroupResource, GroupVersionResource, ObjectExt, OrderBy, Time, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use view::{METADATA_ONLY, Unread, UnreadCause};
@@ -91,6 +92,8 @@ pub(super) struct ListResults {
     pub lists: Vec<ReadList>,
     /// See [`Loaded::is_namespaced_user`](crate::Loaded::is_namespaced_user).
     pub is_namespaced_user: bool,
+    /// The start of the list of Leases, if that is complete and covers all namespaces.
+    pub leases_listed_at: Option<Time>,
 }
 
 /// The pages of cluster-scoped lists by their path, which the reads of several namespaces share.
@@ -121,6 +124,8 @@ pub(super) struct ListOutcome<'a> {
     pub error: Option<ListError>,
     pub revision: String,
     pub is_stored_form: bool,
+    /// The API server's time before the first request. However slow the list is, its objects are not older.
+    pub began: Option<Time>,
 }
 
 impl ListOutcome<'_> {
@@ -227,7 +232,7 @@ impl<'a> Lister<'a> {
             if listed.lists.iter().any(|list| list.resource == name && list.objects > 0) {
                 let path =
                     format!("{}?fieldSelector=metadata.name%3D{}", self.path(crds, None), escape(&name));
-                let Ok(page) = self.page(&path, crds).await else { return };
+                let Ok(page) = self.page(&path, crds, &mut PageSize::new(None)).await else { return };
                 listed.objects.extend(self.redacted(items(&page, crds)));
             }
         }
@@ -293,8 +298,9 @@ impl<'a> Lister<'a> {
     ) -> ListOutcome<'r> {
         let objects = Vec::new();
         let revision = String::new();
+        let began = self.client.server_time();
         let mut outcome =
-            ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
+            ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false, began };
         if let Some((objects, revision)) = self.stream(path, resource).await {
             self.count(objects.len());
             outcome.objects = self.redacted(objects);
@@ -355,37 +361,47 @@ impl<'a> Lister<'a> {
     }
 
     /// Returns one page. It is not requested if it has been read before, or is known to be forbidden.
-    pub(super) async fn page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
+    pub(super) async fn page(
+        &self,
+        path: &str,
+        resource: &Resource,
+        size: &mut PageSize,
+    ) -> Result<Value, ListError> {
+        let key = size.add_to(path);
         let shared = self.shared.filter(|_| !resource.namespaced);
-        if let Some(page) = shared.and_then(|shared| shared.borrow().get(path).cloned()) {
+        if let Some(page) = shared.and_then(|shared| shared.borrow().get(&key).cloned()) {
             return page;
         }
         if self.permissions.denies_list(resource) {
             return Err(ListError::Forbidden);
         }
 
-        let page = self.request_page(path, resource).await;
+        let page = self.request_page(path, resource, size).await;
         if let Some(namespace) = self.options.namespace
             && page.as_ref().is_err_and(ListError::is_forbidden)
         {
             self.permissions.review(self.client, namespace).await;
         }
         if let Some(shared) = shared {
-            shared.borrow_mut().insert(path.to_owned(), page.clone());
+            shared.borrow_mut().insert(key, page.clone());
         }
         page
     }
 
     /// Requests one page, unless the server is already known not to respond.
-    async fn request_page(&self, path: &str, resource: &Resource) -> Result<Value, ListError> {
+    async fn request_page(
+        &self,
+        path: &str,
+        resource: &Resource,
+        size: &mut PageSize,
+    ) -> Result<Value, ListError> {
         if let Some(error) = self.down.borrow().get(&resource.group) {
             return Err(error.clone());
         }
         if self.unanswered.get() >= UNANSWERED_MAX {
             return Err(ListError::Skipped);
         }
-        let accept = if resource.is_on_demand { METADATA } else { JSON };
-        let answer = discovery::get(self.client, path, accept, resource.is_extension).await;
+        let answer = self.request_shrinking(path, resource, size).await;
         let code = answer.as_ref().err().map(RequestError::code);
         match &answer {
             Err(error) if resource.is_extension && matches!(error.code(), None | Some(503)) => {
@@ -404,6 +420,30 @@ impl<'a> Lister<'a> {
         Ok(answer)
     }
 
+    /// Requests a page, with a smaller limit each time that it breaks off.
+    async fn request_shrinking(
+        &self,
+        path: &str,
+        resource: &Resource,
+        size: &mut PageSize,
+    ) -> Result<Value, RequestError> {
+        let accept = if resource.is_on_demand { METADATA } else { JSON };
+        // A timeout may also mean that the server is down, and each further attempt would take as long.
+        let mut retries_timeout = !resource.is_extension && self.unanswered.get() == 0;
+
+        loop {
+            let retry = retry_policy(resource.is_extension, size.can_shrink());
+            match self.client.request(Request::get(&size.add_to(path)).accept(accept).retry(retry)).await {
+                Err(error) if size.can_shrink() && has_broken_off(&error) => {}
+                Err(error) if size.can_shrink() && has_timed_out(&error) && retries_timeout => {
+                    retries_timeout = false
+                }
+                response => return response,
+            }
+            size.shrink();
+        }
+    }
+
     /// Passes the objects of each page to `keep`, and returns the resourceVersion of the list.
     pub(super) async fn pages(
         &self,
@@ -413,19 +453,12 @@ impl<'a> Lister<'a> {
         keep: &mut impl FnMut(Vec<Value>) -> Result<(), ListError>,
     ) -> Result<String, ListError> {
         let mut token = String::new();
+        let mut size = PageSize::new(page_objects);
         loop {
-            let mut page = path.to_owned();
-            let mut separator = if path.contains('?') { '&' } else { '?' };
-            let limit = page_objects.map(|objects| format!("limit={objects}"));
-            let next = Some(&token)
-                .filter(|token| !token.is_empty())
-                .map(|token| format!("continue={}", escape(token)));
-            for parameter in limit.into_iter().chain(next) {
-                page.push(separator);
-                page.push_str(&parameter);
-                separator = '&';
-            }
-            let answer = self.page(&page, resource).await?;
+            let page =
+                if token.is_empty() { path.to_owned() } else { with_parameter(path, "continue", &token) };
+            let answer = self.page(&page, resource, &mut size).await?;
+            size.count_complete_page();
             keep(self.redacted(items(&answer, resource)))?;
             match answer["metadata"]["continue"].str() {
                 "" => return Ok(answer["metadata"]["resourceVersion"].str().to_owned()),
@@ -532,6 +565,10 @@ impl ListResults {
             let unread = Unread::new(&outcome.resource.name(), outcome.namespace.as_deref(), &reason);
             self.unread.push(unread.with_cause(error.unread_cause()));
         } else {
+            let is_of_leases = outcome.resource.name() == GroupResource::new("coordination.k8s.io", "leases");
+            if is_of_leases && outcome.namespace.is_none() {
+                self.leases_listed_at = outcome.began;
+            }
             self.lists.push(ReadList {
                 resource: outcome.resource.name().to_string(),
                 namespace: outcome.namespace,

@@ -1,7 +1,8 @@
 //! Reads the ends of containers' logs from a live cluster, within limits on bytes and time.
 
 use futures::{StreamExt, stream};
-use kubeclient::{Client, Container, RequestError};
+use kubeclient::{Client, Container, RequestError, escape};
+use object::ObjectExt;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use view::logs::{BYTES_MAX, LINES_MAX, LogName, Logs};
@@ -17,7 +18,8 @@ const TOTAL_BYTES_MAX: usize = 32 << 20;
 /// Reads logs in the given order. Each log that is not read has the reason, except one that no longer exists.
 pub async fn read_logs(client: &Client, names: &[LogName]) -> Logs {
     let deadline = Instant::now() + TOTAL_TIME_MAX;
-    let requests = names.iter().map(async |name| (name, timeout(TIME_MAX, read(client, name)).await));
+    let requests =
+        names.iter().map(async |name| (name, timeout(TIME_MAX, read_existing(client, name)).await));
     let mut responses = stream::iter(requests).buffer_unordered(LOGS_AT_ONCE);
 
     let limit = format!(
@@ -32,9 +34,8 @@ pub async fn read_logs(client: &Client, names: &[LogName]) -> Logs {
         && let Ok(Some((name, response))) = timeout_at(deadline, responses.next()).await
     {
         let log = match response {
-            Ok(Ok(log)) => Ok(log),
-            // The pod was deleted, or the runtime has removed the container.
-            Ok(Err(error)) if matches!(error.code(), Some(400 | 404)) => {
+            Ok(Ok(Some(log))) => Ok(log),
+            Ok(Ok(None)) => {
                 logs.remove(name);
                 continue;
             }
@@ -49,6 +50,33 @@ pub async fn read_logs(client: &Client, names: &[LogName]) -> Logs {
         logs.insert(name.clone(), log);
     }
     logs
+}
+
+/// Returns `None` if the pod was deleted, or the container has no such run.
+async fn read_existing(client: &Client, name: &LogName) -> Result<Option<String>, RequestError> {
+    match read(client, name).await {
+        // An API server that reaches the wrong kubelet responds in the same way (kubernetes#60835).
+        Err(error) if matches!(error.code(), Some(400 | 404)) && is_absent(client, name).await => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// Returns whether the current state of the pod shows that there is no such log.
+async fn is_absent(client: &Client, name: &LogName) -> bool {
+    let namespace = escape(&name.namespace);
+    let path =
+        format!("/api/v1/namespaces/{namespace}/pods?fieldSelector=metadata.name%3D{}", escape(&name.pod));
+    let Ok(pods) = client.list(&path).await else { return false };
+    let Some(pod) = pods.iter().find(|pod| *pod.name() == *name.pod && !pod.is_deleting()) else {
+        return true;
+    };
+
+    let lists = ["initContainerStatuses", "containerStatuses"].map(|list| pod["status"][list].items());
+    match lists.into_iter().flatten().find(|status| *status["name"].str() == *name.container) {
+        None => true,
+        Some(status) if name.is_previous => status["lastState"]["terminated"].is_null(),
+        Some(status) => !status["state"]["waiting"].is_null(),
+    }
 }
 
 async fn read(client: &Client, name: &LogName) -> Result<String, RequestError> {

@@ -12,7 +12,9 @@ mod deprecated_apis;
 mod discovery;
 mod list;
 mod logs;
+mod page_size;
 mod permissions;
+mod reread;
 mod selection;
 mod watch_list;
 
@@ -20,6 +22,7 @@ pub use custom::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX};
 pub use discovery::is_custom_group;
 pub use list::{OBJECTS_MAX, PAGE_OBJECTS};
 pub use logs::read_logs;
+pub use reread::{Filter, Query, Rereader};
 pub use selection::{BUILT_IN, CUSTOM, has_credentials, is_named, is_read_as_custom};
 
 use crate::gather::kinds::built_in;
@@ -184,10 +187,7 @@ async fn read_objects(lister: Lister<'_>, overview: &Overview) -> Result<Loaded,
         "cluster listed"
     );
 
-    // These pods live for seconds and are never Ready, so every check would take them for a problem of their workload.
-    listed.objects.retain(|object| {
-        object.kind() != "Pod" || object.label(view::externally_managed::PROBE_POD_LABEL).is_none()
-    });
+    listed.objects.retain(|object| !is_probe_pod(object));
 
     let mut unread_lists = std::mem::take(&mut listed.unread);
     let mut lists = std::mem::take(&mut listed.lists);
@@ -198,6 +198,7 @@ async fn read_objects(lister: Lister<'_>, overview: &Overview) -> Result<Loaded,
 
     let mut loaded = finish(listed, client, discovered, options);
     loaded.view = requested.iter().cloned().fold(loaded.view, View::with_requested_deprecated_apis);
+    loaded.rereader = Some(Rereader::new(client, options, discovered, &lists));
     loaded.record = Some(Record {
         format: RECORD_FORMAT,
         taken: client.server_time().unwrap_or(loaded.view.now()).rfc3339(),
@@ -266,7 +267,7 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
 }
 
 fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options: &Options<'_>) -> Loaded {
-    let ListResults { objects, mut notes, is_namespaced_user, .. } = listed;
+    let ListResults { objects, mut notes, is_namespaced_user, leases_listed_at, .. } = listed;
     crate::redact::keep_names_visible(objects.iter());
 
     let newest = newest_time(&objects);
@@ -291,6 +292,9 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }
+    if let Some(time) = leases_listed_at {
+        view = view.with_leases_listed_at(time);
+    }
 
     let load_problem = |message: String| LoadProblem {
         file: client.context().to_owned(),
@@ -311,6 +315,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         problems,
         notes,
         record: None,
+        rereader: None,
         traffic: Some(client.traffic()),
         is_namespaced_user,
     }
@@ -321,6 +326,11 @@ fn now(at: Option<Time>, date: Option<Time>, newest: Option<Time>) -> (Time, Now
     let known = known.or_else(|| date.map(|date| (date, NowFrom::Server)));
     let known = known.or_else(|| newest.map(|newest| (newest, NowFrom::Objects)));
     known.unwrap_or_else(|| (host::clock::now(), NowFrom::Clock))
+}
+
+/// These pods live for seconds and are never Ready, so every check would take them for a problem of their workload.
+fn is_probe_pod(object: &Value) -> bool {
+    object.kind() == "Pod" && object.label(view::externally_managed::PROBE_POD_LABEL).is_some()
 }
 
 /// Returns whether a resource is `namespaces`.

@@ -3,6 +3,7 @@
 use super::discovery::{Discovered, Resource};
 use super::is_namespace;
 use super::list::{ListError, ListOutcome, Lister};
+use super::page_size::PageSize;
 use kubeclient::{Client, escape};
 use object::{Value, value};
 use std::cell::{Cell, OnceCell};
@@ -69,9 +70,7 @@ impl Lister<'_> {
     }
 
     async fn try_list(&self, resource: &Resource, namespace: Option<&str>) -> Result<Value, ListError> {
-        let path = self.path(resource, namespace);
-        let separator = if path.contains('?') { '&' } else { '?' };
-        self.page(&format!("{path}{separator}limit=1"), resource).await
+        self.page(&self.path(resource, namespace), resource, &mut PageSize::new(Some(1))).await
     }
 
     /// Repairs the forbidden list of one Namespace. A RoleBinding to `view` allows only `get` on it.

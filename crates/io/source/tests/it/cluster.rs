@@ -622,3 +622,54 @@ fn the_crd_of_a_named_kind_is_read_if_rbac_allows_it() {
         assert!(failed(&loaded).is_empty());
     }
 }
+
+fn limit_of(request: &HttpRequest) -> Option<usize> {
+    request.parameter("limit")?.parse().ok()
+}
+
+#[test]
+fn a_page_that_breaks_off_is_requested_with_a_smaller_limit() {
+    let closed = HttpReply::default();
+    let truncated = HttpReply::json(200, r#"{"kind": "List", "items": [{"#);
+
+    for broken in [closed, truncated, refuse(502, "bad gateway")] {
+        let server = server(&["/v1/pods/Pod"], &["x.io/v1/ships/Ship"], move |request| {
+            if limit_of(request) > Some(30) { broken.clone() } else { page_of(request, 50) }
+        });
+
+        let loaded = read_only(&server, &["pods", source::CUSTOM]);
+        assert_eq!((loaded.objects, failed(&loaded)), (100, Vec::new()));
+        assert_eq!(
+            lists_of(&server, "/api/v1/pods"),
+            5,
+            "500 and 100 break off, and three pages of 20 follow"
+        );
+    }
+}
+
+#[test]
+fn a_list_continues_after_a_broken_page_and_its_limit_grows_again() {
+    let requests = AtomicUsize::new(0);
+    let server = server(&["/v1/pods/Pod"], &[], move |request| {
+        if requests.fetch_add(1, Ordering::SeqCst) == 1 {
+            refuse(504, "timeout")
+        } else {
+            page_of(request, 1_700)
+        }
+    });
+    assert_eq!(read(&server).objects, 1_700);
+
+    let mut limits: Vec<usize> = server.requests().iter().filter_map(limit_of).collect();
+    limits.dedup();
+    assert_eq!(limits, [500, 100, 200]);
+}
+
+#[test]
+fn a_list_that_fails_at_every_limit_is_unread() {
+    for (code, expected) in [(502, &[500, 100, 20, 4, 1][..]), (504, &[500, 100]), (500, &[500])] {
+        let server = server(&["/v1/pods/Pod"], &[], move |_| refuse(code, "no"));
+
+        assert_eq!(failed(&read(&server)).len(), 1);
+        assert_eq!(server.requests().iter().filter_map(limit_of).collect::<Vec<_>>(), expected);
+    }
+}
