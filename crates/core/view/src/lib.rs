@@ -23,12 +23,14 @@
 //! Invariant: absent and unread are different. A query that touches something unread is [recorded](View::recording), so
 //! the code that runs a check or a job learns of it even if the caller took the answer for an empty list.
 //!
-//! [`placement`] has the scheduling predicates that the simulated scheduler and the checks share.
+//! [`placement`] has the scheduler's filters, which the simulated scheduler and the checks share.
 
+pub mod by_labels;
 mod collect;
 mod deprecated_api;
 mod dump_time;
 pub mod externally_managed;
+pub mod hashed;
 mod known_kind;
 pub mod logs;
 mod lookup;
@@ -46,6 +48,7 @@ mod times;
 mod unknown;
 mod unread;
 mod view;
+pub mod volumes;
 mod workload;
 
 pub use collect::{InvalidObject, Problem, inherit_kind};

@@ -7,6 +7,7 @@ use crate::cluster::{Cluster, ClusterConfig, ClusterError};
 use crate::stand_ins::StandIns;
 use std::cell::Cell;
 use std::sync::Arc;
+use view::placement::{Behavior, BehaviorGate};
 
 /// A set of corrections to the simulated components.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,6 +113,23 @@ impl EditionTracker {
     /// Returns the oldest edition that has every correction that the run has used so far.
     pub fn needed(&self) -> Edition {
         self.needed.get()
+    }
+}
+
+impl BehaviorGate for EditionTracker {
+    fn allows(&self, behavior: Behavior) -> bool {
+        self.applies(match behavior {
+            Behavior::PodLevelRequests => Correction::PodLevelRequests,
+            Behavior::ResizeStatus => Correction::ResizeStatus,
+            Behavior::SidecarPorts => Correction::SidecarPorts,
+            Behavior::NamespaceSelector => Correction::NamespaceSelector,
+            Behavior::EmptySpreadSelector => Correction::EmptySpreadSelector,
+            Behavior::NodeDeclaredFeatures => Correction::NodeDeclaredFeatures,
+            Behavior::VolumeRestrictions => Correction::VolumeRestrictions,
+            Behavior::NodeVolumeLimits => Correction::NodeVolumeLimits,
+            Behavior::VolumeBinding => Correction::VolumeBinding,
+            Behavior::VolumeZone => Correction::VolumeZone,
+        })
     }
 }
 

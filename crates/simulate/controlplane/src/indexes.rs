@@ -1,6 +1,5 @@
 //! Queries of an informer's store that cost what their result costs. Each index is built on first use.
 
-use crate::by_labels::{ByLabels, BySelector, LabelSet};
 use crate::hashed::Map;
 use crate::machinery::{Lister, ObjectKey, StoreIndex, selector_of};
 use imbl::OrdMap;
@@ -8,6 +7,8 @@ use imbl::ordmap::DiffItem;
 use object::{ObjectExt, OrderBy, Selector, Text, Value};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
+use view::by_labels::{ByLabels, BySelector, LabelSet};
+pub(crate) use view::hashed::text;
 
 /// Objects by their labels, and then by name.
 #[derive(Default)]
@@ -131,11 +132,6 @@ pub(crate) fn changes<'a>(
         DiffItem::Update { old: (_, old), new: (_, new) } => (Some(old), Some(new)),
         DiffItem::Remove(_, old) => (Some(old), None),
     })
-}
-
-/// Returns a string that shares its memory with a value; an empty one for any other value.
-pub(crate) fn text(value: &Value) -> Text {
-    value.as_text().cloned().unwrap_or_default()
 }
 
 /// Returns the reference to an object's controller, or null.

@@ -32,7 +32,6 @@
 mod attacher;
 pub mod behaviour;
 mod bugs;
-mod by_labels;
 mod capacity;
 mod clients;
 mod clock;
@@ -48,7 +47,6 @@ mod faults;
 mod feature_gates;
 mod flow_control;
 mod gateway;
-mod hashed;
 mod holds;
 mod hot_loop;
 mod http_client;
@@ -78,6 +76,8 @@ mod volumes;
 mod webhooks;
 mod wire;
 mod world;
+
+use view::hashed;
 
 pub use apiserver::ANSWER_ANNOTATION;
 pub use behaviour::HttpStub;

@@ -1,10 +1,12 @@
 //! Helpers for the relations between PVCs, PVs and StorageClasses
 //! (`k8s.io/component-helpers/storage/volume`).
 
-use object::{ObjectExt, Quantity, Text, Value, sha256};
+use object::{ObjectExt, Text, Value, sha256};
+pub(crate) use view::volumes::{
+    BIND_COMPLETED, DEFAULT_CLASS, SELECTED_NODE, capacity_of, class_of, is_bound_to, mode_of,
+    names_no_class, request_of,
+};
 
-/// On a PVC: it and its volume are bound to each other.
-pub(crate) const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
 /// On a PVC or a volume: a controller chose the other side, not a user.
 pub(crate) const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 /// On a PV: its provisioner.
@@ -13,45 +15,6 @@ pub(crate) const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
 pub(crate) const PROVISIONER: &str = "volume.kubernetes.io/storage-provisioner";
 /// The same in its older form, which is still written beside it.
 pub(crate) const PROVISIONER_BETA: &str = "volume.beta.kubernetes.io/storage-provisioner";
-/// On a PVC: the node for which its PV is provisioned.
-pub(crate) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// On a StorageClass: marks it as the default.
-pub(crate) const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
-const CLASS_BETA: &str = "volume.beta.kubernetes.io/storage-class";
-
-/// Returns the class of a PVC or a volume, `""` for none.
-pub(crate) fn class_of(object: &Value) -> &str {
-    object.annotation(CLASS_BETA).unwrap_or_else(|| object["spec"]["storageClassName"].str())
-}
-
-/// Returns whether a PVC's class is unset, which differs from an explicit empty class.
-pub(crate) fn names_no_class(claim: &Value) -> bool {
-    claim.annotation(CLASS_BETA).is_none() && claim["spec"]["storageClassName"].is_null()
-}
-
-/// Returns the size of a volume.
-pub(crate) fn capacity_of(volume: &Value) -> Quantity {
-    Quantity::of(&volume["spec"]["capacity"]["storage"]).unwrap_or_default()
-}
-
-/// Returns the size that a PVC requests.
-pub(crate) fn request_of(claim: &Value) -> Quantity {
-    Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default()
-}
-
-/// Returns whether a PV's `claimRef` names a PVC. A PV that a user pre-bound may lack the UID.
-pub(crate) fn is_bound_to(volume: &Value, claim: &Value) -> bool {
-    let holder = &volume["spec"]["claimRef"];
-    !holder.is_null()
-        && holder["name"] == claim.name()
-        && holder["namespace"] == claim.namespace()
-        && (holder["uid"].str().is_empty() || holder["uid"] == claim.uid())
-}
-
-/// Returns the `volumeMode` of a PVC or PV.
-pub(crate) fn mode_of(object: &Value) -> &str {
-    object["spec"]["volumeMode"].as_str().unwrap_or("Filesystem")
-}
 
 /// Returns whether a PV never leaves this phase by itself.
 pub(crate) fn is_released_or_failed(volume: &Value) -> bool {

@@ -24,11 +24,9 @@ pub(crate) use steady::socket_of;
 pub use worker::pre_stop_duration;
 
 use crate::constants::{NODE_BURST, NODE_QPS};
-use crate::edition::Correction;
 use crate::idle::{NodeIdleState, PodChange, PodFeed};
 use crate::kinds::PODS;
 use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport};
-use crate::scheduler::{NO_PORTS, Profile, ports_clash};
 use crate::world::World;
 use dormant::Dormancy;
 use eviction::{EVICTED, Pressure};
@@ -40,7 +38,7 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
-use view::placement::{self, Resources};
+use view::placement::{self, Behavior, Profile, Rejection, Resources, ports_clash};
 use volumes::Volumes;
 use worker::{AdmissionRejection, PodWorker};
 
@@ -302,7 +300,8 @@ impl Kubelet {
         let taken = || {
             // The first pod gets the port; pods that are not admitted yet hold none.
             let running = admitted.iter().filter(|other| !crate::machinery::is_pod_terminal(other));
-            ports_clash(pod, running, &self.profile()).then(|| failed("NodePorts", NO_PORTS))
+            ports_clash(pod, running, &self.profile())
+                .then(|| failed("NodePorts", Rejection::HostPort.message()))
         };
         let (reason, detail) = under_pressure.or_else(full).or_else(taken)?;
         Some(AdmissionRejection { reason, message: format!("Pod was rejected: {detail}") })
@@ -312,7 +311,7 @@ impl Kubelet {
     fn profile(&self) -> Profile {
         let version =
             KubernetesVersion::parse(&self.config.version).unwrap_or(KubernetesVersion::OLDEST_SUPPORTED);
-        Profile { version, edition: self.world.edition.clone() }
+        Profile { version, gate: Some(self.world.edition.clone()) }
     }
 
     /// Returns the resource that a pod lacks beside the running pods, if one of them has pod-level requests.
@@ -329,7 +328,7 @@ impl Kubelet {
         let wanted = placement::requests(pod);
         let mut known = self.config.capacity.entries().map(|(name, _)| name.as_str());
         let lacking = known.find(|name| wanted.get(name) > free.get(name).max(0))?;
-        self.profile().has(Correction::PodLevelRequests).then(|| lacking.to_owned())
+        self.profile().has(Behavior::PodLevelRequests).then(|| lacking.to_owned())
     }
 
     /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).

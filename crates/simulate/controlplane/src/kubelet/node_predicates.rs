@@ -8,12 +8,12 @@ use super::worker::PodWorker;
 use crate::edition::Correction;
 use crate::kinds::NODES;
 use crate::machinery::{Client, Informer, ListScope, Lister, is_pod_terminal};
-use crate::scheduler::{NO_MATCH, matches_node, tolerated};
 use crate::world::World;
 use object::{ObjectExt, Value};
 use schema::KubernetesVersion;
 use sim::Ctx;
 use std::rc::Rc;
+use view::placement::{Rejection, matches_node, tolerated};
 
 /// The first version that gets the Node again before it rejects a pod for its affinity (kubernetes#134445).
 const GETS_NODE_SINCE: KubernetesVersion = KubernetesVersion::V1_35;
@@ -44,7 +44,7 @@ impl Misplacement {
     /// Returns the `reason` and the `message` of the pod's status.
     pub(super) fn describe(self) -> (&'static str, String) {
         let (predicate, detail) = match self {
-            Self::Affinity => ("NodeAffinity", NO_MATCH),
+            Self::Affinity => ("NodeAffinity", Rejection::NodeAffinity.message()),
             Self::Taint => ("TaintToleration", "node(s) had taints that the pod didn't tolerate"),
         };
         (predicate, format!("Pod was rejected: Predicate {predicate} failed: {detail}"))

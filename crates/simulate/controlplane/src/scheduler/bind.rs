@@ -2,7 +2,6 @@
 
 use super::Scheduler;
 use super::failure::Nomination;
-use super::volumes::VolumeBinding;
 use crate::constants::VOLUME_BIND_TIMEOUT;
 use crate::kinds::{CLAIMS, PODS, VOLUMES};
 use crate::machinery::{ApiError, EventType};
@@ -11,6 +10,7 @@ use apiserver::{Request, Verb};
 use object::{ObjectExt, Value, value};
 use std::rc::Rc;
 use std::time::Duration;
+use view::placement::VolumeBinding;
 
 /// How often a PVC that is being provisioned is polled.
 const CLAIM_POLL: Duration = Duration::from_millis(100);

@@ -1,17 +1,13 @@
 //! The scheduler's filters and scores without a simulation.
 
-use super::cache::SchedulerCache;
-use super::filter::{PreFilter, Reasons};
-use super::lookup::Lookup;
-use super::profile::Profile;
-use super::volumes::VolumeView;
-use super::{order, score};
+use super::order;
+use super::storage::view_of;
 use crate::kinds::CSINODES;
 use crate::machinery::is_pod_terminal;
 use object::{ObjectExt, Value};
 use schema::KubernetesVersion;
-use std::rc::Rc;
 use store::{Indexes, Snapshot};
+use view::placement::{Lookup, PreFilter, Profile, Reasons, SchedulerCache, VolumeView, scores};
 
 /// How many feasible nodes are scored for one pod.
 const SCORED_MAX: usize = 8;
@@ -35,7 +31,7 @@ impl DryRun {
 
     /// Like [`Self::new`], with the default feature gates of a version.
     pub fn of_version(stored: &Snapshot, version: KubernetesVersion) -> Self {
-        let mut cache = SchedulerCache::new(Profile { version, edition: Rc::default() });
+        let mut cache = SchedulerCache::new(Profile { version, gate: None });
         cache.count_pods();
 
         let mut dry_run = Self { stored: stored.clone(), cache, next_start: 0 };
@@ -80,13 +76,13 @@ impl DryRun {
         let mut start = self.next_start;
         let best = self.with_filter(pod, |filter| {
             let feasible = order::search(&self.cache, &mut start, SCORED_MAX, |node| {
-                filter.incoming.matching[node.id] && filter.check(node).is_ok()
+                filter.matches(node) && filter.check(node).is_ok()
             });
             if feasible.is_empty() {
                 return Err(self.explain(filter));
             }
 
-            let scores = score::scores(filter, &feasible, || None);
+            let scores = scores(filter, &feasible, || None);
             Ok(feasible[order::top(&scores)].name().to_owned())
         });
 
@@ -107,7 +103,8 @@ impl DryRun {
 
     /// Prepares the filters for a pod, or returns the problem that keeps it from every node.
     fn with_filter<T>(&self, pod: &Value, apply: impl FnOnce(&PreFilter<'_>) -> T) -> Result<T, String> {
-        let lookup = Lookup::of_snapshot(&self.stored);
+        let view = view_of(self.stored.clone());
+        let lookup = Lookup::for_new_pod(&view);
         let volumes = VolumeView::new(pod, lookup, &self.cache)?;
         let matching = self.cache.matching(pod);
         Ok(apply(&PreFilter::new(pod, &self.cache, &matching, &volumes, lookup)))

@@ -1,10 +1,11 @@
 //! What the simulated scheduler cannot judge.
 
 use super::claim_names;
-use super::lookup::Lookup;
+use super::storage::view_of;
 use crate::volumes::class_of;
 use object::{ObjectExt, Value};
 use store::Snapshot;
+use view::placement::Lookup;
 
 /// Every DeviceClass can be requested as an extended resource with this prefix (KEP-5004).
 const DEVICE_CLASS_PREFIX: &str = "deviceclass.resource.kubernetes.io/";
@@ -30,7 +31,7 @@ pub fn cannot_judge(pod: &Value) -> Option<String> {
 pub fn cannot_judge_in(stored: &Snapshot, pod: &Value) -> Option<String> {
     cannot_judge(pod)
         .or_else(|| resource_of_device_class(stored, pod))
-        .or_else(|| unknown_capacity(Lookup::of_snapshot(stored), pod))
+        .or_else(|| unknown_capacity(Lookup::new(&view_of(stored.clone()), None), pod))
 }
 
 /// Returns the names of the resources in the requests and limits of a pod's containers.

@@ -1,28 +1,16 @@
 //! The scheduler: binds one pod at a time to the best feasible node (`pkg/scheduler`).
 //!
 //! It works from its informers, accounts for assumed pods that it has not yet observed, and binds through the
-//! API.
+//! API. Its filters and scores are those of [`view::placement`].
 
-mod affinity;
 mod bind;
-mod cache;
 mod dry_run;
 mod failure;
-mod features;
-mod filter;
 mod limits;
-mod lookup;
-mod node;
 mod order;
-mod ports;
 mod preempt;
-mod profile;
 mod queue;
-mod resources;
-mod score;
-mod spread;
-mod topology;
-mod volumes;
+mod storage;
 
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::edition::Correction;
@@ -31,10 +19,6 @@ use crate::kinds::{
 };
 use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport, is_pod_terminal};
 use crate::world::World;
-use cache::SchedulerCache;
-use filter::{PreFilter, Reasons};
-use lookup::{Lookup, StorageListers};
-use node::{NodeId, NodeInfo};
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use preempt::Candidate;
 use queue::{Change, SchedulingQueue};
@@ -43,15 +27,14 @@ use sim::Ctx;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use volumes::{VolumeBinding, VolumeView};
+use storage::{StorageListers, view_of};
+use view::placement::{
+    Lookup, NodeId, NodeInfo, PreFilter, Profile, Reasons, SchedulerCache, VolumeBinding, VolumeView, scores,
+};
 
 pub use dry_run::DryRun;
-pub(crate) use filter::{NO_MATCH, NO_PORTS};
 pub use limits::{cannot_judge, cannot_judge_in};
-pub(crate) use ports::ports_clash;
-pub(crate) use profile::Profile;
-pub use view::placement::{matches_node, tolerated, tolerates};
-pub use volumes::claim_names;
+pub use view::placement::{claim_names, matches_node, tolerated, tolerates};
 
 /// The `schedulerName` of this scheduler.
 const NAME: &str = "default-scheduler";
@@ -122,7 +105,7 @@ pub async fn start(
         queue: SchedulingQueue::new(&ctx),
         cache: RefCell::new(SchedulerCache::new(Profile {
             version,
-            edition: ctx.world::<World>().edition.clone(),
+            gate: Some(ctx.world::<World>().edition.clone()),
         })),
         next_start: Cell::new(0),
         draws: version < KubernetesVersion::V1_35,
@@ -274,8 +257,8 @@ impl Scheduler {
     fn place(&self, pod: &Value) -> Result<(String, Vec<VolumeBinding>), Unschedulable> {
         let cache = self.cache.borrow();
         let total = cache.in_order().len();
-        let stored = self.ctx.world::<World>().snapshot();
-        let lookup = Lookup { listers: Some(&self.storage), stored: &stored };
+        let view = view_of(self.ctx.world::<World>().snapshot());
+        let lookup = Lookup::new(&view, Some(&self.storage));
         let volumes = VolumeView::new(pod, lookup, &cache).map_err(|message| {
             let mut reasons = Reasons::default();
             reasons.add(preempt::NOT_HELPFUL, total);
@@ -304,10 +287,10 @@ impl Scheduler {
             order::search(&cache, &mut start, enough, |node| matching[node.id] && check(node).is_ok());
         self.next_start.set(start);
         if feasible.is_empty() {
-            return Err(self.diagnose(&mut filter, &claimed, volumes.limits.awaits_detach.get()));
+            return Err(self.diagnose(&mut filter, &claimed, volumes.awaits_detach()));
         }
 
-        let scores = score::scores(&filter, &feasible, || self.default_selector(pod));
+        let scores = scores(&filter, &feasible, || self.default_selector(pod));
         let node = feasible[self.pick(pod, &scores)];
         Ok((node.name().to_owned(), volumes.bindings(node)))
     }
@@ -319,8 +302,8 @@ impl Scheduler {
         claimed: &Nominated,
         awaits_detach: bool,
     ) -> Unschedulable {
-        let pod = filter.incoming.pod;
-        let cache = filter.incoming.cache;
+        let pod = filter.pod();
+        let cache = filter.cache();
         let mut reasons = Reasons::default();
         let mut candidates = Vec::new();
         for node in cache.in_order().iter().map(|id| &cache.entries()[*id]) {

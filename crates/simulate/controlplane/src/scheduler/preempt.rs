@@ -1,12 +1,11 @@
 //! Preemption: evicts lower-priority pods so that a pod fits (`pkg/scheduler/framework/preemption`).
 
 use super::Nominated;
-use super::filter::{PreFilter, Reasons};
-use super::node::{NodeInfo, PodInfo};
 use crate::machinery::Lister;
 use object::{ObjectExt, OrderBy, Value};
 use std::cmp::Reverse;
 use std::rc::Rc;
+use view::placement::{NodeInfo, PodInfo, PreFilter, Reasons};
 
 pub(super) const NOT_HELPFUL: &str = "Preemption is not helpful for scheduling";
 
@@ -27,11 +26,11 @@ pub(super) fn find(
     claimed: &Nominated,
 ) -> Result<Candidate, Reasons> {
     let mut reasons = Reasons::default();
-    let unresolvable = filter.incoming.cache.in_order().len() - nodes.len();
+    let unresolvable = filter.cache().in_order().len() - nodes.len();
     if unresolvable > 0 {
         reasons.add(NOT_HELPFUL, unresolvable);
     }
-    let priority = filter.incoming.pod["spec"]["priority"].int();
+    let priority = filter.pod()["spec"]["priority"].int();
     let mut candidates = Vec::new();
     for node in nodes {
         let lower: Vec<_> = node.pods.iter().filter(|info| info.priority < priority).collect();
@@ -41,7 +40,7 @@ pub(super) fn find(
         }
         let others = claimed.get(&node.id).map_or(&[][..], Vec::as_slice);
         filter.suppose(others, node.id, 1);
-        let fuller = node.with(others, &filter.incoming.cache.profile);
+        let fuller = node.with(others, &filter.cache().profile);
         candidates.extend(victims(filter, fuller, lower, budgets, &mut reasons));
         filter.suppose(others, node.id, -1);
     }

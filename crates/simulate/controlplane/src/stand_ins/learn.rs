@@ -2,7 +2,6 @@
 
 use super::{NamespaceStandIns, ObservedImages, Roles, StandIn, StandIns, workload_name};
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
-use crate::by_labels::BySelector;
 use crate::hashed::Set;
 use crate::machinery::{ObjectKey, is_pod_active};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
@@ -10,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use view::View;
+use view::by_labels::BySelector;
 use view::externally_managed::{OnCordon, is_fargate_node, is_per_node_pod, is_virtual_node, on_cordon};
 
 /// A Lease is held if it was renewed within its duration plus this time before the newest one; a dump takes time to write.

@@ -8,7 +8,7 @@ use crate::scheduler::DryRun;
 use object::{ObjectExt, OrderBy, Value};
 use std::collections::BTreeSet;
 use store::Snapshot;
-use view::placement::{Resources, matches_node, requests, tolerated};
+use view::placement::{Resources, matches_node, repels, requests};
 
 /// A node that a pool could add.
 pub(super) struct NewNode {
@@ -251,8 +251,7 @@ impl<'a> Planner<'a> {
 }
 
 fn tolerates_all(pod: &Value, taints: &Value) -> bool {
-    let mut taints = taints.items().iter();
-    taints.all(|taint| taint["effect"] == "PreferNoSchedule" || tolerated(&pod["spec"]["tolerations"], taint))
+    !taints.items().iter().any(|taint| repels(taint, &pod["spec"]["tolerations"]))
 }
 
 /// Counts a pod on a node that it fits on, and returns whether there is one.

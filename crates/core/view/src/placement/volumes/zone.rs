@@ -1,9 +1,8 @@
 //! The zone and region labels of PVs, which older provisioners set instead of a node affinity (`volumezone`).
 
-use crate::edition::Correction;
-use crate::scheduler::filter::Rejection;
-use crate::scheduler::node::NodeInfo;
-use crate::scheduler::profile::Profile;
+use crate::placement::node::NodeInfo;
+use crate::placement::profile::{Behavior, Profile};
+use crate::placement::rejection::Rejection;
 use object::{ObjectExt, Value};
 
 pub(super) const ZONE: &str = "topology.kubernetes.io/zone";
@@ -40,8 +39,8 @@ impl Zones {
 
         // The nodes of a cluster with one zone may have none of the labels.
         let has_labels = || LABELS.iter().any(|(label, _)| node.label(label).is_some());
-        if !matches && has_labels() && profile.has(Correction::VolumeZone) {
-            return Err(Rejection::ForGood("node(s) had no available volume zone"));
+        if !matches && has_labels() && profile.has(Behavior::VolumeZone) {
+            return Err(Rejection::VolumeZone);
         }
         Ok(())
     }

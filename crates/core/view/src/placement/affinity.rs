@@ -1,20 +1,19 @@
 //! Inter-pod affinity (`interpodaffinity`).
 
 use super::cache::SchedulerCache;
-use super::filter::Rejection;
 use super::lookup::Lookup;
 use super::node::NodeId;
+use super::profile::Behavior;
+use super::rejection::Rejection;
 use super::spread::Incoming;
 use super::topology::{DomainCounts, Topology};
 use crate::by_labels::{BySelector, LabelSet};
-use crate::edition::Correction;
-use crate::hashed::Map;
-use crate::indexes::text;
+use crate::hashed::{Map, text};
 use object::{ObjectExt, Selector, Text, Value};
 use schema::KubernetesVersion;
 use std::rc::Rc;
 
-const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+pub(super) const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
 /// The weight of a required term of an existing pod (`hardPodAffinityWeight`).
 const HARD_WEIGHT: i64 = 1;
@@ -72,11 +71,11 @@ impl Term {
     /// Returns whether the term lists a namespace or selects it by its labels.
     fn covers(&self, namespace: &str, cache: &SchedulerCache, lookup: Lookup<'_>) -> bool {
         let is_selected = |selector: &Selector| {
-            lookup.stored.get("namespaces", "", namespace).is_some_and(|it| selector.matches(it.labels()))
+            lookup.view.get("namespaces", "", namespace).is_some_and(|it| selector.matches(it.labels()))
         };
         self.lists(namespace)
             || (self.namespace_selector.as_ref().is_some_and(is_selected)
-                && cache.profile.has(Correction::NamespaceSelector))
+                && cache.profile.has(Behavior::NamespaceSelector))
     }
 
     /// Lists the namespaces that the term selects by their labels.
@@ -87,13 +86,13 @@ impl Term {
         // `mergeAffinityTermNamespacesIfNotEmpty` clears it only in a copy of the term.
         let has_defect =
             (KubernetesVersion::V1_34..=KubernetesVersion::V1_36).contains(&cache.profile.version);
-        if has_defect && selector.matches(&Value::map()) && cache.profile.has(Correction::NamespaceSelector) {
+        if has_defect && selector.matches(&Value::map()) && cache.profile.has(Behavior::NamespaceSelector) {
             self.namespaces = vec![None];
             return;
         }
 
-        for namespace in lookup.stored.list("namespaces", None).filter(|it| selector.matches(it.labels())) {
-            if !self.lists(namespace.name()) && cache.profile.has(Correction::NamespaceSelector) {
+        for namespace in lookup.view.list("namespaces").filter(|it| selector.matches(it.labels())) {
+            if !self.lists(namespace.name()) && cache.profile.has(Behavior::NamespaceSelector) {
                 self.namespaces.push(Some(text(&namespace["metadata"]["name"])));
             }
         }
@@ -263,20 +262,31 @@ impl PodAffinity {
         }
     }
 
+    /// Counts the matching pods separately for each term of the required anti-affinity.
+    pub(super) fn avoided_by_term(&self, cache: &SchedulerCache) -> Vec<DomainCounts> {
+        let mut by_term = Vec::new();
+        for (term, topology) in &self.avoids {
+            let mut counts = DomainCounts::default();
+            term.each_count(cache, |_, node, count| counts.add(topology, node, count));
+            by_term.push(counts);
+        }
+        by_term
+    }
+
     pub(super) fn check(&self, node: NodeId) -> Result<(), Rejection> {
         // The first pod of a group with affinity to itself has no pod to join.
         let may_be_first = self.wanted.total == 0 && self.matches_itself;
         let is_met = |(_, topology): &(Term, Rc<Topology>)| {
             topology.domain(node).is_some() && (may_be_first || self.wanted.get(topology, node) > 0)
         };
-        if !self.joins.iter().all(is_met) {
-            return Err(Rejection::ForGood("node(s) didn't match pod affinity rules"));
+        if let Some(at) = self.joins.iter().position(|join| !is_met(join)) {
+            return Err(Rejection::PodAffinity(at));
         }
         if self.repelled.sum(node) > 0 {
-            return Err(Rejection::Now("node(s) didn't match pod anti-affinity rules"));
+            return Err(Rejection::PodAntiAffinity);
         }
         if self.refused.sum(node) > 0 {
-            return Err(Rejection::Now("node(s) didn't satisfy existing pods anti-affinity rules"));
+            return Err(Rejection::ExistingAntiAffinity);
         }
         Ok(())
     }

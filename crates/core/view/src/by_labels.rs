@@ -21,7 +21,7 @@ fn demanded(requirement: &Requirement) -> Option<impl Iterator<Item = &str> + Cl
 
 /// The namespace and labels of an object. The pods of most workloads have equal ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LabelSet {
+pub struct LabelSet {
     hash: u64,
     namespace: Value,
     labels: Value,
@@ -34,7 +34,7 @@ impl Hash for LabelSet {
 }
 
 impl LabelSet {
-    pub(crate) fn of(object: &Value) -> Self {
+    pub fn of(object: &Value) -> Self {
         let namespace = object["metadata"]["namespace"].clone();
         let labels = object.labels().clone();
         let mut hasher = FxBuildHasher.build_hasher();
@@ -43,11 +43,11 @@ impl LabelSet {
         Self { hash: hasher.finish(), namespace, labels }
     }
 
-    pub(crate) fn namespace(&self) -> &str {
+    pub fn namespace(&self) -> &str {
         self.namespace.str()
     }
 
-    pub(crate) fn labels(&self) -> &Value {
+    pub fn labels(&self) -> &Value {
         &self.labels
     }
 
@@ -59,7 +59,7 @@ impl LabelSet {
 
 /// One `T` for each distinct [`LabelSet`], to be found by selector.
 #[derive(Default)]
-pub(crate) struct ByLabels<T> {
+pub struct ByLabels<T> {
     groups: Map<Rc<LabelSet>, T>,
     /// The sets that have a label, or are in a namespace. One bucket can have them all, so removal must not search it.
     buckets: Map<Bucket, Set<Rc<LabelSet>>>,
@@ -67,7 +67,7 @@ pub(crate) struct ByLabels<T> {
 
 impl<T: Default> ByLabels<T> {
     /// Changes the group of a set, which is created if necessary. It is removed if `change` returns false.
-    pub(crate) fn change(&mut self, set: &LabelSet, change: impl FnOnce(&mut T) -> bool) {
+    pub fn change(&mut self, set: &LabelSet, change: impl FnOnce(&mut T) -> bool) {
         let at = self.groups.get_index_of(set).unwrap_or_else(|| {
             let set = Rc::new(set.clone());
             for bucket in set.buckets() {
@@ -89,7 +89,7 @@ impl<T: Default> ByLabels<T> {
     }
 
     /// Visits the groups that a selector matches in a namespace, or in all, in no particular order.
-    pub(crate) fn each<'a>(
+    pub fn each<'a>(
         &'a self,
         namespace: Option<&str>,
         selector: &Selector,
@@ -131,7 +131,7 @@ fn remove_from<T>(buckets: &mut Map<Bucket, Vec<T>>, bucket: Bucket, is_it: impl
 }
 
 /// Items that have a selector, to be found by the labels of an object.
-pub(crate) struct BySelector<T> {
+pub struct BySelector<T> {
     /// Each selector under one label that it demands, or else under its namespace.
     buckets: Map<Bucket, Vec<Selecting<T>>>,
 }
@@ -156,7 +156,7 @@ fn filings(namespace: &str, selector: &Selector) -> impl Iterator<Item = Vec<Buc
 }
 
 impl<T: Clone + PartialEq> BySelector<T> {
-    pub(crate) fn insert(&mut self, namespace: &str, selector: &Selector, item: &T) {
+    pub fn insert(&mut self, namespace: &str, selector: &Selector, item: &T) {
         let load = |buckets: &Vec<Bucket>| -> usize {
             buckets.iter().filter_map(|bucket| self.buckets.get(bucket)).map(Vec::len).sum()
         };
@@ -168,14 +168,14 @@ impl<T: Clone + PartialEq> BySelector<T> {
         }
     }
 
-    pub(crate) fn remove(&mut self, namespace: &str, selector: &Selector, item: &T) {
+    pub fn remove(&mut self, namespace: &str, selector: &Selector, item: &T) {
         for bucket in filings(namespace, selector).flatten().chain([bucket(namespace, "", "")]) {
             remove_from(&mut self.buckets, bucket, |filed| filed.item == *item);
         }
     }
 
     /// Returns the items of a namespace whose selectors match the labels, in no particular order.
-    pub(crate) fn matching(&self, namespace: &str, labels: &Value) -> impl Iterator<Item = &T> {
+    pub fn matching(&self, namespace: &str, labels: &Value) -> impl Iterator<Item = &T> {
         let buckets = labels.entries().map(move |(key, value)| bucket(namespace, key.as_str(), value.str()));
         buckets
             .chain([bucket(namespace, "", "")])

@@ -1,36 +1,31 @@
 //! How many volumes each CSI driver can attach to a node (`nodevolumelimits`).
 
 use super::{claim_names, in_tree};
-use crate::edition::Correction;
-use crate::scheduler::filter::Rejection;
-use crate::scheduler::lookup::Lookup;
-use crate::scheduler::node::NodeInfo;
-use crate::scheduler::profile::Profile;
+use crate::placement::lookup::Lookup;
+use crate::placement::node::NodeInfo;
+use crate::placement::profile::{Behavior, Profile};
+use crate::placement::rejection::Rejection;
 use crate::volumes::class_of;
 use object::{ObjectExt, Value};
 use schema::KubernetesVersion;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
-use store::IndexBy;
-
-static BY_NODE: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["spec", "nodeName"]));
 
 /// The IDs of volumes, by driver.
 type Volumes = BTreeMap<String, BTreeSet<String>>;
 
-pub(in crate::scheduler) struct VolumeLimits<'a> {
+pub(in crate::placement) struct VolumeLimits<'a> {
     lookup: Lookup<'a>,
     profile: &'a Profile,
     wanted: Volumes,
     /// The drivers among them that keep pods from nodes on which they are not installed (KEP-5030).
-    pub(in crate::scheduler) required_drivers: Vec<String>,
+    pub(in crate::placement) required_drivers: Vec<String>,
     /// Whether a node was rejected only for volumes that no pod there uses any more.
-    pub(in crate::scheduler) awaits_detach: Cell<bool>,
+    pub(in crate::placement) awaits_detach: Cell<bool>,
 }
 
 /// Returns whether a volume of a pod may count against a limit. Inline CSI volumes never do.
-pub(in crate::scheduler) fn may_be_attached(volume: &Value) -> bool {
+pub(in crate::placement) fn may_be_attached(volume: &Value) -> bool {
     volume.entries().any(|(source, _)| {
         matches!(source.as_str(), "persistentVolumeClaim" | "ephemeral")
             || in_tree::PLUGINS.iter().any(|plugin| plugin.source == source.as_str())
@@ -59,7 +54,7 @@ impl<'a> VolumeLimits<'a> {
         let drivers = csi_node.map_or(&[][..], |csi_node| csi_node["spec"]["drivers"].items());
         let is_missing = |name: &String| !drivers.iter().any(|driver| driver["name"] == name.as_str());
         if let Some(at) = self.required_drivers.iter().position(is_missing)
-            && self.profile.has(Correction::NodeVolumeLimits)
+            && self.profile.has(Behavior::NodeVolumeLimits)
         {
             return Err(Rejection::Driver(at));
         }
@@ -69,9 +64,9 @@ impl<'a> VolumeLimits<'a> {
             let Some(is_temporary) = self.excess(node, driver["name"].str(), limit as usize) else {
                 continue;
             };
-            if self.profile.has(Correction::NodeVolumeLimits) {
+            if self.profile.has(Behavior::NodeVolumeLimits) {
                 self.awaits_detach.set(self.awaits_detach.get() || is_temporary);
-                return Err(Rejection::Now("node(s) exceed max volume count"));
+                return Err(Rejection::VolumeCount);
             }
         }
         Ok(())
@@ -84,8 +79,7 @@ impl<'a> VolumeLimits<'a> {
         // They count since kubernetes#127757.
         let counts_attachments = self.profile.version >= KubernetesVersion::V1_32;
         let attachments = || {
-            let all =
-                self.lookup.stored.find("volumeattachments.storage.k8s.io", &BY_NODE, node.name(), None);
+            let all = self.lookup.attachments(node.name());
             all.filter(|attachment| counts_attachments && attachment["spec"]["attacher"] == driver)
         };
 

@@ -2,18 +2,18 @@
 
 use super::affinity::PlacedTerms;
 use super::node::{NodeId, NodeInfo, PodInfo};
-use super::order::NodeTree;
-use super::profile::Profile;
+use super::node_tree::NodeTree;
+use super::profile::{Behavior, Profile};
 use super::resources::Requests;
 use super::topology::Topology;
+use super::{during_resize, matches_node};
+use crate::View;
 use crate::by_labels::{ByLabels, LabelSet};
-use crate::edition::Correction;
-use crate::hashed::Map;
-use crate::indexes::text;
+use crate::hashed::{Map, text};
 use object::{ObjectExt, Selector, Text, Value};
-use std::cell::RefCell;
+use schema::{ClusterVersion, KubernetesVersion};
+use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
-use view::placement::{during_resize, matches_node};
 
 /// How many topologies, node affinities and lists of taints are remembered.
 pub(super) const TABLES_MAX: usize = 128;
@@ -35,8 +35,9 @@ struct NodeTables {
     matching: Vec<([Value; 2], Rc<[bool]>)>,
 }
 
-pub(super) struct SchedulerCache {
-    pub(super) profile: Profile,
+/// The nodes of a cluster, and the pods that count on each.
+pub struct SchedulerCache {
+    pub profile: Profile,
     nodes: Vec<NodeInfo>,
     ids: Map<Text, NodeId>,
     unused_ids: Vec<NodeId>,
@@ -49,7 +50,8 @@ pub(super) struct SchedulerCache {
     is_counting: bool,
     /// The counted pods by UID.
     pods: Map<Text, (NodeId, Rc<PodInfo>)>,
-    by_labels: ByLabels<Map<NodeId, PodCount>>,
+    /// It is built on first use, because only affinity and spreading need it.
+    by_labels: OnceCell<ByLabels<Map<NodeId, PodCount>>>,
     pub(super) terms: PlacedTerms,
     /// The node of each pod that uses a PVC, by the PVC's namespace and name.
     claim_uses: Map<(Text, Text), Vec<NodeId>>,
@@ -58,7 +60,7 @@ pub(super) struct SchedulerCache {
 }
 
 impl SchedulerCache {
-    pub(super) fn new(profile: Profile) -> Self {
+    pub fn new(profile: Profile) -> Self {
         Self {
             profile,
             nodes: Vec::new(),
@@ -70,11 +72,37 @@ impl SchedulerCache {
             uncounted: Map::default(),
             is_counting: false,
             pods: Map::default(),
-            by_labels: ByLabels::default(),
+            by_labels: OnceCell::new(),
             terms: PlacedTerms::default(),
             claim_uses: Map::default(),
             last_requests: RefCell::default(),
         }
+    }
+
+    /// Accounts for the nodes and pods of a view, with the filters of its version.
+    ///
+    /// These pods cannot be updated or removed, because those in a file may have no UID.
+    pub fn of_view(view: &View) -> Self {
+        let version = ClusterVersion::of(view.kubernetes_version(), view.list("nodes"));
+        let version = version.map_or(KubernetesVersion::LATEST, ClusterVersion::nearest_supported);
+        let mut cache = Self::new(Profile { version, gate: None });
+        cache.count_pods();
+
+        for node in view.list("nodes") {
+            cache.put_node(node);
+        }
+
+        // Every kubelet reports a limit, so a Node without one was shortened, and is not full.
+        for info in &mut cache.nodes {
+            if info.node["status"]["allocatable"]["pods"].is_null() {
+                info.pods_max = i64::MAX;
+            }
+        }
+
+        for pod in view.list("pods").filter(|pod| !pod.node_name().is_empty() && !pod.is_finished()) {
+            cache.add_pod(pod, cache.resizing(pod).as_ref());
+        }
+        cache
     }
 
     fn id_for(&mut self, name: &Value) -> NodeId {
@@ -97,7 +125,7 @@ impl SchedulerCache {
         }
     }
 
-    pub(super) fn put_node(&mut self, node: &Value) {
+    pub fn put_node(&mut self, node: &Value) {
         let id = self.id_for(&node["metadata"]["name"]);
         let info = &mut self.nodes[id];
         if info.node.is_null() || info.node.labels() != node.labels() {
@@ -110,7 +138,7 @@ impl SchedulerCache {
         info.set_node(node);
     }
 
-    pub(super) fn remove_node(&mut self, name: &str) {
+    pub fn remove_node(&mut self, name: &str) {
         self.tree.remove(name);
         self.tables.take();
         if let Some(&id) = self.ids.get(name) {
@@ -120,7 +148,7 @@ impl SchedulerCache {
     }
 
     /// Accounts for all pods on their nodes. It must be called before nodes are evaluated.
-    pub(super) fn count_pods(&mut self) {
+    pub fn count_pods(&mut self) {
         self.is_counting = true;
         for pod in std::mem::take(&mut self.uncounted).into_values() {
             self.put_pod(&pod);
@@ -128,27 +156,37 @@ impl SchedulerCache {
     }
 
     /// Puts a pod on the node it names, wherever it was before. Returns whether it is new.
-    pub(super) fn put_pod(&mut self, pod: &Value) -> bool {
+    pub fn put_pod(&mut self, pod: &Value) -> bool {
         let uid = &pod["metadata"]["uid"];
         if !self.is_counting {
             return self.uncounted.insert(text(uid), pod.clone()).is_none();
         }
-        let resizing = during_resize(pod).filter(|_| self.profile.has(Correction::ResizeStatus));
+        let resizing = self.resizing(pod);
         let known = self.pods.get(uid.str());
         if resizing.is_none() && known.is_some_and(|(_, info)| info.renew(pod)) {
             return false;
         }
         let is_new = known.is_none() || !self.remove_pod(uid.str());
-        let id = self.id_for(&pod["spec"]["nodeName"]);
-        let info = PodInfo::new(pod, self.requests(resizing.as_ref().unwrap_or(pod)), resizing.is_some());
-        self.nodes[id].add(&info);
-        self.count(pod, id, 1);
-        self.pods.insert(text(uid), (id, info));
+        let counted = self.add_pod(pod, resizing.as_ref());
+        self.pods.insert(text(uid), counted);
         is_new
     }
 
+    /// Returns a pod with the requests that it holds, if a resize makes them differ from its spec.
+    fn resizing(&self, pod: &Value) -> Option<Value> {
+        during_resize(pod).filter(|_| self.profile.has(Behavior::ResizeStatus))
+    }
+
+    fn add_pod(&mut self, pod: &Value, resizing: Option<&Value>) -> (NodeId, Rc<PodInfo>) {
+        let id = self.id_for(&pod["spec"]["nodeName"]);
+        let info = PodInfo::new(pod, self.requests(resizing.unwrap_or(pod)), resizing.is_some());
+        self.nodes[id].add(&info);
+        self.count(pod, id, 1);
+        (id, info)
+    }
+
     /// Removes a pod, and returns whether it was known.
-    pub(super) fn remove_pod(&mut self, uid: &str) -> bool {
+    pub fn remove_pod(&mut self, uid: &str) -> bool {
         let Some((id, info)) = self.pods.swap_remove(uid) else {
             return self.uncounted.swap_remove(uid).is_some();
         };
@@ -162,15 +200,9 @@ impl SchedulerCache {
     fn count(&mut self, pod: &Value, node: NodeId, times: i64) {
         self.terms.count(pod, node, times);
         self.count_claims(pod, node, times);
-        self.by_labels.change(&LabelSet::of(pod), |on_nodes| {
-            let count = on_nodes.entry(node).or_default();
-            count.all += times;
-            count.staying += if pod.is_deleting() { 0 } else { times };
-            if count.all == 0 {
-                on_nodes.swap_remove(&node);
-            }
-            !on_nodes.is_empty()
-        });
+        if let Some(by_labels) = self.by_labels.get_mut() {
+            count_labels(by_labels, pod, node, times);
+        }
     }
 
     fn count_claims(&mut self, pod: &Value, node: NodeId, times: i64) {
@@ -197,7 +229,7 @@ impl SchedulerCache {
         nodes.filter(|id| !self.nodes[**id].node.is_null()).count()
     }
 
-    pub(super) fn requests(&self, pod: &Value) -> Rc<Requests> {
+    pub fn requests(&self, pod: &Value) -> Rc<Requests> {
         let mut last = self.last_requests.borrow_mut();
         if !Requests::are_equal(&last.0, pod) {
             *last = (pod.clone(), Rc::new(Requests::of(pod, &self.profile)));
@@ -206,7 +238,7 @@ impl SchedulerCache {
     }
 
     /// Returns whether a pod is on some node.
-    pub(super) fn has_pod(&self, uid: &str) -> bool {
+    pub fn has_pod(&self, uid: &str) -> bool {
         self.pods.contains_key(uid) || self.uncounted.contains_key(uid)
     }
 
@@ -217,13 +249,23 @@ impl SchedulerCache {
         selector: &Selector,
         mut visit: impl FnMut(&LabelSet, NodeId, PodCount),
     ) {
-        self.by_labels.each(namespace, selector, |set, on_nodes| {
+        let by_labels = self.by_labels.get_or_init(|| {
+            let mut by_labels = ByLabels::default();
+            for node in &self.nodes {
+                for info in &node.pods {
+                    count_labels(&mut by_labels, &info.pod(), node.id, 1);
+                }
+            }
+            by_labels
+        });
+
+        by_labels.each(namespace, selector, |set, on_nodes| {
             on_nodes.iter().for_each(|(node, count)| visit(set, *node, *count));
         });
     }
 
     /// Returns the nodes whose object is known, in evaluation order.
-    pub(super) fn in_order(&self) -> Rc<[NodeId]> {
+    pub fn in_order(&self) -> Rc<[NodeId]> {
         let order = &mut self.tables.borrow_mut().order;
         order.get_or_insert_with(|| self.tree.names().map(|name| self.ids[name]).collect()).clone()
     }
@@ -239,7 +281,7 @@ impl SchedulerCache {
     }
 
     /// Returns, for each node, whether it is known and satisfies a pod's `nodeSelector` and node affinity.
-    pub(super) fn matching(&self, pod: &Value) -> Rc<[bool]> {
+    pub fn matching(&self, pod: &Value) -> Rc<[bool]> {
         let required =
             &pod["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
         let matches = |info: &NodeInfo| !info.node.is_null() && matches_node(pod, &info.node);
@@ -258,14 +300,26 @@ impl SchedulerCache {
         known[0].1.clone()
     }
 
-    pub(super) fn node(&self, name: &str) -> Option<&NodeInfo> {
+    pub fn node(&self, name: &str) -> Option<&NodeInfo> {
         self.ids.get(name).map(|id| &self.nodes[*id]).filter(|info| !info.node.is_null())
     }
 
     /// Returns all entries by [`NodeId`], also those without a Node.
-    pub(super) fn entries(&self) -> &[NodeInfo] {
+    pub fn entries(&self) -> &[NodeInfo] {
         &self.nodes
     }
+}
+
+fn count_labels(by_labels: &mut ByLabels<Map<NodeId, PodCount>>, pod: &Value, node: NodeId, times: i64) {
+    by_labels.change(&LabelSet::of(pod), |on_nodes| {
+        let count = on_nodes.entry(node).or_default();
+        count.all += times;
+        count.staying += if pod.is_deleting() { 0 } else { times };
+        if count.all == 0 {
+            on_nodes.swap_remove(&node);
+        }
+        !on_nodes.is_empty()
+    });
 }
 
 /// Returns the taints of a node without their times, as the equal list among the `known` if there is one.

@@ -1,13 +1,13 @@
 //! Topology spread constraints (`podtopologyspread`).
 
 use super::cache::SchedulerCache;
-use super::filter::Rejection;
 use super::node::{NodeId, NodeInfo};
+use super::profile::Behavior;
+use super::rejection::Rejection;
+use super::repels;
 use super::topology::Topology;
-use crate::edition::Correction;
 use object::{ObjectExt, Selector, Value};
 use std::rc::Rc;
-use view::placement::tolerated;
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
 /// The constraints that a pod without any gets for scoring (`plugin.go`, `systemDefaultConstraints`).
@@ -46,7 +46,7 @@ impl Constraint {
 
         // An empty selector counts no pods (`countPodsMatchSelector`).
         let counts_none = |selector: &Selector| {
-            selector.is_everything() && cache.profile.has(Correction::EmptySpreadSelector)
+            selector.is_everything() && cache.profile.has(Behavior::EmptySpreadSelector)
         };
         let selector =
             Selector::from_label_selector(&selector).ok().filter(|selector| !counts_none(selector));
@@ -79,9 +79,7 @@ impl Incoming<'_> {
 
     /// Returns the domain of a node that counts for a constraint and has the labels of all `required` ones.
     fn domain(&self, constraint: &Constraint, required: &[Constraint], node: NodeId) -> Option<usize> {
-        let is_tolerated = |taint: &Value| {
-            taint["effect"] == "PreferNoSchedule" || tolerated(&self.pod["spec"]["tolerations"], taint)
-        };
+        let is_tolerated = |taint: &Value| !repels(taint, &self.pod["spec"]["tolerations"]);
         constraint.topology.domain(node).filter(|_| {
             (!constraint.honours_affinity || self.matching[node])
                 && has_labels(required, node)
@@ -176,13 +174,12 @@ impl HardConstraints {
     }
 
     pub(super) fn check(&self, node: NodeId) -> Result<(), Rejection> {
-        for (constraint, skew) in self.constraints.iter().zip(&self.skews) {
+        for (at, (constraint, skew)) in self.constraints.iter().zip(&self.skews).enumerate() {
             let Some(domain) = constraint.topology.domain(node) else {
-                let reason = "node(s) didn't match pod topology spread constraints (missing required label)";
-                return Err(Rejection::ForGood(reason));
+                return Err(Rejection::SpreadLabel(at));
             };
             if skew.by_domain[domain] + i64::from(skew.matches_itself) - skew.least > constraint.max_skew {
-                return Err(Rejection::Now("node(s) didn't match pod topology spread constraints"));
+                return Err(Rejection::Spread(at));
             }
         }
         Ok(())

@@ -7,11 +7,10 @@ mod restrictions;
 mod zone;
 
 use super::cache::SchedulerCache;
-use super::filter::Rejection;
 use super::lookup::{CLASSES, Lookup};
 use super::node::NodeInfo;
-use super::profile::Profile;
-use crate::edition::Correction;
+use super::profile::{Behavior, Profile};
+use super::rejection::Rejection;
 use crate::volumes::{BIND_COMPLETED, DEFAULT_CLASS, class_of, names_no_class};
 use binding::Binder;
 use limits::VolumeLimits;
@@ -19,13 +18,13 @@ use object::{ObjectExt, Value, value};
 use restrictions::Restrictions;
 use zone::Zones;
 
-pub(super) use binding::VolumeBinding;
+pub use binding::{BoundVolume, VolumeBinding};
 pub(super) use limits::may_be_attached;
 
 const UNBOUND: &str = "pod has unbound immediate PersistentVolumeClaims";
 
 /// The volumes of one pod as the scheduler's caches show them.
-pub(super) struct VolumeView<'a> {
+pub struct VolumeView<'a> {
     pub(super) restrictions: Restrictions<'a>,
     pub(super) limits: VolumeLimits<'a>,
     binder: Binder<'a>,
@@ -47,7 +46,7 @@ fn claim_name(pod: &Value, volume: &Value) -> Option<String> {
 
 impl<'a> VolumeView<'a> {
     /// Looks up a pod's volumes, or returns the problem that makes it unschedulable on every node.
-    pub(super) fn new(pod: &'a Value, lookup: Lookup<'a>, cache: &'a SchedulerCache) -> Result<Self, String> {
+    pub fn new(pod: &'a Value, lookup: Lookup<'a>, cache: &'a SchedulerCache) -> Result<Self, String> {
         let profile = &cache.profile;
         let mut binder = Binder::new(lookup, profile);
         let mut zones = Zones::default();
@@ -57,7 +56,7 @@ impl<'a> VolumeView<'a> {
         for volume in pod["spec"]["volumes"].items() {
             let Some(name) = claim_name(pod, volume) else { continue };
             let is_ephemeral = !volume["ephemeral"].is_null();
-            let is_imagined = is_ephemeral && lookup.listers.is_none();
+            let is_imagined = is_ephemeral && lookup.is_for_new_pod;
             let claim = if is_imagined {
                 claim_from_template(pod, &name, volume, lookup)
             } else {
@@ -68,8 +67,7 @@ impl<'a> VolumeView<'a> {
             let volume_name = claim["spec"]["volumeName"].str();
             if volume_name.is_empty() {
                 let stated = claim["spec"]["storageClassName"].str();
-                let class =
-                    lookup.class(profile.correct(Correction::VolumeBinding, stated, class_of(&claim)));
+                let class = lookup.class(profile.correct(Behavior::VolumeBinding, stated, class_of(&claim)));
                 match class.filter(|class| class["volumeBindingMode"] == "WaitForFirstConsumer") {
                     Some(class) => binder.add_open(claim, class),
                     None if is_imagined => {}
@@ -86,14 +84,14 @@ impl<'a> VolumeView<'a> {
 
             // A user has named the PV, and the PV controller has not agreed yet.
             let is_pending = claim.annotation(BIND_COMPLETED).is_none() && claim.phase() != "Bound";
-            if is_pending && !is_imagined && profile.has(Correction::VolumeBinding) {
+            if is_pending && !is_imagined && profile.has(Behavior::VolumeBinding) {
                 return Err(UNBOUND.to_owned());
             }
 
             if !is_ephemeral {
                 zones.add(&bound);
             }
-            binder.add_bound(bound);
+            binder.add_bound(name, bound);
         }
 
         if lacks_volume {
@@ -111,8 +109,17 @@ impl<'a> VolumeView<'a> {
         self.zones.check(node, self.profile)
     }
 
+    pub(super) fn out_of_reach(&self, node: &NodeInfo) -> Option<&BoundVolume> {
+        self.binder.out_of_reach(node)
+    }
+
+    /// Returns whether a node was rejected only for volumes that no pod there uses any more.
+    pub fn awaits_detach(&self) -> bool {
+        self.limits.awaits_detach.get()
+    }
+
     /// Returns what must be written for the pod to start on a feasible node.
-    pub(super) fn bindings(&self, node: &NodeInfo) -> Vec<VolumeBinding> {
+    pub fn bindings(&self, node: &NodeInfo) -> Vec<VolumeBinding> {
         self.binder.bindings(node)
     }
 }
@@ -129,7 +136,7 @@ fn usable_claim(
     let claim =
         lookup.claim(namespace, name).ok_or_else(|| format!("persistentvolumeclaim {name:?} not found"))?;
 
-    if claim.phase() == "Lost" && profile.has(Correction::VolumeBinding) {
+    if claim.phase() == "Lost" && profile.has(Behavior::VolumeBinding) {
         let volume = claim["spec"]["volumeName"].str();
         return Err(format!(
             "persistentvolumeclaim {name:?} bound to non-existent persistentvolume {volume:?}"
@@ -140,7 +147,7 @@ fn usable_claim(
     }
 
     let is_foreign = is_ephemeral && claim.controller_of().is_none_or(|owner| owner.uid != pod.uid());
-    if is_foreign && profile.has(Correction::VolumeBinding) {
+    if is_foreign && profile.has(Behavior::VolumeBinding) {
         return Err(format!(
             "PVC {namespace}/{name} was not created for pod {} (pod is not owner)",
             pod.full_name()
@@ -154,8 +161,7 @@ fn claim_from_template(pod: &Value, name: &str, volume: &Value, lookup: Lookup<'
     let spec = &volume["ephemeral"]["volumeClaimTemplate"]["spec"];
     let claim = value!({"metadata": {"namespace": pod.namespace(), "name": name}, "spec": spec});
 
-    let default =
-        lookup.stored.list(CLASSES, None).find(|class| class.annotation(DEFAULT_CLASS) == Some("true"));
+    let default = lookup.view.list(CLASSES).find(|class| class.annotation(DEFAULT_CLASS) == Some("true"));
     match default.filter(|_| names_no_class(&claim)) {
         Some(class) => claim.with(&["spec", "storageClassName"], class.name()),
         None => claim,

@@ -1,9 +1,22 @@
 //! Node affinity, tolerations and resource requests, as the scheduler evaluates them
 //! (`k8s.io/component-helpers`).
 
-use object::{Key, ObjectExt, Quantity, Value};
+use object::{Key, ObjectExt, Quantity, Value, value};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+pub(super) static CORDON: LazyLock<Value> =
+    LazyLock::new(|| value!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}));
+
+/// Returns whether a node passes the filters that depend on no other object: its cordon, its taints and the pod's node affinity.
+pub fn accepts(node: &Value, pod: &Value) -> bool {
+    let tolerations = &pod["spec"]["tolerations"];
+    let cordon = node["spec"]["unschedulable"].bool().then(|| &*CORDON);
+    let mut taints = node["spec"]["taints"].items().iter().chain(cordon);
+
+    matches_node(pod, node) && !taints.any(|taint| repels(taint, tolerations))
+}
 
 /// Returns whether a node satisfies a pod's `nodeSelector` and required node affinity.
 pub fn matches_node(pod: &Value, node: &Value) -> bool {
@@ -68,6 +81,11 @@ pub fn tolerates(toleration: &Value, taint: &Value) -> bool {
 /// Returns whether any toleration tolerates the taint.
 pub fn tolerated(tolerations: &Value, taint: &Value) -> bool {
     tolerations.items().iter().any(|toleration| tolerates(toleration, taint))
+}
+
+/// Returns whether a taint keeps a pod with these tolerations from being scheduled.
+pub fn repels(taint: &Value, tolerations: &Value) -> bool {
+    matches!(taint["effect"].str(), "NoSchedule" | "NoExecute") && !tolerated(tolerations, taint)
 }
 
 /// Amounts by resource name: CPU in millicores, everything else in whole units.
@@ -199,7 +217,6 @@ pub fn requests_by(pod: &Value, of: impl Fn(&Value) -> Resources) -> Resources {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use object::value;
 
     #[test]
     fn every_operator() {

@@ -1,14 +1,11 @@
 //! Volumes that pods cannot share: ReadWriteOncePod PVCs, and inline disks on one node (`volumerestrictions`).
 
-use crate::edition::Correction;
-use crate::scheduler::cache::SchedulerCache;
-use crate::scheduler::filter::Rejection;
-use crate::scheduler::node::NodeInfo;
-use crate::scheduler::profile::Profile;
+use crate::placement::cache::SchedulerCache;
+use crate::placement::node::NodeInfo;
+use crate::placement::profile::{Behavior, Profile};
+use crate::placement::rejection::Rejection;
 use object::{ObjectExt, Value};
 use std::cell::Cell;
-
-const IN_USE: &str = "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod";
 
 /// The sources of inline disks, with the fields that identify a disk.
 const DISKS: [(&str, &[&str]); 4] = [
@@ -18,7 +15,7 @@ const DISKS: [(&str, &[&str]); 4] = [
     ("rbd", &["pool", "image"]),
 ];
 
-pub(in crate::scheduler) struct Restrictions<'a> {
+pub(in crate::placement) struct Restrictions<'a> {
     /// The pod's volumes that are inline disks.
     disks: Vec<&'a Value>,
     /// The pod's ReadWriteOncePod PVCs.
@@ -41,7 +38,7 @@ impl<'a> Restrictions<'a> {
     }
 
     /// Changes the count as if `other` were added to a node, or removed if `times` is negative.
-    pub(in crate::scheduler) fn suppose(&self, other: &Value, times: i64) {
+    pub(in crate::placement) fn suppose(&self, other: &Value, times: i64) {
         for claim in self.exclusive.iter().filter(|claim| claim.namespace() == other.namespace()) {
             let volumes = other["spec"]["volumes"].items().iter();
             let uses = volumes.filter(|volume| volume["persistentVolumeClaim"]["claimName"] == claim.name());
@@ -55,11 +52,11 @@ impl<'a> Restrictions<'a> {
                 .iter()
                 .any(|other| other.pod()["spec"]["volumes"].items().iter().any(|used| conflict(disk, used)))
         };
-        if self.disks.iter().any(is_taken) && profile.has(Correction::VolumeRestrictions) {
-            return Err(Rejection::Now("node(s) had no available disk"));
+        if self.disks.iter().any(is_taken) && profile.has(Behavior::VolumeRestrictions) {
+            return Err(Rejection::DiskInUse);
         }
-        if self.uses.get() > 0 && profile.has(Correction::VolumeRestrictions) {
-            return Err(Rejection::Now(IN_USE));
+        if self.uses.get() > 0 && profile.has(Behavior::VolumeRestrictions) {
+            return Err(Rejection::ClaimInUse);
         }
         Ok(())
     }

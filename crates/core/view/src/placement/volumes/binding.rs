@@ -1,29 +1,32 @@
 //! Which nodes can reach a pod's PVs, or can get a PV for each PVC that waits for a node (`volumebinding`).
 
 use super::in_tree;
-use crate::edition::Correction;
-use crate::scheduler::filter::Rejection;
-use crate::scheduler::lookup::Lookup;
-use crate::scheduler::node::NodeInfo;
-use crate::scheduler::profile::Profile;
+use crate::placement::lookup::Lookup;
+use crate::placement::node::NodeInfo;
+use crate::placement::profile::{Behavior, Profile};
+use crate::placement::rejection::{BindFailure, Rejection};
+use crate::placement::{matches_selector, matches_term};
 use crate::volumes::{SELECTED_NODE, capacity_of, is_bound_to, mode_of, request_of};
 use object::{ObjectExt, OrderBy, Quantity, Selector, Value};
-use view::placement::{matches_selector, matches_term};
 
 /// The provisioner of a StorageClass whose PVs are created manually.
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
-const OUT_OF_REACH: &str = "node(s) didn't match PersistentVolume's node affinity";
-const NO_VOLUME: &str = "node(s) didn't find available persistent volumes to bind";
-const NO_SPACE: &str = "node(s) did not have enough free storage";
-
 /// What to write before the pod can be bound.
 #[derive(Clone, Debug)]
-pub(in crate::scheduler) enum VolumeBinding {
+pub enum VolumeBinding {
     /// This PVC is to be provisioned for the node.
     Provision(Value),
     /// This PVC is to be bound to this volume.
     Claim(Value, Value),
+}
+
+/// The PV of a bound PVC.
+pub struct BoundVolume {
+    pub claim_name: String,
+    pub volume: Value,
+    /// Its form after CSI migration.
+    migrated: Option<Value>,
 }
 
 /// A PVC that waits for a node.
@@ -39,8 +42,7 @@ struct OpenClaim {
 pub(super) struct Binder<'a> {
     lookup: Lookup<'a>,
     profile: &'a Profile,
-    /// The PVs of bound PVCs, each with its form after CSI migration.
-    bound: Vec<(Value, Option<Value>)>,
+    bound: Vec<BoundVolume>,
     open: Vec<OpenClaim>,
     /// The indexes of `open` in the order in which they get a PV: those with a selected node, then the smallest.
     order: Vec<usize>,
@@ -51,9 +53,9 @@ impl<'a> Binder<'a> {
         Self { lookup, profile, bound: Vec::new(), open: Vec::new(), order: Vec::new() }
     }
 
-    pub(super) fn add_bound(&mut self, volume: Value) {
+    pub(super) fn add_bound(&mut self, claim_name: String, volume: Value) {
         let migrated = in_tree::with_csi_topology(&volume);
-        self.bound.push((volume, migrated));
+        self.bound.push(BoundVolume { claim_name, volume, migrated });
     }
 
     pub(super) fn add_open(&mut self, claim: Value, class: Value) {
@@ -64,7 +66,7 @@ impl<'a> Binder<'a> {
         let reserved = volumes.iter().find(|volume| is_bound_to(volume, &claim)).cloned();
         if let Some(reserved) = reserved
             && volumes.len() > 1
-            && self.profile.has(Correction::VolumeBinding)
+            && self.profile.has(Behavior::VolumeBinding)
         {
             volumes = vec![reserved];
         }
@@ -100,25 +102,30 @@ impl<'a> Binder<'a> {
         let right = mode_of(volume) == mode_of(claim)
             && volume["spec"]["volumeAttributesClassName"].str() == wanted["volumeAttributesClassName"].str()
             && (is_bound_to(volume, claim) || (holder.is_null() && has_modes && is_selected));
-        self.profile.correct(Correction::VolumeBinding, former, right)
+        self.profile.correct(Behavior::VolumeBinding, former, right)
+    }
+
+    /// Returns the first bound PV that a node cannot reach.
+    pub(super) fn out_of_reach(&self, node: &NodeInfo) -> Option<&BoundVolume> {
+        self.bound.iter().find(|BoundVolume { volume, migrated, .. }| {
+            let is_migrated = |_: &&Value| in_tree::is_migrated_on(volume, self.lookup.csi_node(node.name()));
+            let reaches = self.reaches(volume, node);
+            !migrated.as_ref().filter(is_migrated).map_or(reaches, |migrated| {
+                self.profile.correct(Behavior::VolumeBinding, reaches, self.reaches(migrated, node))
+            })
+        })
     }
 
     pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
-        let reaches_bound = self.bound.iter().all(|(volume, migrated)| {
-            let is_migrated = |_: &&Value| in_tree::is_migrated_on(volume, self.lookup.csi_node(node.name()));
-            let reaches = self.reaches(volume, node);
-            migrated.as_ref().filter(is_migrated).map_or(reaches, |migrated| {
-                self.profile.correct(Correction::VolumeBinding, reaches, self.reaches(migrated, node))
-            })
-        });
+        let reaches_bound = self.out_of_reach(node).is_none();
 
         match self.choose_volumes(node) {
             Ok(_) if reaches_bound => Ok(()),
-            Err(reason) if reaches_bound => Err(Rejection::ForGood(reason)),
-            Err(reason) if self.profile.has(Correction::VolumeBinding) => {
-                Err(Rejection::Both(OUT_OF_REACH, reason))
+            Err(failure) if reaches_bound => Err(Rejection::Binding(failure)),
+            Err(failure) if self.profile.has(Behavior::VolumeBinding) => {
+                Err(Rejection::VolumeAffinity(Some(failure)))
             }
-            _ => Err(Rejection::ForGood(OUT_OF_REACH)),
+            _ => Err(Rejection::VolumeAffinity(None)),
         }
     }
 
@@ -132,14 +139,13 @@ impl<'a> Binder<'a> {
     }
 
     /// Returns the PV for each open PVC on a node, or `None` for one that is provisioned there.
-    fn choose_volumes(&self, node: &NodeInfo) -> Result<Vec<Option<&Value>>, &'static str> {
+    fn choose_volumes(&self, node: &NodeInfo) -> Result<Vec<Option<&Value>>, BindFailure> {
         let mut chosen: Vec<Option<&Value>> = vec![None; self.open.len()];
         for &at in &self.order {
             let open = &self.open[at];
             let selected = open.claim.annotation(SELECTED_NODE);
-            if selected.is_some_and(|name| name != node.name()) && self.profile.has(Correction::VolumeBinding)
-            {
-                return Err(NO_VOLUME);
+            if selected.is_some_and(|name| name != node.name()) && self.profile.has(Behavior::VolumeBinding) {
+                return Err(BindFailure::NoVolume);
             }
 
             // A PVC with a selected node is already being provisioned.
@@ -150,7 +156,7 @@ impl<'a> Binder<'a> {
             let former = reachable.clone().min_by_key(|volume| capacity_of(volume).value());
             let right = reachable.filter(is_free).min_by_key(|volume| capacity_of(volume).value());
 
-            chosen[at] = self.profile.correct(Correction::VolumeBinding, former, right);
+            chosen[at] = self.profile.correct(Behavior::VolumeBinding, former, right);
             if chosen[at].is_none() {
                 self.check_provisioning(open, node)?;
             }
@@ -158,18 +164,18 @@ impl<'a> Binder<'a> {
         Ok(chosen)
     }
 
-    fn check_provisioning(&self, open: &OpenClaim, node: &NodeInfo) -> Result<(), &'static str> {
+    fn check_provisioning(&self, open: &OpenClaim, node: &NodeInfo) -> Result<(), BindFailure> {
         if open.class["provisioner"] == NO_PROVISIONER {
-            return Err(NO_VOLUME);
+            return Err(BindFailure::NoVolume);
         }
-        if !is_in_allowed_topology(&open.class, &node.node) && self.profile.has(Correction::VolumeBinding) {
-            return Err(NO_VOLUME);
+        if !is_in_allowed_topology(&open.class, &node.node) && self.profile.has(Behavior::VolumeBinding) {
+            return Err(BindFailure::NoVolume);
         }
 
         let has_space =
             |spacious: &Vec<Selector>| spacious.iter().any(|nodes| nodes.matches(node.node.labels()));
-        if !open.spacious.as_ref().is_none_or(has_space) && self.profile.has(Correction::VolumeBinding) {
-            return Err(NO_SPACE);
+        if !open.spacious.as_ref().is_none_or(has_space) && self.profile.has(Behavior::VolumeBinding) {
+            return Err(BindFailure::NoSpace);
         }
         Ok(())
     }
@@ -187,7 +193,7 @@ impl<'a> Binder<'a> {
         };
         let terms = required["nodeSelectorTerms"].items().iter();
         terms.filter(|term| !term["matchFields"].is_empty()).any(matches_labels)
-            && self.profile.has(Correction::VolumeBinding)
+            && self.profile.has(Behavior::VolumeBinding)
     }
 }
 

@@ -5,11 +5,11 @@ use super::filter::PreFilter;
 use super::node::NodeInfo;
 use super::resources::Requests;
 use super::spread;
+use super::{matches_term, tolerated};
 use object::{Selector, Value};
-use view::placement::{matches_term, tolerated};
 
 /// Returns the score of each feasible node. A plugin that gives every node the same score is left out.
-pub(super) fn scores(
+pub fn scores(
     filter: &PreFilter<'_>,
     feasible: &[&NodeInfo],
     default_selector: impl FnOnce() -> Option<Selector>,

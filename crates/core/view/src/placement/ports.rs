@@ -1,7 +1,6 @@
 //! Host ports (`nodeports`).
 
-use super::profile::Profile;
-use crate::edition::Correction;
+use super::profile::{Behavior, Profile};
 use object::Value;
 
 const ANY_ADDRESS: &str = "0.0.0.0";
@@ -38,20 +37,18 @@ pub(super) fn host_ports(pod: &Value) -> impl Iterator<Item = HostPort<'_>> {
     })
 }
 
-pub(super) fn uses_any(pod: &Value, wanted: &[HostPort<'_>], profile: &Profile) -> bool {
-    host_ports(pod).any(|used| {
-        let mut overlapping = wanted.iter().filter(|port| port.overlaps(&used));
+/// Returns the first of a pod's host ports that conflicts with a `wanted` one.
+pub(super) fn used_port(pod: &Value, wanted: &[HostPort<'_>], profile: &Profile) -> Option<i64> {
+    let conflicting = host_ports(pod).find(|used| {
+        let mut overlapping = wanted.iter().filter(|port| port.overlaps(used));
         overlapping
-            .any(|port| !(port.is_of_sidecar || used.is_of_sidecar) || profile.has(Correction::SidecarPorts))
-    })
+            .any(|port| !(port.is_of_sidecar || used.is_of_sidecar) || profile.has(Behavior::SidecarPorts))
+    });
+    conflicting.map(|used| used.port)
 }
 
 /// Returns whether a pod's host ports conflict with those of other pods.
-pub(crate) fn ports_clash<'a>(
-    pod: &Value,
-    mut others: impl Iterator<Item = &'a Value>,
-    profile: &Profile,
-) -> bool {
+pub fn ports_clash<'a>(pod: &Value, mut others: impl Iterator<Item = &'a Value>, profile: &Profile) -> bool {
     let wanted: Vec<HostPort<'_>> = host_ports(pod).collect();
-    !wanted.is_empty() && others.any(|other| uses_any(other, &wanted, profile))
+    !wanted.is_empty() && others.any(|other| used_port(other, &wanted, profile).is_some())
 }

@@ -1,9 +1,8 @@
 //! Amounts of resources, in a form that is cheap to compare on many nodes.
 
-use super::profile::Profile;
-use crate::edition::Correction;
+use super::profile::{Behavior, Profile};
+use super::{Resources, has_pod_level_requests, requests, requests_by};
 use object::{Key, Value};
-use view::placement::{Resources, has_pod_level_requests, requests, requests_by};
 
 /// The defaults for missing requests (`pkg/scheduler/util/pod_resources.go`).
 const DEFAULT_CPU_MILLI: i64 = 100;
@@ -11,7 +10,7 @@ const DEFAULT_MEMORY_BYTES: i64 = 200 * 1024 * 1024;
 
 /// CPU in millicores, and memory and other resources in whole units.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Amounts {
+pub struct Amounts {
     pub(super) cpu: i64,
     pub(super) memory: i64,
     pub(super) others: Vec<(Key, i64)>,
@@ -27,13 +26,21 @@ impl From<Resources> for Amounts {
 }
 
 impl Amounts {
+    pub fn get(&self, name: &str) -> i64 {
+        match name {
+            "cpu" => self.cpu,
+            "memory" => self.memory,
+            _ => self.other(name),
+        }
+    }
+
     /// Returns the amount of a resource other than CPU and memory.
     pub(super) fn other(&self, name: &str) -> i64 {
         self.others.iter().find(|(other, _)| other.as_str() == name).map_or(0, |(_, amount)| *amount)
     }
 
     /// Adds a multiple of other amounts.
-    pub(super) fn add(&mut self, more: &Self, times: i64) {
+    pub fn add(&mut self, more: &Self, times: i64) {
         self.cpu += more.cpu * times;
         self.memory += more.memory * times;
         for (name, amount) in &more.others {
@@ -47,15 +54,15 @@ impl Amounts {
 
 /// What a pod requests, or all pods of a node.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Requests {
-    pub(super) stated: Amounts,
+pub struct Requests {
+    pub stated: Amounts,
     /// CPU and memory for scoring, with defaults for containers that request none.
     pub(super) non_zero: (i64, i64),
 }
 
 impl Requests {
     pub(super) fn of(pod: &Value, profile: &Profile) -> Self {
-        if has_pod_level_requests(pod) && !profile.has(Correction::PodLevelRequests) {
+        if has_pod_level_requests(pod) && !profile.has(Behavior::PodLevelRequests) {
             return Self::of(&pod.clone().with(&["spec", "resources"], Value::map()), profile);
         }
 
@@ -83,7 +90,7 @@ impl Requests {
     }
 
     /// Adds a multiple of other requests.
-    pub(super) fn add(&mut self, more: &Self, times: i64) {
+    pub fn add(&mut self, more: &Self, times: i64) {
         self.stated.add(&more.stated, times);
         self.non_zero.0 += more.non_zero.0 * times;
         self.non_zero.1 += more.non_zero.1 * times;
