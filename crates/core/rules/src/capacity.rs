@@ -4,17 +4,16 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use object::{Key, ObjectExt, OrderBy, Quantity, Value};
+use object::{ObjectExt, OrderBy, Quantity, Value};
 use report::{Evidence, ObjectRef, count_of};
 use view::View;
 use view::node_autoscalers::NodeAutoscaler;
-use view::placement::{Resources, matches_node, requests, tolerated};
+use view::placement::{Amounts, NodeInfo, SchedulerCache, accepts, matches_node, requests};
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
-use crate::indexes::ViewIndexes;
 use crate::parameters::Parameter;
 use crate::workload::is_live;
 
@@ -54,13 +53,11 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 /// node.
 const WEIGHED: [&str; 2] = ["cpu", "memory"];
 
-/// A node and its free capacity.
+/// A node that accepts any pod.
 struct NodeCapacity<'a> {
-    node: &'a Value,
-    free: Resources,
+    info: &'a NodeInfo,
     /// The requests of the pods that would be rescheduled.
-    movable: Resources,
-    pods: i64,
+    movable: Amounts,
 }
 
 fn evaluate(context: &mut CheckContext<'_>) {
@@ -72,17 +69,17 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let is_known = context.view().namespace().is_none()
         && context.knows("pods", "", || "could not compute the free capacity of the nodes".to_owned());
     if is_known {
-        let indexes = context.indexes();
-        let capacities: Vec<NodeCapacity<'_>> = nodes
-            .iter()
-            .filter(|node| is_ordinary(node))
-            .map(|node| NodeCapacity::of(&indexes, node))
-            .collect();
         if let Some(who) = grows(context.view()) {
             context.note(format!("spare capacity was not checked, because {who} adds nodes on demand"));
         } else {
+            let indexes = context.indexes();
+            let scheduler = indexes.scheduler();
+            let ordinary = nodes.iter().filter(|node| node.is_ready() && accepts(node, &Value::Null));
+            let capacities: Vec<NodeCapacity<'_>> =
+                ordinary.filter_map(|node| scheduler.node(node.name())).map(NodeCapacity::of).collect();
+
             // If not even a rollout fits, a finding about node loss adds nothing.
-            if !rollouts(context, &capacities) {
+            if !rollouts(context, scheduler, &capacities) {
                 losses(context, &capacities);
             }
         }
@@ -97,30 +94,17 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
 }
 
-/// Returns whether a node accepts any pod.
-fn is_ordinary(node: &Value) -> bool {
-    let repels = |taint: &Value| taint["effect"] != "PreferNoSchedule";
-    node.is_ready()
-        && !node["spec"]["unschedulable"].bool()
-        && !node["spec"]["taints"].items().iter().any(repels)
-}
-
 impl<'a> NodeCapacity<'a> {
-    fn of(indexes: &ViewIndexes<'a>, node: &'a Value) -> Self {
-        let load = indexes.load(node.name());
-        let mut free = Resources::of(&node["status"]["allocatable"]);
-        free.subtract(&load.requested);
-        Self { node, free, movable: load.movable, pods: load.pods }
-    }
+    fn of(info: &'a NodeInfo) -> Self {
+        let mut movable = Amounts::default();
+        for counted in &info.pods {
+            let pod = counted.pod();
+            if pod.controller_of().is_some_and(|owner| !matches!(owner.kind, "DaemonSet" | "Node")) {
+                movable.add(&counted.requests.stated, 1);
+            }
+        }
 
-    fn fits(&self, pod: &Value, requested: &Resources) -> bool {
-        let has_room = |(name, amount): (&Key, &i64)| *amount <= 0 || self.free.get(name.as_str()) >= *amount;
-        self.pods < self.free.get("pods")
-            && requested.0.iter().all(has_room)
-            && matches_node(pod, self.node)
-            && self.node["spec"]["taints"].items().iter().all(|taint| {
-                taint["effect"] == "PreferNoSchedule" || tolerated(&pod["spec"]["tolerations"], taint)
-            })
+        Self { info, movable }
     }
 }
 
@@ -138,26 +122,26 @@ fn losses(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) {
     let by_node: Vec<Vec<&NodeCapacity<'_>>> = capacities.iter().map(|room| vec![room]).collect();
     let mut zones: BTreeMap<&str, Vec<&NodeCapacity<'_>>> = BTreeMap::new();
     for room in capacities {
-        zones.entry(room.node.label(ZONE).unwrap_or_default()).or_default().push(room);
+        zones.entry(room.info.node.label(ZONE).unwrap_or_default()).or_default().push(room);
     }
     if let Some((worst, what)) = worst_loss(capacities, &by_node) {
         let title = format!("not enough spare capacity if this node fails: {what}");
         let evidence = Evidence::new("/status/allocatable", "not enough on the other nodes");
-        let finding = context.finding(codes::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
+        let finding = context.finding(codes::NODE_LOSS_NO_ROOM, &worst[0].info.node, title).about(["nodes"]);
         return context.report(finding.evidence(evidence));
     }
     let by_zone: Vec<Vec<&NodeCapacity<'_>>> = zones.into_values().collect();
     if let Some((worst, what)) = worst_loss(capacities, &by_zone) {
-        let zone = worst[0].node.label(ZONE).unwrap_or_default();
+        let zone = worst[0].info.node.label(ZONE).unwrap_or_default();
         let title = format!(
             "not enough spare capacity if zone {zone} ({}) fails: {what}",
             count_of(worst.len() as u64, "node")
         );
         let finding = context
-            .finding(codes::ZONE_LOSS_NO_ROOM, worst[0].node, title)
+            .finding(codes::ZONE_LOSS_NO_ROOM, &worst[0].info.node, title)
             .about(["zones"])
             .shown_as(format!("Zone {zone}"))
-            .affecting(worst.iter().map(|room| ObjectRef::of(room.node)))
+            .affecting(worst.iter().map(|room| ObjectRef::of(&room.info.node)))
             .evidence(Evidence::new(format!("/metadata/labels/{}", ZONE.replace('/', "~1")), zone));
         context.report(finding);
     }
@@ -173,9 +157,9 @@ fn worst_loss<'g, 'a>(
     }
     let mut worst: Option<(f64, &Vec<&NodeCapacity<'_>>, String)> = None;
     for name in WEIGHED {
-        let free: i64 = all.iter().map(|room| room.free.get(name).max(0)).sum();
+        let free: i64 = all.iter().map(|room| room.info.free(name).max(0)).sum();
         for group in groups {
-            let own: i64 = group.iter().map(|room| room.free.get(name).max(0)).sum();
+            let own: i64 = group.iter().map(|room| room.info.free(name).max(0)).sum();
             let moves: i64 = group.iter().map(|room| room.movable.get(name)).sum();
             let missing = moves - (free - own);
             let share = missing as f64 / moves.max(1) as f64;
@@ -204,9 +188,14 @@ fn amount(name: &str, amount: i64) -> String {
 }
 
 /// Reports Deployments whose surge pod fits on no node, and returns whether there are any.
-fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> bool {
-    let mut capacities: Vec<&NodeCapacity<'_>> = capacities.iter().collect();
-    capacities.order_by_key(|capacity| std::cmp::Reverse(capacity.free.get("cpu")));
+fn rollouts(
+    context: &mut CheckContext<'_>,
+    scheduler: &SchedulerCache,
+    capacities: &[NodeCapacity<'_>],
+) -> bool {
+    // A pod may also tolerate a node that does not accept every pod.
+    let mut ready: Vec<&NodeInfo> = scheduler.entries().iter().filter(|info| info.node.is_ready()).collect();
+    ready.order_by_key(|info| std::cmp::Reverse(info.free("cpu")));
 
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
     for deployment in context.view().list("deployments.apps") {
@@ -221,18 +210,17 @@ fn rollouts(context: &mut CheckContext<'_>, capacities: &[NodeCapacity<'_>]) -> 
         }
 
         let pod = &spec["template"];
-        let requested = requests(pod);
+        let requested = scheduler.requests(pod);
         // A pod without requests always fits. If no node matches it, capacity is not the problem.
-        let is_eligible = |capacity: &&NodeCapacity<'_>| matches_node(pod, capacity.node);
-        if WEIGHED.iter().all(|name| requested.get(name) == 0) || !capacities.iter().any(is_eligible) {
+        let is_eligible = |capacity: &NodeCapacity<'_>| matches_node(pod, &capacity.info.node);
+        if WEIGHED.iter().all(|name| requested.stated.get(name) == 0) || !capacities.iter().any(is_eligible) {
             continue;
         }
 
-        let cpu = requested.get("cpu");
+        let cpu = requested.stated.get("cpu");
         // Nodes are sorted by free CPU.
-        let mut candidates =
-            capacities.iter().take_while(|capacity| cpu <= 0 || capacity.free.get("cpu") >= cpu);
-        if !candidates.any(|capacity| capacity.fits(pod, &requested)) {
+        let mut candidates = ready.iter().take_while(|info| cpu <= 0 || info.free("cpu") >= cpu);
+        if !candidates.any(|info| info.has_room_for(&requested) && accepts(&info.node, pod)) {
             stuck.push((cpu, deployment));
         }
     }

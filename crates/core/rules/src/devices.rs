@@ -212,8 +212,7 @@ fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     // Free devices, by resource and node.
     let indexes = context.indexes();
     let free = |node: &Value, name: &str| {
-        let used = indexes.load(node.name()).requested.get(name);
-        (count(&node["status"]["allocatable"][name]) - used).max(0)
+        indexes.scheduler().node(node.name()).map_or(0, |info| info.free(name).max(0))
     };
 
     let mut free_devices: BTreeMap<Key, Vec<(&Value, i64)>> = BTreeMap::new();

@@ -3,25 +3,16 @@
 use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, OrderBy, OwnerReference, Selector, Value};
-use view::placement::{Resources, during_resize, requests};
+use object::{ObjectExt, OrderBy, Selector, Value};
+use view::placement::SchedulerCache;
 use view::{Unknown, View};
 
 use crate::attempts::Successes;
 use crate::calls::CallGraph;
-use crate::workload::{self, Template, is_live};
+use crate::workload::{self, Template};
 
 /// A kind, a namespace and a name, as a map key.
 type Named<'a> = (&'a str, &'a str, &'a str);
-
-/// The requests of a node's unfinished pods.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Load {
-    pub(crate) pods: i64,
-    pub(crate) requested: Resources,
-    /// The part that would be rescheduled if the node were lost.
-    pub(crate) movable: Resources,
-}
 
 pub(crate) struct ViewIndexes<'a> {
     view: &'a View,
@@ -33,7 +24,7 @@ pub(crate) struct ViewIndexes<'a> {
     templates: Cached<ByLabel<'a, Template<'a>>>,
     controlled: Cached<BTreeMap<Named<'a>, Vec<&'a Value>>>,
     events: Cached<BTreeMap<Named<'a>, Vec<&'a Value>>>,
-    loads: Cached<BTreeMap<&'a str, Load>>,
+    scheduler: Cached<SchedulerCache>,
     ready_nodes: Cached<BTreeSet<&'a str>>,
 }
 
@@ -48,7 +39,7 @@ impl<'a> ViewIndexes<'a> {
             templates: Cached::new(),
             controlled: Cached::new(),
             events: Cached::new(),
-            loads: Cached::new(),
+            scheduler: Cached::new(),
             ready_nodes: Cached::new(),
         }
     }
@@ -114,33 +105,9 @@ impl<'a> ViewIndexes<'a> {
         self.successes.get(self, || Successes::of(self.view))
     }
 
-    pub(crate) fn load(&self, node: &str) -> Load {
-        let all = || {
-            let mut loads: BTreeMap<&str, Load> = BTreeMap::new();
-            let mut previous = (&Value::Null, Resources::default());
-
-            for pod in self.view.list("pods").filter(|pod| is_live(pod, true)) {
-                let Some(node) = pod["spec"]["nodeName"].as_str() else { continue };
-                let load = loads.entry(node).or_default();
-
-                // The pods of a workload are adjacent, and share their containers.
-                let is_shared = |field: &str| pod["spec"][field] == previous.0["spec"][field];
-                if !["containers", "initContainers", "overhead", "resources"].into_iter().all(is_shared) {
-                    previous = (pod, requests(pod));
-                }
-                let resized = during_resize(pod).map(|resized| requests(&resized));
-                let pod_requests = resized.as_ref().unwrap_or(&previous.1);
-
-                let stays = |owner: OwnerReference<'_>| matches!(owner.kind, "DaemonSet" | "Node");
-                if !pod.controller_of().is_none_or(stays) {
-                    load.movable.add(pod_requests);
-                }
-                load.requested.add(pod_requests);
-                load.pods += 1;
-            }
-            loads
-        };
-        self.loads.get(self, all).get(node).cloned().unwrap_or_default()
+    /// Returns the nodes with their pods, as the scheduler accounts for them.
+    pub(crate) fn scheduler(&self) -> &SchedulerCache {
+        self.scheduler.get(self, || SchedulerCache::of_view(self.view))
     }
 
     /// Returns the Events that name an object. They may refer to another object with the same name.

@@ -91,11 +91,11 @@ pub use logs::{logs_max, logs_to_read};
 pub use operators::{OPERATOR_FILES, not_checked, operators_that_report, unfinished_state};
 pub use parameters::{Arguments, GracePeriods, Parameter, ParameterError, ParameterType, Parameters};
 pub use pods::config_maps_used_by_key;
+pub use policies::dns::server::is_cluster_dns;
 pub use registry::{ALL, find, find_rule, run_all};
 pub use report::Rule;
 pub use rule_file::upgrade_data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row};
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
-pub use services::dns::server::is_cluster_dns;
 pub use services::ports::is_auxiliary_port;
 pub use settings::may_be_edited;
 pub use upgrade::{

@@ -12,8 +12,8 @@ use crate::calls::uses_cluster_dns;
 use crate::codes;
 use crate::format::{kubectl, listed};
 use crate::logs::patterns;
+use crate::policies::dns::server::services as dns_services;
 use crate::routes::endpoints::slices;
-use crate::services::dns::server::services as dns_services;
 use crate::workload::DesiredState;
 
 /// Services by cluster IP.

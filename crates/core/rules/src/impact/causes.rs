@@ -9,7 +9,7 @@ use std::time::Duration;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use report::{Code, Finding, Outcome};
 use view::View;
-use view::placement::{matches_node, tolerated};
+use view::placement::{matches_node, repels};
 
 use super::{pods_of, since};
 use crate::codes;
@@ -143,9 +143,7 @@ fn broken_nodes(view: &View, findings: &[&Finding]) -> Vec<Link> {
 /// Returns whether a pod may run on a node, apart from the taints that Kubernetes derives from the node's state.
 fn is_meant_for(pod: &Value, node: &Value) -> bool {
     let allows = |taint: &Value| {
-        taint["key"].str().starts_with("node.kubernetes.io/")
-            || taint["effect"] == "PreferNoSchedule"
-            || tolerated(&pod["spec"]["tolerations"], taint)
+        taint["key"].str().starts_with("node.kubernetes.io/") || !repels(taint, &pod["spec"]["tolerations"])
     };
     matches_node(pod, node) && node["spec"]["taints"].items().iter().all(allows)
 }

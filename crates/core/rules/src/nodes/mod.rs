@@ -296,7 +296,7 @@ fn uninitialized(context: &mut CheckContext<'_>, node: &Value) {
 fn full(context: &mut CheckContext<'_>, node: &Value) {
     let room = &node["status"]["allocatable"]["pods"];
     let room = room.as_i64().or_else(|| room.str().parse().ok()).unwrap_or_default();
-    let pods = context.indexes().load(node.name()).pods;
+    let pods = context.indexes().scheduler().node(node.name()).map_or(0, |info| info.pods.len() as i64);
     // A virtual node has capacity for one pod.
     if room < 10 || pods.saturating_mul(20) < room.saturating_mul(19) {
         return;

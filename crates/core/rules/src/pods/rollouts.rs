@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
 use report::ObjectRef;
-use view::placement::{Resources, matches_node, requests, tolerated};
+use view::placement::{PendingPod, requests};
 
 use super::TERMINATING_WARN;
 use crate::context::CheckContext;
@@ -68,7 +68,15 @@ impl<'a> Rollouts<'a> {
             return None;
         }
 
-        rollout.terminating.iter().copied().find(|old| fits_instead(context, pod, old))
+        let indexes = context.indexes();
+        let scheduler = indexes.scheduler();
+        PendingPod::evaluate(context.view(), scheduler, pod, |pending| {
+            rollout.terminating.iter().copied().find(|old| match scheduler.node(old.node_name()) {
+                Some(info) => info.node.is_ready() && pending.fits_instead_of(old, info),
+                // Without the Node, only the old pod shows what fits there.
+                None => !context.lacks_node(old.node_name()) && demands_no_more(pod, old),
+            })
+        })
     }
 }
 
@@ -87,27 +95,11 @@ fn terminates_on_time(context: &CheckContext<'_>, pod: &Value) -> bool {
         && if has_finalizers { overdue.is_within(limit) } else { overdue.may_be_within(limit) }
 }
 
-/// Returns whether the node of `old` accepts `new` once `old` is gone.
-fn fits_instead(context: &CheckContext<'_>, new: &Value, old: &Value) -> bool {
-    let name = old.node_name();
-    let mut room = requests(old);
+/// Returns whether `new` has the same constraints as `old`, and no larger requests.
+fn demands_no_more(new: &Value, old: &Value) -> bool {
+    let is_unchanged = |field: &str| new["spec"][field] == old["spec"][field];
+    let freed = requests(old);
 
-    let is_eligible = if let Some(node) = context.view().get("nodes", "", name) {
-        room.add(&Resources::of(&node["status"]["allocatable"]));
-        room.subtract(&context.indexes().load(name).requested);
-
-        let allows = |taint: &Value| {
-            taint["effect"] == "PreferNoSchedule" || tolerated(&new["spec"]["tolerations"], taint)
-        };
-        context.indexes().is_ready_node(name)
-            && !node["spec"]["unschedulable"].bool()
-            && node["spec"]["taints"].items().iter().all(allows)
-            && matches_node(new, node)
-    } else {
-        // Without the Node, only a pod with the same constraints is known to fit.
-        let is_unchanged = |field: &str| new["spec"][field] == old["spec"][field];
-        !context.lacks_node(name) && ["nodeSelector", "affinity", "tolerations"].into_iter().all(is_unchanged)
-    };
-
-    is_eligible && requests(new).0.iter().all(|(resource, amount)| *amount <= room.get(resource.as_str()))
+    ["nodeSelector", "affinity", "tolerations"].into_iter().all(is_unchanged)
+        && requests(new).0.iter().all(|(resource, amount)| *amount <= freed.get(resource.as_str()))
 }

@@ -32,12 +32,15 @@ pub(super) fn is_added(key: &str) -> bool {
 }
 
 /// A pod as policies see it.
+#[derive(Clone)]
 pub(crate) struct Endpoint<'a> {
     pub(crate) namespace: &'a str,
-    labels: Value,
+    pub(super) labels: Value,
     /// `None` if the view lacks the Namespace.
     namespace_labels: Option<&'a Value>,
     pub(super) is_template: bool,
+    /// Whether the pod's own labels are unknown.
+    pub(super) is_unknown: bool,
 }
 
 /// The value of a label.
@@ -51,7 +54,7 @@ pub(crate) enum Label<'a> {
 impl<'a> Endpoint<'a> {
     pub(crate) fn new(view: &'a View, namespace: &'a str, labels: Value) -> Self {
         let namespace_labels = view.get("namespaces", "", namespace).map(|namespace| namespace.labels());
-        Self { namespace, labels, namespace_labels, is_template: false }
+        Self { namespace, labels, namespace_labels, is_template: false, is_unknown: false }
     }
 
     pub(crate) fn of(view: &'a View, pod: &'a Value) -> Self {
@@ -60,6 +63,7 @@ impl<'a> Endpoint<'a> {
 
     pub(crate) fn label(&self, key: &str) -> Label<'_> {
         match self.labels[key].as_str() {
+            _ if self.is_unknown => Label::Unknown,
             Some(value) => Label::Is(value),
             None if self.is_template && is_added(key) => Label::Unknown,
             None => Label::Absent,

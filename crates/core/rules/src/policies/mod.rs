@@ -1,14 +1,17 @@
 //! Whether network policies let one pod connect to another.
 //!
-//! Only NetworkPolicies are evaluated. A connection is blocked only if that holds whatever the view does not show.
+//! Only NetworkPolicies are evaluated, except for [`dns`]. A connection is blocked only if that holds whatever the view does
+//! not show.
 
-pub(crate) mod cidr;
-pub(crate) mod cilium;
-pub(crate) mod labels;
+mod cidr;
+mod cilium;
+pub(crate) mod dns;
+mod labels;
 mod network_policy;
 pub(crate) mod other_kinds;
 mod suggestion;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, OrderBy, Value};
@@ -106,25 +109,25 @@ impl Direction {
     }
 }
 
+/// Policies by the namespace whose pods they can select, which is "" for all.
+type ByScope<'a> = BTreeMap<&'a str, Vec<&'a Value>>;
+
 /// The policies of a view.
 pub(crate) struct Policies<'a> {
     view: &'a View,
-    /// The policies of other kinds, by resource and by the namespace whose pods they can select, which is "" for all.
-    by_scope: BTreeMap<(&'a str, &'a str), Vec<&'a Value>>,
+    /// The policies of other kinds, by resource. Each is listed only if a question depends on it.
+    others: BTreeMap<&'a str, OnceCell<ByScope<'a>>>,
     /// NetworkPolicies by their namespace and one label that they require, or two empty strings if there is none.
     by_label: BTreeMap<(&'a str, &'a str, &'a str), Vec<&'a Value>>,
     is_dual_stack: bool,
+    dns: OnceCell<dns::ClusterDns<'a>>,
 }
 
 impl<'a> Policies<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
-        let mut by_scope: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for resource in
-            RESOURCES.into_iter().chain(CALICO_IN_FILES).filter(|resource| *resource != NETWORK_POLICIES)
-        {
-            for policy in view.list(resource) {
-                by_scope.entry((resource, other_kinds::scope(policy))).or_default().push(policy);
-            }
+        let mut others = BTreeMap::new();
+        for resource in RESOURCES.into_iter().chain(CALICO_IN_FILES) {
+            others.insert(resource, OnceCell::new());
         }
 
         // The policies of a release share some labels, so each is filed under the one that is least used so far.
@@ -141,7 +144,7 @@ impl<'a> Policies<'a> {
         let is_dual_stack =
             !by_label.is_empty() && view.list("pods").any(|pod| pod["status"]["podIPs"].items().len() > 1);
 
-        Self { view, by_scope, by_label, is_dual_stack }
+        Self { view, others, by_label, is_dual_stack, dns: OnceCell::new() }
     }
 
     /// Returns the NetworkPolicies that may select a pod, by name.
@@ -162,12 +165,7 @@ impl<'a> Policies<'a> {
             return Verdict::Allowed;
         }
 
-        // These kinds can both allow and deny, so they outweigh any NetworkPolicy.
-        let others = RESOURCES.into_iter().chain(CALICO_IN_FILES);
-        let mut others = others.filter(|resource| ![NETWORK_POLICIES, ISTIO].contains(resource));
-        let doubt = others
-            .find_map(|resource| self.other_kind(resource, from).or_else(|| self.other_kind(resource, to)));
-        if let Some(reason) = doubt {
+        if let Some(reason) = self.overruling(&[from, to]) {
             return Verdict::NotVerified(reason);
         }
 
@@ -204,7 +202,7 @@ impl<'a> Policies<'a> {
                 }
                 Answer::No => blocks.push(Block {
                     direction,
-                    policies: connection.isolating(policies),
+                    policies: direction.isolating(&connection.subject, policies),
                     rule: suggestion::rule(&connection),
                 }),
             }
@@ -218,33 +216,29 @@ impl<'a> Policies<'a> {
         doubt.or_else(|| self.other_kind(ISTIO, to)).map_or(Verdict::Allowed, Verdict::NotVerified)
     }
 
-    /// Returns a NetworkPolicy that keeps a pod from reaching any DNS server, wherever that runs and whatever its labels are.
-    pub(crate) fn blocking_dns(&self, from: &Peer<'a>) -> Option<&'a Value> {
-        let server = Peer { namespace: "kube-system", labels: &Value::Null, spec: &Value::Null, ip: None };
-        let Verdict::Blocked(blocks) = self.evaluate(from, &server, 53, "UDP") else { return None };
-        let policies = blocks.into_iter().find(|block| block.direction == Direction::Egress)?.policies;
-
-        // OpenShift's DNS pods listen on 5353.
-        let is_for_dns =
-            |port: &Value| [53, 5353].contains(&port["port"].int()) || port["port"].str().contains("dns");
-        let may_allow = |rule: &Value| match rule["ports"].items() {
-            [] => rule["to"].items().iter().any(|peer| {
-                !peer["namespaceSelector"].is_null() && object::json::to_string(peer).contains("dns")
-            }),
-            ports => ports.iter().any(is_for_dns),
-        };
-
-        let mut rules = policies.iter().flat_map(|policy| policy["spec"]["egress"].items());
-        (!rules.any(may_allow) && from.namespace != server.namespace).then(|| policies[0])
+    /// Returns why a policy of a kind that can both allow and deny may outweigh the NetworkPolicies of some pods.
+    fn overruling(&self, pods: &[&Peer<'a>]) -> Option<String> {
+        let others = RESOURCES.into_iter().chain(CALICO_IN_FILES);
+        let mut others = others.filter(|resource| ![NETWORK_POLICIES, ISTIO].contains(resource));
+        others.find_map(|resource| pods.iter().find_map(|pod| self.other_kind(resource, pod)))
     }
 
-    fn in_scope(&self, resource: &'a str, namespace: &'a str) -> &[&'a Value] {
-        self.by_scope.get(&(resource, namespace)).map_or(&[], Vec::as_slice)
+    /// Returns the policies of another kind that can select pods in a namespace.
+    fn in_scope(&self, resource: &str, namespace: &str) -> impl Iterator<Item = &'a Value> {
+        let by_scope = self.others[resource].get_or_init(|| {
+            let mut by_scope = ByScope::new();
+            for policy in self.view.list(resource) {
+                by_scope.entry(other_kinds::scope(policy)).or_default().push(policy);
+            }
+            by_scope
+        });
+
+        by_scope.get(namespace).into_iter().chain(by_scope.get("")).flatten().copied()
     }
 
     /// Returns why policies of a kind that is not evaluated may apply to a pod.
     fn other_kind(&self, resource: &'a str, pod: &Peer<'a>) -> Option<String> {
-        let mut policies = self.in_scope(resource, pod.namespace).iter().chain(self.in_scope(resource, ""));
+        let mut policies = self.in_scope(resource, pod.namespace);
         let policy = policies.find(|policy| other_kinds::may_select(policy, &pod.endpoint(self.view)));
 
         policy

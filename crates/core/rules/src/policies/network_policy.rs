@@ -30,6 +30,34 @@ impl Answer {
     }
 }
 
+impl Direction {
+    /// Returns the policies that isolate the pod. A new rule belongs in the first, where it affects the fewest pods.
+    pub(super) fn isolating<'a>(self, subject: &Endpoint<'_>, policies: &[&'a Value]) -> Vec<&'a Value> {
+        let mut policies = policies.to_vec();
+        policies.retain(|policy| self.isolates(policy, subject) == Answer::Yes);
+
+        policies.order_by_key(|policy| {
+            let selector = &policy["spec"]["podSelector"];
+            let terms =
+                selector["matchLabels"].entries().count() + selector["matchExpressions"].items().len();
+            (Reverse(terms), self.rules(policy).is_empty())
+        });
+        policies
+    }
+
+    fn rules(self, policy: &Value) -> &[Value] {
+        policy["spec"][self.field()].items()
+    }
+
+    pub(super) fn isolates(self, policy: &Value, subject: &Endpoint<'_>) -> Answer {
+        if !self.is_restricted_by(policy) {
+            return Answer::No;
+        }
+
+        selects_pod(policy, &policy["spec"]["podSelector"], subject)
+    }
+}
+
 /// A connection as the policies of one of its two pods see it.
 pub(super) struct Connection<'a> {
     pub(super) direction: Direction,
@@ -50,12 +78,12 @@ impl Connection<'_> {
         let mut is_isolated = Answer::No;
         let mut is_allowed = Answer::No;
         for policy in policies {
-            let isolates = self.isolates(policy);
+            let isolates = self.direction.isolates(policy, &self.subject);
             if isolates == Answer::No {
                 continue;
             }
 
-            let allows = self.rules(policy).iter().map(|rule| self.rule_allows(policy, rule)).max();
+            let allows = self.direction.rules(policy).iter().map(|rule| self.rule_allows(policy, rule)).max();
             is_allowed = is_allowed.max(allows.unwrap_or(Answer::No).min(isolates.clone()));
             is_isolated = is_isolated.max(isolates);
         }
@@ -67,39 +95,18 @@ impl Connection<'_> {
         }
     }
 
-    /// Returns the policies that isolate the pod. A new rule belongs in the first, where it affects the fewest pods.
-    pub(super) fn isolating<'a>(&self, policies: &[&'a Value]) -> Vec<&'a Value> {
-        let mut policies = policies.to_vec();
-        policies.retain(|policy| self.isolates(policy) == Answer::Yes);
-
-        policies.order_by_key(|policy| {
-            let selector = &policy["spec"]["podSelector"];
-            let terms =
-                selector["matchLabels"].entries().count() + selector["matchExpressions"].items().len();
-            (Reverse(terms), self.rules(policy).is_empty())
-        });
-        policies
-    }
-
-    fn rules<'a>(&self, policy: &'a Value) -> &'a [Value] {
-        policy["spec"][self.direction.field()].items()
-    }
-
-    fn isolates(&self, policy: &Value) -> Answer {
-        if !self.direction.is_restricted_by(policy) {
-            return Answer::No;
-        }
-
-        selects_pod(policy, &policy["spec"]["podSelector"], &self.subject)
-    }
-
-    /// An empty list of ports or of peers matches all of them.
     fn rule_allows(&self, policy: &Value, rule: &Value) -> Answer {
-        let ports = rule["ports"].items();
-        if !ports.is_empty() && !ports.iter().any(|port| self.has_port(port)) {
-            return Answer::No;
-        }
+        if self.matches_ports(rule) { self.matches_peers(policy, rule) } else { Answer::No }
+    }
 
+    /// A rule without ports matches all of them.
+    pub(super) fn matches_ports(&self, rule: &Value) -> bool {
+        let ports = rule["ports"].items();
+        ports.is_empty() || ports.iter().any(|port| self.has_port(port))
+    }
+
+    /// A rule without peers matches all of them.
+    pub(super) fn matches_peers(&self, policy: &Value, rule: &Value) -> Answer {
         let peers = rule[self.direction.peers_field()].items().iter();
         peers.map(|peer| self.has_peer(policy, peer)).max().unwrap_or(Answer::Yes)
     }

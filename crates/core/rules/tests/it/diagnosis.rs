@@ -169,7 +169,12 @@ fn a_volume_or_another_pod_can_exclude_a_node() {
         "{required: {nodeSelectorTerms: [{matchExpressions: [{key: zone, operator: In, values: [b]}]}]}}";
     unschedulable("{volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}")
         .set("Node", &[("metadata.labels", "{zone: a}")])
-        .and(object("v1", "PersistentVolumeClaim", "data", &[("spec.volumeName", "pv1")]))
+        .and(object(
+            "v1",
+            "PersistentVolumeClaim",
+            "data",
+            &[("spec.volumeName", "pv1"), ("status.phase", "Bound")],
+        ))
         .and(object(
             "v1",
             "PersistentVolume",

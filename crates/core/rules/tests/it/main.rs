@@ -15,6 +15,7 @@ mod node;
 mod objects;
 mod operators;
 mod outages;
+mod placement;
 mod properties;
 mod reading_less;
 mod rule_files;

@@ -1,10 +1,6 @@
 //! The cluster DNS: it has pods, and network policies let other pods reach it.
 
-mod cilium;
-mod network_policy;
-mod other_policies;
 mod policies;
-pub(crate) mod server;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, ObjectRef, Outcome};
@@ -14,6 +10,7 @@ pub(super) use policies::judge as judge_policies;
 use crate::codes;
 use crate::context::CheckContext;
 use crate::format::kubectl;
+use crate::policies::dns::server;
 pub(super) use crate::policies::other_kinds::CILIUM as CILIUM_POLICIES;
 use crate::routes::endpoints;
 use crate::workload::is_live;

@@ -1,130 +1,68 @@
 //! Pods whose egress is restricted by a policy, and which no policy allows to query the cluster DNS.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use object::{ObjectExt, Selector, Value};
+use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef};
 
-use super::server::{self, PORT, Server};
-use super::{cilium, network_policy, other_policies};
 use crate::codes;
 use crate::context::CheckContext;
-use crate::policies::cilium::selects;
-use crate::policies::labels::Endpoint;
-use crate::policies::other_kinds::{CILIUM, may_select};
-use crate::policies::{Direction, NETWORK_POLICIES};
+use crate::policies::dns::{Access, other_policies};
+use crate::policies::other_kinds::CILIUM;
+use crate::policies::{Direction, NETWORK_POLICIES, Peer, Policies};
 
-/// How close an egress rule comes to allowing DNS, from worst to best.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Access {
-    NoPort,
-    /// UDP is allowed, but only to other destinations.
-    OtherPeers,
-    OnlyTcp,
-    Allowed,
-}
+pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
+    let pods = restrictable_pods(context);
+    if pods.is_empty() {
+        return;
+    }
 
-impl Access {
-    pub(super) fn of(has_udp: bool, has_tcp: bool, reaches_server: bool) -> Self {
-        match (has_udp, has_tcp, reaches_server) {
-            (true, _, true) => Self::Allowed,
-            (true, _, false) => Self::OtherPeers,
-            (false, true, true) => Self::OnlyTcp,
-            (false, ..) => Self::NoPort,
+    let policies = Policies::of(context.view());
+    let mut reported = BTreeSet::new();
+    for pod in pods {
+        let ip = Some(pod["status"]["podIP"].str());
+        let client = Peer { namespace: pod.namespace(), labels: pod.labels(), spec: &pod["spec"], ip };
+        let Some(block) = policies.dns_block(&client) else { continue };
+
+        // The policy is part of the finding's identity, so its choice must not depend on its rules.
+        let first = block.network_policies.iter().copied().min_by_key(|policy| policy.name());
+        if let Some(policy) = first.or(block.cilium_policy)
+            && reported.insert(ObjectRef::of(policy))
+        {
+            report(context, policy, pod, block.access, block.port);
         }
     }
 }
 
-/// A pod that policies select. Policies are additive, so the best access of any of them applies.
-struct Client<'a> {
-    pod: &'a Value,
-    /// The first policy that restricts the pod's egress.
-    restricted_by: Option<&'a Value>,
-    access: Access,
-}
-
-#[derive(Default)]
-struct Clients<'a>(BTreeMap<(&'a str, &'a str), Client<'a>>);
-
-impl<'a> Clients<'a> {
-    fn add(&mut self, pod: &'a Value, restricted_by: Option<&'a Value>, access: Access) {
-        let client =
-            self.0.entry((pod.namespace(), pod.name())).or_insert(Client { pod, restricted_by, access });
-        client.restricted_by = client.restricted_by.or(restricted_by);
-        client.access = client.access.max(access);
-    }
-}
-
-fn best(servers: &[Server<'_>], access: impl Fn(&Server<'_>) -> Access) -> Access {
-    servers.iter().map(access).max().unwrap_or(Access::NoPort)
-}
-
-pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
+/// Returns the unfinished pods of the namespaces that have an egress policy, with one for each series of replicas.
+fn restrictable_pods<'a>(context: &mut CheckContext<'a>) -> Vec<&'a Value> {
     let view = context.view();
-    let servers = server::all(context);
-    let mut clients = Clients::default();
 
+    let mut namespaces = BTreeSet::new();
     for policy in view.list(NETWORK_POLICIES).filter(|policy| Direction::Egress.is_restricted_by(policy)) {
         let namespace = policy.namespace();
         let consequence =
             || format!("cannot check whether NetworkPolicies in namespace {namespace} block DNS");
         context.knows("pods", namespace, consequence);
-        let Ok(selector) = Selector::from_label_selector(&policy["spec"]["podSelector"]) else { continue };
-        let mut pods = context.indexes().pods(namespace, &selector);
-        pods.retain(|pod| is_subject(pod));
-        let Some(first) = pods.first() else { continue };
-        let access = best(&servers, |server| network_policy::access(policy, first, server));
-        for pod in pods {
-            clients.add(pod, Some(policy), access);
-        }
+        namespaces.insert(namespace);
     }
+    namespaces
+        .extend(CILIUM.iter().flat_map(|resource| view.list(*resource)).map(|policy| policy.namespace()));
 
-    for policy in CILIUM.iter().flat_map(|resource| view.list(*resource)) {
-        for spec in cilium::specs(policy) {
-            let access = best(&servers, |server| cilium::access(policy, spec, server));
-            let pods: Vec<&Value> = match policy.namespace() {
-                "" => view.list("pods").collect(),
-                namespace => view.list_in("pods", namespace).collect(),
-            };
-            for pod in pods.into_iter().filter(|pod| is_subject(pod)) {
-                match selects(&spec["endpointSelector"], &Endpoint::of(view, pod)) {
-                    Some(true) => clients.add(pod, cilium::restricts_egress(spec).then_some(policy), access),
-                    None => clients.add(pod, None, access),
-                    Some(false) => {}
-                }
-            }
-        }
-    }
+    let mut pods: Vec<&Value> = if namespaces.contains("") {
+        view.list("pods").collect()
+    } else {
+        namespaces.into_iter().flat_map(|namespace| view.list_in("pods", namespace)).collect()
+    };
 
-    let others = other_policies::allowing(view, &servers);
-    let mut reported = BTreeSet::new();
-    for Client { pod, restricted_by, access } in clients.0.into_values() {
-        let Some(policy) = restricted_by.filter(|_| !is_enough(access, pod)) else { continue };
-        let endpoint = Endpoint::of(view, pod);
-        if !others.iter().any(|other| may_select(other, &endpoint)) && reported.insert(ObjectRef::of(policy))
-        {
-            report(context, policy, pod, access, servers.first().map_or(PORT, |server| server.port));
-        }
-    }
-}
-
-/// Policies do not apply to the host network.
-fn is_subject(pod: &Value) -> bool {
-    !pod["spec"]["hostNetwork"].bool() && !pod.is_finished()
-}
-
-/// A pod may query other servers than the cluster DNS, or query over TCP.
-fn is_enough(access: Access, pod: &Value) -> bool {
-    let spec = &pod["spec"];
-    let uses_tcp = spec["dnsConfig"]["options"].items().iter().any(|option| option["name"] == "use-vc");
-    let has_other_servers =
-        matches!(spec["dnsPolicy"].str(), "Default" | "None") || !spec["dnsConfig"]["nameservers"].is_empty();
-    match access {
-        Access::Allowed => true,
-        Access::OnlyTcp => uses_tcp || has_other_servers,
-        Access::OtherPeers => has_other_servers,
-        Access::NoPort => false,
-    }
+    pods.retain(|pod| !pod.is_finished());
+    pods.dedup_by(|one, other| {
+        let is_same = |field: &str| one["spec"][field] == other["spec"][field];
+        one.namespace() == other.namespace()
+            && one.labels() == other.labels()
+            && ["hostNetwork", "dnsPolicy", "dnsConfig"].into_iter().all(is_same)
+    });
+    pods
 }
 
 fn report(context: &mut CheckContext<'_>, policy: &Value, pod: &Value, access: Access, port: i64) {

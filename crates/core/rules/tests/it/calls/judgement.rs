@@ -187,6 +187,21 @@ fn manifests_show_whether_a_service_will_have_endpoints() {
 }
 
 #[test]
+fn lookups_are_judged_against_the_dns_pods_of_the_cluster() {
+    let labels = ("metadata.labels", "{k8s-app: kube-dns, tier: system}");
+    let dns = crate::objects::pod("coredns", &[("metadata.namespace", "kube-system"), labels]);
+    let allowing = |tier: &str| {
+        let peer = format!("{{namespaceSelector: {{}}, podSelector: {{matchLabels: {{tier: {tier}}}}}}}");
+        let rules = format!("egress: [{{to: [{{podSelector: {{}}}}, {peer}]}}], policyTypes: [Egress]");
+        let spec = format!("{{podSelector: {{matchLabels: {{app: orders}}}}, {rules}}}");
+        calling("http://web").and(policy(&spec)).and(dns.clone())
+    };
+
+    allowing("data").says("blocks its DNS lookups");
+    allowing("system").omits("DNS");
+}
+
+#[test]
 fn an_egress_policy_in_manifests_must_allow_dns() {
     let with_rule = |rule: &str| {
         let spec = format!(

@@ -6,7 +6,7 @@ use scenario::InitialState;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_virtual_node;
-use view::placement::{Resources, matches_node, requests, tolerated};
+use view::placement::{Resources, accepts, requests};
 
 /// The share of the remaining nodes that may be requested, in percent, if each of them got one more pod.
 const LOAD_PERCENT_MAX: i128 = 90;
@@ -94,7 +94,7 @@ impl Room {
 impl Group {
     /// `request` is the largest among the pods that have the placement of `pod`.
     fn of(pod: &Value, request: &Resources, nodes: &[Node<'_>]) -> Self {
-        let usable: Vec<bool> = nodes.iter().map(|node| accepts(node.object, pod)).collect();
+        let usable: Vec<bool> = nodes.iter().map(|node| is_usable(node.object, pod)).collect();
         let positions: Vec<usize> = (0..nodes.len()).filter(|at| usable[*at]).collect();
 
         // A domain without a usable node still counts for a spread constraint, and can keep a pod Pending.
@@ -151,16 +151,8 @@ fn domain_keys(pod: &Value) -> BTreeSet<&str> {
     keys
 }
 
-fn accepts(node: &Value, pod: &Value) -> bool {
-    let allows = |taint: &Value| {
-        taint["effect"] == "PreferNoSchedule" || tolerated(&pod["spec"]["tolerations"], taint)
-    };
-
-    matches_node(pod, node)
-        && node["spec"]["taints"].items().iter().all(allows)
-        && !node["spec"]["unschedulable"].bool()
-        && node.is_ready()
-        && !is_virtual_node(node)
+fn is_usable(node: &Value, pod: &Value) -> bool {
+    accepts(node, pod) && node.is_ready() && !is_virtual_node(node)
 }
 
 /// Adds up an amount over the nodes of each wave. The first entry is for the times at which no node is drained.

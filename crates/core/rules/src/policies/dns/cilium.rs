@@ -2,7 +2,7 @@
 
 use object::{ObjectExt, Value};
 
-use super::policies::Access;
+use super::Access;
 use super::server::Server;
 use crate::policies::cilium::{self, names_namespaces, selects};
 

@@ -5,10 +5,8 @@ use std::net::IpAddr;
 use object::{ObjectExt, Selector, Value, value};
 use view::View;
 
-use crate::context::CheckContext;
-use crate::policies::cidr::{contains, is_in_block};
+use crate::policies::cidr::contains;
 use crate::policies::labels::Endpoint;
-use crate::workload::is_live;
 
 pub(super) const PORT: i64 = 53;
 
@@ -29,7 +27,7 @@ const USUAL: [(&str, &str, &str, i64); 4] = [
 /// The usual addresses of NodeLocal DNSCache (kubernetes.io, "Using NodeLocal DNSCache", and Kubespray).
 const NODE_LOCAL: [&str; 2] = ["169.254.20.10", "169.254.25.10"];
 
-pub(super) fn is_dns_service(service: &Value) -> bool {
+pub(crate) fn is_dns_service(service: &Value) -> bool {
     SERVICES.contains(&(service.namespace(), service.name()))
 }
 
@@ -40,22 +38,20 @@ pub(crate) fn services(view: &View) -> impl Iterator<Item = &Value> {
 /// A pod that answers DNS queries.
 pub(super) struct Server<'a> {
     pub(super) endpoint: Endpoint<'a>,
+    pub(super) spec: Value,
     /// The container port. Policies apply after the Service has translated the port.
     pub(super) port: i64,
     pub(super) port_name: Option<&'a str>,
-    pub(super) addresses: Vec<IpAddr>,
+    pub(super) addresses: Vec<&'a str>,
     /// Whether the view has no DNS pod, so that this is only the usual one.
     pub(super) is_assumed: bool,
 }
 
 /// Returns the pods of the cluster DNS and of NodeLocal DNSCache, or else the usual ones.
-pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
-    let view = context.view();
-    let indexes = context.indexes();
+pub(super) fn all(view: &View) -> Vec<Server<'_>> {
     let live = |namespace: &str, labels: &Value| {
-        let mut pods = indexes.pods(namespace, &Selector::from_map(labels));
-        pods.retain(|pod| is_live(pod, true));
-        pods
+        let pods = view.pods_matching(namespace, &Selector::from_map(labels));
+        pods.filter(|pod| !pod.is_finished()).collect::<Vec<_>>()
     };
 
     let mut servers = Vec::new();
@@ -85,7 +81,9 @@ pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
     if servers.is_empty() {
         servers.extend(usual.map(|(namespace, labels, port)| {
             let endpoint = Endpoint::new(view, namespace, labels);
-            Server { endpoint, port, port_name: Some("dns"), addresses: Vec::new(), is_assumed: true }
+            let ports = value!([{"name": "dns", "containerPort": port, "protocol": "UDP"}]);
+            let spec = value!({"containers": [{"ports": ports}]});
+            Server { endpoint, spec, port, port_name: Some("dns"), addresses: Vec::new(), is_assumed: true }
         }));
     }
 
@@ -96,7 +94,7 @@ pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
     servers
 }
 
-fn of_pod<'a>(view: &'a View, pod: &'a Value, target: Option<&Value>, addresses: &[&str]) -> Server<'a> {
+fn of_pod<'a>(view: &'a View, pod: &'a Value, target: Option<&Value>, addresses: &[&'a str]) -> Server<'a> {
     let ports = pod["spec"]["containers"].items().iter().flat_map(|container| container["ports"].items());
     let mut ports = ports.filter(|port| port["protocol"] == "UDP");
     let number = target.and_then(Value::as_i64).unwrap_or(PORT);
@@ -105,12 +103,16 @@ fn of_pod<'a>(view: &'a View, pod: &'a Value, target: Option<&Value>, addresses:
         None => port["containerPort"].int() == number,
     });
     let own = pod["status"]["podIPs"].items().iter().map(|address| &address["ip"]);
-    let own = own.chain([&pod["status"]["podIP"]]).filter_map(|address| address.str().parse().ok());
+    let own = own.chain([&pod["status"]["podIP"]]).map(Value::str);
     Server {
         endpoint: Endpoint::of(view, pod),
+        spec: pod["spec"].clone(),
         port: declared.map_or(number, |port| port["containerPort"].int()),
         port_name: declared.and_then(|port| port["name"].as_str()),
-        addresses: own.chain(addresses.iter().filter_map(|address| address.parse().ok())).collect(),
+        addresses: own
+            .chain(addresses.iter().copied())
+            .filter(|address| address.parse::<IpAddr>().is_ok())
+            .collect(),
         is_assumed: false,
     }
 }
@@ -127,26 +129,18 @@ impl Server<'_> {
         (first..=last).contains(&self.port)
     }
 
-    /// Returns whether the server may be in a CIDR block and outside of its exceptions.
-    ///
-    /// An assumed server is in the pod network, like `client`. If the rule is for DNS only, the server may be at any
-    /// private address.
-    pub(super) fn may_be_in(&self, block: &str, except: &[Value], client: &Value, is_for_dns: bool) -> bool {
-        let is_allowed = |address: &IpAddr| is_in_block(block, except, *address);
-
+    /// Returns whether a CIDR block may have an address of the server that the view does not show.
+    pub(super) fn may_be_in(&self, block: &str, is_for_dns: bool) -> bool {
         // Node-local caches and the resolvers of cloud providers have link-local addresses.
         if block.starts_with("169.254.") {
             return is_for_dns
                 || block.starts_with("169.254.0.0/")
                 || NODE_LOCAL.iter().any(|at| block.starts_with(at));
         }
-        if !self.is_assumed {
-            return self.addresses.is_empty() || self.addresses.iter().any(is_allowed);
-        }
+
         let first = block.split('/').next().and_then(|address| address.parse().ok());
         let is_private = first.is_some_and(|first| PRIVATE.iter().any(|range| contains(range, first)));
-        is_for_dns && is_private
-            || client["status"]["podIP"].str().parse().ok().as_ref().is_none_or(is_allowed)
+        self.is_assumed && is_for_dns && is_private
     }
 }
 

@@ -3,21 +3,17 @@
 //! Only their Allow rules are read, without their order. They therefore excuse a finding, and never cause one.
 
 use object::{ObjectExt, Value};
-use view::View;
 
 use super::server::{PORT, Server};
 use crate::policies::other_kinds::{ADMIN, CALICO, CALICO_IN_FILES, admin_peer_matches};
 
-pub(super) const RESOURCES: [&str; 5] = [ADMIN, CALICO[0], CALICO[1], CALICO_IN_FILES[0], CALICO_IN_FILES[1]];
+pub(crate) const RESOURCES: [&str; 5] = [ADMIN, CALICO[0], CALICO[1], CALICO_IN_FILES[0], CALICO_IN_FILES[1]];
 
-/// Returns the policies that have an Allow rule for DNS.
-pub(super) fn allowing<'a>(view: &'a View, servers: &[Server<'_>]) -> Vec<&'a Value> {
-    let allows = |policy: &&Value| {
-        let rules = policy["spec"]["egress"].items().iter().filter(|rule| rule["action"] == "Allow");
-        let allows = if is_admin(policy) { admin_rule_allows } else { calico_rule_allows };
-        rules.into_iter().any(|rule| servers.iter().any(|server| allows(rule, server)))
-    };
-    RESOURCES.iter().flat_map(|resource| view.list(*resource)).filter(allows).collect()
+/// Returns whether a policy has an Allow rule for DNS.
+pub(super) fn allows(policy: &Value, servers: &[Server<'_>]) -> bool {
+    let mut rules = policy["spec"]["egress"].items().iter().filter(|rule| rule["action"] == "Allow");
+    let allows = if is_admin(policy) { admin_rule_allows } else { calico_rule_allows };
+    rules.any(|rule| servers.iter().any(|server| allows(rule, server)))
 }
 
 fn is_admin(policy: &Value) -> bool {
