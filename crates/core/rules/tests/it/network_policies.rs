@@ -307,3 +307,23 @@ fn the_rule_has_stable_labels_and_belongs_in_the_most_specific_policy() {
     assert!(advice.contains("server-clients"), "{advice}");
     assert_eq!(rule["from"][0]["podSelector"], value!({"matchLabels": {"app": "true"}}));
 }
+
+#[test]
+fn dns_pods_outside_the_selected_namespace_may_have_any_label() {
+    let blocks_dns = |peer: &str| {
+        let spec = format!("{{podSelector: {{}}, egress: [{{to: [{peer}]}}]}}");
+        let policy =
+            crate::objects::object("networking.k8s.io/v1", "NetworkPolicy", "egress", &[("spec", &spec)]);
+        let objects = [policy, crate::objects::pod("web", &[])];
+        let view = View::from_objects(objects, Time::parse("2026-03-02T12:00:00Z").unwrap());
+
+        let results = crate::common::run(&view.with_namespace("shop"));
+        results
+            .iter()
+            .flat_map(|result| &result.findings)
+            .any(|finding| finding.code == "POLICY_BLOCKS_NAMES")
+    };
+
+    assert!(!blocks_dns("{namespaceSelector: {}, podSelector: {matchLabels: {tier: system}}}"));
+    assert!(blocks_dns("{podSelector: {matchLabels: {tier: system}}}"));
+}

@@ -1,7 +1,7 @@
 //! Inter-pod affinity (`interpodaffinity`).
 
 use super::cache::SchedulerCache;
-use super::lookup::Lookup;
+use super::lookup::ObjectLookup;
 use super::node::NodeId;
 use super::profile::Behavior;
 use super::rejection::Rejection;
@@ -69,7 +69,7 @@ impl Term {
     }
 
     /// Returns whether the term lists a namespace or selects it by its labels.
-    fn covers(&self, namespace: &str, cache: &SchedulerCache, lookup: Lookup<'_>) -> bool {
+    fn covers(&self, namespace: &str, cache: &SchedulerCache, lookup: ObjectLookup<'_>) -> bool {
         let is_selected = |selector: &Selector| {
             lookup.view.get("namespaces", "", namespace).is_some_and(|it| selector.matches(it.labels()))
         };
@@ -79,7 +79,7 @@ impl Term {
     }
 
     /// Lists the namespaces that the term selects by their labels.
-    fn resolve(&mut self, cache: &SchedulerCache, lookup: Lookup<'_>) {
+    fn resolve(&mut self, cache: &SchedulerCache, lookup: ObjectLookup<'_>) {
         let Some(selector) = self.namespace_selector.take() else { return };
 
         // These versions also apply the selector to a namespace without labels, in place of each real one, because
@@ -200,7 +200,7 @@ pub(super) struct PodAffinity {
 }
 
 impl PodAffinity {
-    pub(super) fn new(pod: &Value, cache: &SchedulerCache, lookup: Lookup<'_>) -> Self {
+    pub(super) fn new(pod: &Value, cache: &SchedulerCache, lookup: ObjectLookup<'_>) -> Self {
         let mut counted = Self::default();
         for mut term in terms(pod) {
             term.resolve(cache, lookup);
@@ -243,7 +243,7 @@ impl PodAffinity {
     pub(super) fn suppose(
         &mut self,
         Incoming { pod, cache, .. }: Incoming<'_>,
-        lookup: Lookup<'_>,
+        lookup: ObjectLookup<'_>,
         other: &Value,
         node: NodeId,
         times: i64,

@@ -4,7 +4,7 @@
 use super::affinity::PodAffinity;
 use super::cache::{SchedulerCache, TABLES_MAX};
 use super::features::{has_features, needs_features};
-use super::lookup::Lookup;
+use super::lookup::ObjectLookup;
 use super::node::{NodeId, NodeInfo};
 use super::ports::{HostPort, host_ports, used_port};
 use super::predicates::{CORDON, repels, tolerated};
@@ -31,7 +31,7 @@ pub struct PreFilter<'a> {
     pub(super) affinity: PodAffinity,
     pub(super) volumes: &'a VolumeView<'a>,
     needs_features: bool,
-    lookup: Lookup<'a>,
+    lookup: ObjectLookup<'a>,
 }
 
 impl<'a> PreFilter<'a> {
@@ -41,7 +41,7 @@ impl<'a> PreFilter<'a> {
         cache: &'a SchedulerCache,
         matching: &'a [bool],
         volumes: &'a VolumeView<'a>,
-        lookup: Lookup<'a>,
+        lookup: ObjectLookup<'a>,
     ) -> Self {
         let incoming = Incoming { pod, cache, matching };
         let tolerations = &pod["spec"]["tolerations"];

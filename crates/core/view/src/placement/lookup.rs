@@ -21,7 +21,7 @@ pub trait StorageCache {
 
 /// The objects that the filters may need for a pod.
 #[derive(Clone, Copy)]
-pub struct Lookup<'a> {
+pub struct ObjectLookup<'a> {
     listers: Option<&'a dyn StorageCache>,
     /// Everything without an informer: Namespaces, CSINodes, CSIDrivers, CSIStorageCapacities and VolumeAttachments. More
     /// informers would change the trace of every run.
@@ -29,7 +29,7 @@ pub struct Lookup<'a> {
     pub(super) is_for_new_pod: bool,
 }
 
-impl<'a> Lookup<'a> {
+impl<'a> ObjectLookup<'a> {
     /// Looks up objects for a pod that exists. `listers` take precedence over the view.
     pub fn new(view: &'a View, listers: Option<&'a dyn StorageCache>) -> Self {
         Self { listers, view, is_for_new_pod: false }
@@ -81,9 +81,8 @@ impl<'a> Lookup<'a> {
 
     /// Returns the VolumeAttachments of a node.
     pub(super) fn attachments(self, node: &'a str) -> impl Iterator<Item = &'a Value> {
-        // Only the snapshot has the index, but only the view notices a resource that was not read.
-        let has_any = self.view.count(ATTACHMENTS) > 0;
-        has_any.then(|| self.view.snapshot().find(ATTACHMENTS, &BY_NODE, node, None)).into_iter().flatten()
+        self.view.record_list(ATTACHMENTS.into(), None);
+        self.view.snapshot.find(ATTACHMENTS, &BY_NODE, node, None)
     }
 
     /// Returns the CSIStorageCapacities of a StorageClass, or `None` if the scheduler ignores the capacity of its driver.

@@ -24,7 +24,7 @@ mod volumes;
 
 pub use cache::SchedulerCache;
 pub use filter::PreFilter;
-pub use lookup::{Lookup, StorageCache, available_class};
+pub use lookup::{ObjectLookup, StorageCache, available_class};
 pub use node::{NodeId, NodeInfo, PodInfo};
 pub use pending::PendingPod;
 pub use ports::ports_clash;

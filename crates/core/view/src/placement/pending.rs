@@ -2,7 +2,9 @@
 
 use super::affinity::REQUIRED;
 use super::topology::DomainCounts;
-use super::{BoundVolume, Lookup, NodeInfo, PreFilter, Rejection, Requests, SchedulerCache, VolumeView};
+use super::{
+    BoundVolume, NodeInfo, ObjectLookup, PreFilter, Rejection, Requests, SchedulerCache, VolumeView,
+};
 use crate::View;
 use object::{ObjectExt, Value};
 use std::cell::OnceCell;
@@ -22,7 +24,7 @@ impl<'a> PendingPod<'a> {
         pod: &Value,
         apply: impl FnOnce(&mut PendingPod<'_>) -> T,
     ) -> T {
-        let lookup = Lookup::new(view, None);
+        let lookup = ObjectLookup::new(view, None);
         let matching = cache.matching(pod);
 
         // A PVC that is missing or unbound says nothing about any one node, and the other filters still do.

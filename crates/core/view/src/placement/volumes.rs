@@ -7,7 +7,7 @@ mod restrictions;
 mod zone;
 
 use super::cache::SchedulerCache;
-use super::lookup::{CLASSES, Lookup};
+use super::lookup::{CLASSES, ObjectLookup};
 use super::node::NodeInfo;
 use super::profile::{Behavior, Profile};
 use super::rejection::Rejection;
@@ -46,7 +46,7 @@ fn claim_name(pod: &Value, volume: &Value) -> Option<String> {
 
 impl<'a> VolumeView<'a> {
     /// Looks up a pod's volumes, or returns the problem that makes it unschedulable on every node.
-    pub fn new(pod: &'a Value, lookup: Lookup<'a>, cache: &'a SchedulerCache) -> Result<Self, String> {
+    pub fn new(pod: &'a Value, lookup: ObjectLookup<'a>, cache: &'a SchedulerCache) -> Result<Self, String> {
         let profile = &cache.profile;
         let mut binder = Binder::new(lookup, profile);
         let mut zones = Zones::default();
@@ -129,7 +129,7 @@ fn usable_claim(
     pod: &Value,
     name: &str,
     is_ephemeral: bool,
-    lookup: Lookup<'_>,
+    lookup: ObjectLookup<'_>,
     profile: &Profile,
 ) -> Result<Value, String> {
     let namespace = pod.namespace();
@@ -157,7 +157,7 @@ fn usable_claim(
 }
 
 /// Returns the PVC that a new pod would get for a generic ephemeral volume.
-fn claim_from_template(pod: &Value, name: &str, volume: &Value, lookup: Lookup<'_>) -> Value {
+fn claim_from_template(pod: &Value, name: &str, volume: &Value, lookup: ObjectLookup<'_>) -> Value {
     let spec = &volume["ephemeral"]["volumeClaimTemplate"]["spec"];
     let claim = value!({"metadata": {"namespace": pod.namespace(), "name": name}, "spec": spec});
 

@@ -7,7 +7,9 @@ use crate::machinery::is_pod_terminal;
 use object::{ObjectExt, Value};
 use schema::KubernetesVersion;
 use store::{Indexes, Snapshot};
-use view::placement::{Lookup, PreFilter, Profile, Reasons, SchedulerCache, VolumeView, scores};
+use view::placement::{
+    ObjectLookup, PreFilter, Profile, Reasons, Rejection, SchedulerCache, VolumeView, scores,
+};
 
 /// How many feasible nodes are scored for one pod.
 const SCORED_MAX: usize = 8;
@@ -101,10 +103,20 @@ impl DryRun {
         self.with_filter(pod, |filter| self.explain(filter)).unwrap_or_else(|problem| problem)
     }
 
+    /// Returns whether the first rejection of some node is one of these.
+    pub fn is_rejected_for(&self, pod: &Value, rejections: &[Rejection]) -> bool {
+        let nodes = self.cache.in_order();
+        let found = self.with_filter(pod, |filter| {
+            let mut all = nodes.iter().filter_map(|id| filter.check(&self.cache.entries()[*id]).err());
+            all.any(|rejection| rejections.contains(&rejection))
+        });
+        found == Ok(true)
+    }
+
     /// Prepares the filters for a pod, or returns the problem that keeps it from every node.
     fn with_filter<T>(&self, pod: &Value, apply: impl FnOnce(&PreFilter<'_>) -> T) -> Result<T, String> {
         let view = view_of(self.stored.clone());
-        let lookup = Lookup::for_new_pod(&view);
+        let lookup = ObjectLookup::for_new_pod(&view);
         let volumes = VolumeView::new(pod, lookup, &self.cache)?;
         let matching = self.cache.matching(pod);
         Ok(apply(&PreFilter::new(pod, &self.cache, &matching, &volumes, lookup)))

@@ -5,7 +5,7 @@ use super::storage::view_of;
 use crate::volumes::class_of;
 use object::{ObjectExt, Value};
 use store::Snapshot;
-use view::placement::Lookup;
+use view::placement::ObjectLookup;
 
 /// Every DeviceClass can be requested as an extended resource with this prefix (KEP-5004).
 const DEVICE_CLASS_PREFIX: &str = "deviceclass.resource.kubernetes.io/";
@@ -31,7 +31,7 @@ pub fn cannot_judge(pod: &Value) -> Option<String> {
 pub fn cannot_judge_in(stored: &Snapshot, pod: &Value) -> Option<String> {
     cannot_judge(pod)
         .or_else(|| resource_of_device_class(stored, pod))
-        .or_else(|| unknown_capacity(Lookup::new(&view_of(stored.clone()), None), pod))
+        .or_else(|| unknown_capacity(ObjectLookup::new(&view_of(stored.clone()), None), pod))
 }
 
 /// Returns the names of the resources in the requests and limits of a pod's containers.
@@ -54,7 +54,7 @@ fn resource_of_device_class(stored: &Snapshot, pod: &Value) -> Option<String> {
 }
 
 /// No simulated driver publishes its capacity, so a PVC waits forever if the input shows none for its class.
-fn unknown_capacity(lookup: Lookup<'_>, pod: &Value) -> Option<String> {
+fn unknown_capacity(lookup: ObjectLookup<'_>, pod: &Value) -> Option<String> {
     claim_names(pod).iter().find_map(|name| {
         let claim = lookup.claim(pod.namespace(), name)?;
         let class = lookup.class(class_of(&claim))?;

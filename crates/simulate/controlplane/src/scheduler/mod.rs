@@ -29,7 +29,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use storage::{StorageListers, view_of};
 use view::placement::{
-    Lookup, NodeId, NodeInfo, PreFilter, Profile, Reasons, SchedulerCache, VolumeBinding, VolumeView, scores,
+    NodeId, NodeInfo, ObjectLookup, PreFilter, Profile, Reasons, SchedulerCache, VolumeBinding, VolumeView,
+    scores,
 };
 
 pub use dry_run::DryRun;
@@ -258,7 +259,7 @@ impl Scheduler {
         let cache = self.cache.borrow();
         let total = cache.in_order().len();
         let view = view_of(self.ctx.world::<World>().snapshot());
-        let lookup = Lookup::new(&view, Some(&self.storage));
+        let lookup = ObjectLookup::new(&view, Some(&self.storage));
         let volumes = VolumeView::new(pod, lookup, &cache).map_err(|message| {
             let mut reasons = Reasons::default();
             reasons.add(preempt::NOT_HELPFUL, total);

@@ -173,12 +173,12 @@ fn rule_access(
 
     // A rule for DNS knows the labels of the DNS pods better than an assumption does.
     let mut endpoint = server.endpoint.clone();
-    endpoint.is_unknown = server.is_assumed && is_for_dns;
+    endpoint.is_unknown |= server.is_assumed && is_for_dns;
 
     // An assumed server is in the pod network, like the client.
     let mut addresses: Vec<Option<&str>> = server.addresses.iter().copied().map(Some).collect();
     if addresses.is_empty() {
-        addresses.push(client_ip.filter(|_| server.is_assumed));
+        addresses.push(client_ip.filter(|_| server.is_assumed && !server.endpoint.is_unknown));
     }
 
     let mut blocks = rule["to"].items().iter().map(|peer| peer["ipBlock"]["cidr"].str());

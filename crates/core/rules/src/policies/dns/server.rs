@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use object::{ObjectExt, Selector, Value, value};
-use view::View;
+use view::{UnreadCause, View};
 
 use crate::policies::cidr::contains;
 use crate::policies::labels::Endpoint;
@@ -80,7 +80,12 @@ pub(super) fn all(view: &View) -> Vec<Server<'_>> {
     // The input may lack the pods, so assume that they exist with those labels.
     if servers.is_empty() {
         servers.extend(usual.map(|(namespace, labels, port)| {
-            let endpoint = Endpoint::new(view, namespace, labels);
+            // Pods that exist but were not read may have any other label, and any address.
+            let mut endpoint = Endpoint::new(view, namespace, labels);
+            endpoint.is_unknown = view
+                .readable_in("pods", namespace)
+                .is_err_and(|unread| !unread.is_not_given || unread.cause == UnreadCause::OtherNamespace);
+
             let ports = value!([{"name": "dns", "containerPort": port, "protocol": "UDP"}]);
             let spec = value!({"containers": [{"ports": ports}]});
             Server { endpoint, spec, port, port_name: Some("dns"), addresses: Vec::new(), is_assumed: true }

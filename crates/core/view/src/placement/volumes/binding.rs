@@ -1,7 +1,7 @@
 //! Which nodes can reach a pod's PVs, or can get a PV for each PVC that waits for a node (`volumebinding`).
 
 use super::in_tree;
-use crate::placement::lookup::Lookup;
+use crate::placement::lookup::ObjectLookup;
 use crate::placement::node::NodeInfo;
 use crate::placement::profile::{Behavior, Profile};
 use crate::placement::rejection::{BindFailure, Rejection};
@@ -40,7 +40,7 @@ struct OpenClaim {
 }
 
 pub(super) struct Binder<'a> {
-    lookup: Lookup<'a>,
+    lookup: ObjectLookup<'a>,
     profile: &'a Profile,
     bound: Vec<BoundVolume>,
     open: Vec<OpenClaim>,
@@ -49,7 +49,7 @@ pub(super) struct Binder<'a> {
 }
 
 impl<'a> Binder<'a> {
-    pub(super) fn new(lookup: Lookup<'a>, profile: &'a Profile) -> Self {
+    pub(super) fn new(lookup: ObjectLookup<'a>, profile: &'a Profile) -> Self {
         Self { lookup, profile, bound: Vec::new(), open: Vec::new(), order: Vec::new() }
     }
 

@@ -1,7 +1,7 @@
 //! How many volumes each CSI driver can attach to a node (`nodevolumelimits`).
 
 use super::{claim_names, in_tree};
-use crate::placement::lookup::Lookup;
+use crate::placement::lookup::ObjectLookup;
 use crate::placement::node::NodeInfo;
 use crate::placement::profile::{Behavior, Profile};
 use crate::placement::rejection::Rejection;
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 type Volumes = BTreeMap<String, BTreeSet<String>>;
 
 pub(in crate::placement) struct VolumeLimits<'a> {
-    lookup: Lookup<'a>,
+    lookup: ObjectLookup<'a>,
     profile: &'a Profile,
     wanted: Volumes,
     /// The drivers among them that keep pods from nodes on which they are not installed (KEP-5030).
@@ -33,7 +33,7 @@ pub(in crate::placement) fn may_be_attached(volume: &Value) -> bool {
 }
 
 impl<'a> VolumeLimits<'a> {
-    pub(super) fn new(pod: &Value, claims: &[Value], lookup: Lookup<'a>, profile: &'a Profile) -> Self {
+    pub(super) fn new(pod: &Value, claims: &[Value], lookup: ObjectLookup<'a>, profile: &'a Profile) -> Self {
         let mut wanted = Volumes::new();
         add_volumes(&mut wanted, pod, claims, lookup);
 
@@ -114,7 +114,7 @@ impl<'a> VolumeLimits<'a> {
 }
 
 /// Adds the inline disks of a pod and the volumes of its PVCs.
-fn add_volumes(volumes: &mut Volumes, pod: &Value, claims: &[Value], lookup: Lookup<'_>) {
+fn add_volumes(volumes: &mut Volumes, pod: &Value, claims: &[Value], lookup: ObjectLookup<'_>) {
     let inline = pod["spec"]["volumes"].items().iter().filter_map(in_tree::disk);
     let inline = inline.map(|(driver, id)| (driver.to_owned(), id.to_owned()));
 
@@ -124,7 +124,7 @@ fn add_volumes(volumes: &mut Volumes, pod: &Value, claims: &[Value], lookup: Loo
 }
 
 /// Returns the driver and the ID of a PVC's volume. A PVC without a PV counts as a new volume of its StorageClass.
-fn volume_of(claim: &Value, lookup: Lookup<'_>) -> Option<(String, String)> {
+fn volume_of(claim: &Value, lookup: ObjectLookup<'_>) -> Option<(String, String)> {
     let Some(volume) = lookup.volume(claim["spec"]["volumeName"].str()) else {
         let class = lookup.class(class_of(claim))?;
         let provisioner = class["provisioner"].str();
