@@ -3,7 +3,7 @@
 secrets:
 - {apiGroups: [""], resources: [secrets], verbs: [list]}
 probe:
-- {apiGroups: [""], resources: [pods], verbs: [get, create, delete]}
+- {apiGroups: [""], resources: [pods], verbs: [get, watch, create, delete]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 # For a task with `probe --from`, in that namespace.
 probeFrom:
@@ -29,7 +29,7 @@ triggers:
 # A rule with `ifMentioned` is granted only if the tasks or their files match that regular expression, in lowercase.
 workflows:
 - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
-- {apiGroups: [""], resources: [pods], verbs: [get, list]}
+- {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
 - {apiGroups: [""], resources: [secrets], verbs: [create]}
@@ -37,6 +37,7 @@ workflows:
 - {apiGroups: [""], resources: [configmaps], verbs: [get], ifMentioned: 'configmap(keyref|ref)'}
 - {apiGroups: [""], resources: [events], verbs: [list]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create, patch, delete], ifMentioned: pvcs}
+- {apiGroups: [""], resources: [namespaces], verbs: [get]}
 testkube:
 - {apiGroups: [tests.testkube.io], resources: [testtriggers], verbs: [list, watch]}
 - {apiGroups: [testworkflows.testkube.io], resources: [testworkflows, testworkflowtemplates], verbs: [list, watch]}

@@ -67,6 +67,43 @@ fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn no_test_pod_goes_to_an_untainted_windows_node() {
+    // Simulated nodes run any image, so a policy rejects the pods that could land on node-2 if it runs Windows.
+    const POLICY: &str = r#"
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: linux}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}]}
+  validations: [{expression: "object.spec.nodeSelector['kubernetes.io/os'] == 'linux'"}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: linux}
+spec: {policyName: linux, validationActions: [Deny]}
+"#;
+    let node = |name: &str, os: &str| {
+        format!(
+            "---\n{{apiVersion: v1, kind: Node, metadata: {{name: {name}, labels: {{kubernetes.io/os: {os}}}}}}}\n"
+        )
+    };
+
+    for (os, objects) in [("windows", 6), ("linux", 8)] {
+        let cluster = cli();
+        cluster.write("cluster.yaml", [POLICY, &node("node-1", "linux"), &node("node-2", os)].concat());
+        let running = up(&cluster, &["--manifests", "cluster.yaml"]);
+
+        let ran =
+            cluster.run(["check", "--active=network,rollout", "--kubeconfig=ship.yaml", "--format=json"]);
+        let report = ran.exits(0);
+        assert!(report.contains(&format!("Created and deleted {objects} test objects")), "{report}");
+        assert_eq!(report.contains("skipped 1 node, because test pods need Linux"), os == "windows");
+        running.terminate().exits(0);
+    }
+}
+
+#[test]
 fn an_unknown_active_check_is_refused() {
     let ran = cli().run(["check", "--active=networks"]);
     assert_eq!(ran.code, Some(2));

@@ -21,6 +21,7 @@ mod outcome;
 mod parse;
 mod rbac;
 mod restart;
+pub mod temporary_pod;
 mod tracking;
 
 pub use crds::{crd_resources, find_crds};

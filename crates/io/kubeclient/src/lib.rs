@@ -13,11 +13,13 @@
 //! - No error or log event contains a credential, and the user's credentials are never sent without TLS.
 
 mod auth;
+mod changes;
 mod child;
 mod client;
 mod error;
 mod exec_plugin;
 mod kubeconfig;
+pub mod pods;
 mod request;
 mod response;
 mod retry;
@@ -25,6 +27,7 @@ mod retry;
 mod retry_tests;
 mod streams;
 
+pub use changes::{Changes, Target};
 pub use child::{ChildKubeconfig, select_context};
 pub use client::{Client, RESPONSE_BYTES_MAX, Traffic};
 pub use error::{

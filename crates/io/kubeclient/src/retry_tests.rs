@@ -10,6 +10,12 @@ fn send(code: u16, request: Request) -> (Result<Value, RequestError>, usize) {
     let server = HttpServer::start(move |_| {
         HttpReply::json(code, r#"{"message": "no"}"#).with_header("Retry-After", "0")
     });
+    let result = with_client(&server, async |client| client.request(request).await);
+    (result, server.requests().len())
+}
+
+/// Runs `work` with a client of a mock API server.
+pub(crate) fn with_client<T>(server: &HttpServer, work: impl AsyncFnOnce(&Client) -> T) -> T {
     let directory = host::files::temporary_directory("test").expect("a temporary directory");
     let path = directory.path().join("kubeconfig");
     let url = server.url();
@@ -26,9 +32,7 @@ fn send(code: u16, request: Request) -> (Result<Value, RequestError>, usize) {
         request_timeout: Duration::from_secs(30),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let result = runtime
-        .block_on(async { Client::open(&config).await.expect("a valid kubeconfig").request(request).await });
-    (result, server.requests().len())
+    runtime.block_on(async { work(&Client::open(&config).await.expect("a valid kubeconfig")).await })
 }
 
 #[test]

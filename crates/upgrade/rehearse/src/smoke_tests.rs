@@ -93,7 +93,7 @@ pub(crate) fn report_results(
     for ((test, before), after) in results {
         table.row([test.name.as_str(), before.word(), after.word()]);
 
-        let is_users = !generated.contains(test) && !is_for_live_runs(test);
+        let is_users = !test.is_among(generated) && !is_for_live_runs(test);
         let mut warn = |title: String| {
             let mut finding = inconclusive(test, title);
             finding.impact = is_users.then_some(Impact::AtRisk);

@@ -1,6 +1,7 @@
 //! Errors of active checks and remote jobs.
 
-use crate::pod::status_summary;
+use crate::pod::CONTAINER;
+use kubeclient::pods::{PodError, container_status, failure, status_summary};
 use kubeclient::{OpenError, RequestError};
 use object::Value;
 use std::time::Duration;
@@ -19,12 +20,14 @@ pub enum ActiveCheckError {
     #[error("cannot read the log of the test pod: {0}")]
     ReadLog(#[source] Box<RequestError>),
 
-    /// A pod did not become ready, or did not finish, within the step timeout.
-    #[error("{}", status_summary(.pod))]
-    PodTimeout { pod: Value },
+    #[error(transparent)]
+    Pod(#[from] PodError),
     #[error("the first test pod did not finish in time: {}", status_summary(.pod))]
     FirstPodTimeout { pod: Value },
-    #[error("the test pod with image {image} failed: {}", status_summary(.pod))]
+    #[error(
+        "the test pod with image {image} failed: {}",
+        failure(container_status(.pod, CONTAINER)).unwrap_or_else(|| status_summary(.pod))
+    )]
     ImageFails { image: String, pod: Value },
     #[error(
         "the nodes cannot pull image {image} ({}); push the image to a registry that the nodes can reach, and pass the new image name with --image",
@@ -43,8 +46,8 @@ pub enum ActiveCheckError {
 
     #[error("the Job in namespace {namespace} created no pod; check ResourceQuotas and admission policies")]
     JobWithoutPod { namespace: String },
-    #[error("the Job's pod in namespace {namespace} did not complete: {}", status_summary(.pod))]
-    JobPodStuck { namespace: String, pod: Value },
+    #[error("the Job's pod in namespace {namespace} did not complete: {source}")]
+    JobPodStuck { namespace: String, source: PodError },
     #[error(
         "cannot delete Job {job}: {source}; Kubernetes will delete the Job 1 minute after the Job finishes"
     )]
@@ -67,6 +70,8 @@ pub enum ActiveCheckError {
     VolumeRetained { name: String, source: Box<RequestError> },
     #[error("cannot list leftover test objects: {0}")]
     ListLeftovers(#[source] Box<RequestError>),
+    #[error("cannot delete the probe pods in namespace {namespace}: {source}")]
+    RemoveProbePods { namespace: String, source: Box<RequestError> },
     #[error("cannot delete test object {name}: {source}")]
     Remove { name: String, source: Box<RequestError> },
     #[error("the cleanup of test objects timed out after {}s; delete these objects manually: {}", .timeout.as_secs(), .remaining.join(", "))]

@@ -28,7 +28,6 @@ mod resources;
 
 pub use checks::{CHECKS, Check};
 pub use error::ActiveCheckError;
-pub use pod::{USER, lacks_image, status_summary};
 pub use remote_job::{FILES_DIRECTORY, run_remote_job};
 pub use resources::LABEL;
 
@@ -55,12 +54,12 @@ pub struct Options<'a> {
 pub fn rbac_rules() -> Vec<PolicyRule> {
     vec![
         PolicyRule::new("", &["namespaces"], &["get", "list", "create", "patch", "delete"]),
-        PolicyRule::new("", &["pods"], &["get", "list", "create", "delete"]),
+        PolicyRule::new("", &["pods"], &["get", "list", "watch", "create", "delete"]),
         PolicyRule::new("", &["pods/log"], &["get"]),
         PolicyRule::new("", &["nodes"], &["list"]),
         PolicyRule::new("", &["services", "persistentvolumeclaims"], &["list", "create"]),
         PolicyRule::new("", &["persistentvolumes"], &["list", "patch"]),
-        PolicyRule::new("apps", &["deployments"], &["get", "create", "patch"]),
+        PolicyRule::new("apps", &["deployments"], &["get", "watch", "create", "patch"]),
         PolicyRule::new("networking.k8s.io", &["networkpolicies"], &["list", "create"]),
         PolicyRule::new("storage.k8s.io", &["storageclasses"], &["list"]),
     ]

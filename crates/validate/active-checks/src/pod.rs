@@ -1,11 +1,9 @@
 //! The pods of active checks, which run this binary with minimal privileges.
 
-use object::{ObjectExt, Value, value};
+use object::{Value, value};
 
 /// The path of the binary in the image.
 const PROGRAM: &str = "/usr/bin/seaworthy";
-/// The image's non-root user.
-pub const USER: i64 = 65532;
 /// The name of the container that runs the binary. A webhook may inject others.
 pub(crate) const CONTAINER: &str = "canary";
 /// A readiness gate that nothing sets, so that Services never route to the pod.
@@ -21,7 +19,7 @@ pub(crate) struct CanaryPod<'a> {
     pub role: &'a str,
     /// The PVCs to mount below `/volumes`, each with whether it is read-only.
     pub claims: Vec<(&'a str, bool)>,
-    /// The user id, instead of [`USER`].
+    /// The user id, instead of the default one.
     pub user: Option<i64>,
 }
 
@@ -32,10 +30,9 @@ impl<'a> CanaryPod<'a> {
         Self { name, args, node: None, role: name, claims: Vec::new(), user: None }
     }
 
-    /// Returns the Pod object. It meets the `restricted` Pod Security Standard.
+    /// Returns the Pod, which [`steps::temporary_pod::TemporaryPod`] must complete.
     pub(crate) fn object(&self, image: &str) -> Value {
         let command: Vec<&str> = [PROGRAM].into_iter().chain(self.args.iter().map(String::as_str)).collect();
-        let user = self.user.unwrap_or(USER);
 
         let volume = |&(claim, is_read_only): &(&str, bool)| {
             let source = value!({"claimName": claim, "readOnly": is_read_only});
@@ -52,27 +49,17 @@ impl<'a> CanaryPod<'a> {
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": self.name, "labels": {"role": self.role}},
             "spec": {
-                "restartPolicy": "Never", "terminationGracePeriodSeconds": 0,
-                "automountServiceAccountToken": false, "enableServiceLinks": false,
-                "securityContext": {
-                    "runAsNonRoot": user != 0, "runAsUser": user, "seccompProfile": {"type": "RuntimeDefault"},
-                },
+                "terminationGracePeriodSeconds": 0,
                 "containers": [{
                     "name": CONTAINER, "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
-                    "securityContext": {
-                        "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]},
-                    },
+                    "securityContext": {"readOnlyRootFilesystem": true},
                     "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "500m", "memory": "128Mi"}},
                     "volumeMounts": mounts,
                 }],
                 "volumes": volumes,
             },
         });
-
-        if self.claims.iter().any(|(_, is_read_only)| !is_read_only) {
-            // Without `fsGroup`, only root can write to a new volume.
-            pod.set(&["spec", "securityContext", "fsGroup"], USER);
-        }
+        pod.set_or_omit(&["spec", "securityContext", "runAsUser"], self.user);
 
         if let Some(node) = self.node {
             let field = value!({"key": "metadata.name", "operator": "In", "values": [node]});
@@ -86,43 +73,8 @@ impl<'a> CanaryPod<'a> {
     }
 }
 
-/// Describes why a pod is stuck: the reason from its status, or else its phase.
-pub fn status_summary(pod: &Value) -> String {
-    status_reason(pod).unwrap_or_else(|| match pod["status"]["phase"].as_str() {
-        Some(phase) => format!("the pod is in phase {phase}"),
-        None => "the pod has no status".to_owned(),
-    })
-}
-
-/// Returns whether a pod is running and its status reports no problem.
-pub(crate) fn is_running_normally(pod: &Value) -> bool {
-    pod.phase() == "Running" && status_reason(pod).is_none()
-}
-
-fn status_reason(pod: &Value) -> Option<String> {
-    let status = &pod["status"];
-    let scheduled = Some(pod.condition("PodScheduled")).filter(|condition| condition["status"] == "False");
-    let waiting = &status["containerStatuses"].items().first().unwrap_or(&Value::Null)["state"]["waiting"];
-    let of = |value: &Value| {
-        let parts = [value["reason"].str(), value["message"].str()];
-        parts.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(": ")
-    };
-    let reasons = [scheduled.map(of).unwrap_or_default(), of(waiting), of(status)];
-    reasons.into_iter().find(|text| !text.is_empty())
-}
-
-/// Returns whether [`CONTAINER`] has exited. An injected sidecar may keep the pod running.
-pub(crate) fn has_exited(pod: &Value) -> bool {
-    let mut statuses = pod["status"]["containerStatuses"].items().iter();
-    statuses.any(|status| status["name"] == CONTAINER && status["state"].get("terminated").is_some())
-}
-
-/// Returns whether a pod's image cannot be pulled.
-pub fn lacks_image(pod: &Value) -> bool {
-    let waiting = |status: &Value| status["state"]["waiting"]["reason"].str().to_owned();
-    let reasons = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
-    pod["status"]["containerStatuses"]
-        .items()
-        .iter()
-        .any(|status| reasons.contains(&waiting(status).as_str()))
+/// Converts a Pod to the template of a controller.
+pub(crate) fn into_template(mut pod: Value) -> Value {
+    pod.remove(&["metadata", "name"]);
+    value!({"metadata": &pod["metadata"], "spec": &pod["spec"]})
 }

@@ -1,13 +1,15 @@
 //! Runs a command of this binary as a Job, so that the namespace's NetworkPolicies apply to it.
 
-use crate::Options;
 use crate::error::ActiveCheckError;
-use crate::pod::{CanaryPod, NEVER_READY};
+use crate::pod::{CONTAINER, CanaryPod, NEVER_READY, into_template};
 use crate::resources::{JOBS, SECRETS, TestResources};
+use crate::{LABEL, Options};
 use base64ct::{Base64, Encoding};
+use kubeclient::pods::{self, PodError, Until};
 use kubeclient::{Client, ClientConfig};
 use object::{ObjectExt, Value, value};
 use rules::calls::IGNORE_CALLS;
+use steps::temporary_pod::{self, Mesh, RunAs, TemporaryPod};
 
 /// The mount path of the job's files.
 pub const FILES_DIRECTORY: &str = "/errand";
@@ -28,12 +30,13 @@ pub async fn run_remote_job(
     let client = Client::open(config).await?;
     let resources = TestResources::new(&client, options);
     let name = resources.namespace.as_str();
+    let run_as = resources.assigned_ids(namespace).await.unwrap_or_default();
 
     // The Secret needs the UID of its owner, so it comes second. The kubelet waits for it.
-    let job = resources.create(JOBS, namespace, job(&resources, labels, options.pull_secrets, args)).await?;
+    let job = resources.create(JOBS, namespace, job(&resources, labels, options, run_as, args)).await?;
     let done = async {
         resources.create(SECRETS, namespace, secret(&job, files)).await?;
-        resources.job_output(namespace).await
+        output(&resources, namespace).await
     };
     let done = done.await;
     let gone = resources.delete(JOBS, &job).await;
@@ -45,20 +48,31 @@ pub async fn run_remote_job(
     Ok(text)
 }
 
+/// Waits until the binary in the Job's pod has exited, and returns its log.
+async fn output(resources: &TestResources<'_>, namespace: &str) -> Result<String, ActiveCheckError> {
+    let target = pods::labeled(namespace, &format!("{LABEL}={}", resources.run_id()));
+
+    match resources.runner().wait(&target, Until::Exited(CONTAINER)).await {
+        Ok(pod) => resources.log(namespace, pod.name()).await,
+        Err(PodError::NotCreated) => Err(ActiveCheckError::JobWithoutPod { namespace: namespace.to_owned() }),
+        Err(source) => Err(ActiveCheckError::JobPodStuck { namespace: namespace.to_owned(), source }),
+    }
+}
+
 fn job(
     resources: &TestResources<'_>,
     labels: &[(String, String)],
-    pull_secrets: &[String],
+    options: Options<'_>,
+    run_as: RunAs,
     args: &[String],
 ) -> Value {
-    let mut pod = resources.template(&CanaryPod { args: args.to_vec(), ..CanaryPod::new("errand", &[]) });
-    pod.set(&["spec", "restartPolicy"], "Never");
+    let mut pod = CanaryPod { args: args.to_vec(), ..CanaryPod::new("errand", &[]) }.object(options.image);
     for (key, text) in labels {
         pod.set(&["metadata", "labels", key], text.as_str());
     }
-    pod.set(&["metadata", "labels", crate::LABEL], resources.run_id());
+    pod.set(&["metadata", "labels", LABEL], resources.run_id());
     pod.set(&["spec", "readinessGates"], value!([{"conditionType": NEVER_READY}]));
-    for name in pull_secrets {
+    for name in options.pull_secrets {
         pod.push(&["spec", "imagePullSecrets"], value!({"name": name.as_str()}));
     }
 
@@ -68,13 +82,10 @@ fn job(
     if let Some([container]) = pod.slot(&["spec", "containers"]).items_mut() {
         container.set(&["volumeMounts"], mounts);
     }
-    value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name, "annotations": {IGNORE_CALLS: "*"}},
-        "spec": {
-            "backoffLimit": 0, "ttlSecondsAfterFinished": 60,
-            "activeDeadlineSeconds": resources.deadline_seconds(), "template": pod,
-        },
-    })
+
+    let pod = TemporaryPod { run_as, mesh: Mesh::Inside, ..TemporaryPod::default() }.build(pod);
+    let metadata = value!({"name": name, "annotations": {IGNORE_CALLS: "*"}});
+    temporary_pod::job(metadata, into_template(pod), 0, resources.lifetime())
 }
 
 fn secret(job: &Value, files: &[(String, Vec<u8>)]) -> Value {

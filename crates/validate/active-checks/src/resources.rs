@@ -1,16 +1,18 @@
 //! Creates the objects of one run, waits for them, and removes them.
 
 use crate::error::ActiveCheckError;
-use crate::pod::{CONTAINER, CanaryPod, has_exited, lacks_image};
+use crate::pod::{CONTAINER, CanaryPod, into_template};
 use crate::{Options, Progress};
 use host::clock;
-use kubeclient::{Client, Container, MERGE_PATCH, RequestError, escape, path_of, wait};
+use kubeclient::pods::{self, PodError, PodRunner, Until, container_status, lacks_image};
+use kubeclient::{Client, Container, MERGE_PATCH, RequestError, Target, escape, path_of, wait};
 use object::{CollectMap, GroupVersionResource, ObjectExt, Time, Value, value};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
+use steps::temporary_pod::{RunAs, TemporaryPod, allow_unlabeled_nodes, is_linux};
 use tokio::time::sleep;
 use view::externally_managed::PROBE_POD_LABEL;
 
@@ -22,6 +24,10 @@ const HEARTBEAT: &str = "canary.seaworthy.dev/alive";
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 /// A run without a heartbeat for this long is considered dead.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A heartbeat has the time of another machine, so only one that is older than this is certainly stale.
+const CLOCK_SKEW_MAX: Duration = Duration::from_hours(24);
+/// How long OpenShift may take to assign UIDs to a new namespace.
+const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -46,6 +52,8 @@ pub(crate) struct TestResources<'a> {
     options: Options<'a>,
     run_id: String,
     pub namespace: String,
+    /// The IDs for pods in that namespace.
+    run_as: Cell<RunAs>,
     created: Cell<usize>,
     /// The nodes, as they were when the run began.
     nodes: OnceCell<Vec<Value>>,
@@ -69,7 +77,15 @@ impl<'a> TestResources<'a> {
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         let run_id: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
         let namespace = namespace_of(&run_id);
-        Self { client, options, run_id, namespace, created: Cell::new(0), nodes: OnceCell::new() }
+        Self {
+            client,
+            options,
+            run_id,
+            namespace,
+            run_as: Cell::default(),
+            created: Cell::new(0),
+            nodes: OnceCell::new(),
+        }
     }
 
     /// Returns the value of [`LABEL`] for this run.
@@ -77,9 +93,13 @@ impl<'a> TestResources<'a> {
         &self.run_id
     }
 
-    /// Returns the `activeDeadlineSeconds` that ends a pod or Job if this process is killed.
-    pub(crate) fn deadline_seconds(&self) -> i64 {
-        i32::try_from(self.options.step_timeout.as_secs().saturating_mul(4)).unwrap_or(i32::MAX).into()
+    /// Returns the time after which a pod or Job ends if this process is killed.
+    pub(crate) fn lifetime(&self) -> Duration {
+        self.options.step_timeout.saturating_mul(4)
+    }
+
+    pub(crate) fn runner(&self) -> PodRunner<'a> {
+        PodRunner::new(self.client, self.options.step_timeout)
     }
 
     // ----- objects -----
@@ -102,7 +122,7 @@ impl<'a> TestResources<'a> {
         mut object: Value,
     ) -> Result<Value, ActiveCheckError> {
         object.set(&["metadata", "labels", LABEL], self.run_id.as_str());
-        let created = self.client.create(&path(resource, namespace, None), &object).await;
+        let created = self.runner().create(&path(resource, namespace, None), &object).await;
         self.created.set(self.created.get() + usize::from(created.is_ok()));
         created.map_err(|error| ActiveCheckError::Create {
             kind: object.kind().to_owned(),
@@ -137,19 +157,19 @@ impl<'a> TestResources<'a> {
         self.client.delete_by_uid(&path(resource, object.namespace(), Some(object.name())), object).await
     }
 
-    /// Polls an object until it meets `condition`, and returns it. After the step timeout, the error is its last state.
+    /// Waits until an object meets `condition`, and returns it. After the step timeout, the error is its last state.
     pub(crate) async fn wait_for(
         &self,
         (resource, namespace, name): (Resource, &str, &str),
         condition: impl Fn(&Value) -> bool,
     ) -> Result<Value, Value> {
-        let path = path(resource, namespace, Some(name));
+        let target = Target::Named { collection: path(resource, namespace, None), name: name.to_owned() };
         let mut last = Value::Null;
-        let waited = wait(self.options.step_timeout, POLL_INTERVAL, async || {
-            match self.client.get(&path).await {
-                Ok(object) if condition(&object) => return Break(object),
-                Ok(object) => last = object,
-                Err(_) => {}
+        let waited = target.wait(self.client, self.options.step_timeout, |read| {
+            match read {
+                Ok(Some(object)) if condition(&object) => return Break(object),
+                Ok(Some(object)) => last = object,
+                Ok(None) | Err(_) => {}
             }
             Continue(())
         });
@@ -158,11 +178,43 @@ impl<'a> TestResources<'a> {
 
     // ----- pods -----
 
-    async fn create_pod(&self, namespace: &str, pod: &CanaryPod<'_>) -> Result<Value, ActiveCheckError> {
-        let node = self.nodes.get().into_iter().flatten().find(|node| Some(node.name()) == pod.node);
+    /// Returns the IDs that OpenShift has assigned to a namespace, if that can be read.
+    pub(crate) async fn assigned_ids(&self, namespace: &str) -> Option<RunAs> {
+        RunAs::assigned_to(&pods::read_namespace(self.client, namespace).await.ok()??)
+    }
 
-        let mut pod = pod.object(self.options.image);
-        pod.set(&["spec", "activeDeadlineSeconds"], self.deadline_seconds());
+    /// Returns the names of the nodes that cannot run test pods, because they do not run Linux.
+    pub(crate) fn non_linux_nodes(&self) -> Vec<&str> {
+        self.nodes().filter(|node| !is_linux(node)).map(ObjectExt::name).collect()
+    }
+
+    fn nodes(&self) -> impl Iterator<Item = &Value> {
+        self.nodes.get().into_iter().flatten()
+    }
+
+    fn build(&self, pod: &CanaryPod<'_>, settings: TemporaryPod) -> Value {
+        let mut pod = settings.build(pod.object(self.options.image));
+        allow_unlabeled_nodes(&mut pod, self.nodes());
+        pod
+    }
+
+    async fn create_pod(&self, namespace: &str, pod: &CanaryPod<'_>) -> Result<Target, ActiveCheckError> {
+        let run_as = if namespace == self.namespace {
+            self.run_as.get()
+        } else {
+            self.assigned_ids(namespace).await.unwrap_or_default()
+        };
+        let writes_volumes = pod.claims.iter().any(|(_, is_read_only)| !is_read_only);
+        let settings = TemporaryPod {
+            run_as,
+            writes_volumes,
+            lifetime: Some(self.lifetime()),
+            ..TemporaryPod::default()
+        };
+
+        let target = pods::named(namespace, pod.name);
+        let node = self.nodes().find(|node| Some(node.name()) == pod.node);
+        let mut pod = self.build(pod, settings);
 
         // A pod for one node tolerates only the taints of that node, because policies often forbid a toleration of all.
         let tolerate = |taint: &Value| value!({"key": taint["key"].str(), "operator": "Exists", "effect": taint["effect"].str()});
@@ -171,26 +223,20 @@ impl<'a> TestResources<'a> {
             node.into_iter().flat_map(repelling_taints).map(tolerate).collect::<Value>(),
         );
 
-        self.create(PODS, namespace, pod).await
+        self.create(PODS, namespace, pod).await?;
+        Ok(target)
     }
 
-    /// Returns a pod as the template of a controller.
+    /// Returns a pod as the template of a Deployment in the namespace of this run.
     pub(crate) fn template(&self, pod: &CanaryPod<'_>) -> Value {
-        let mut template = pod.object(self.options.image);
-        for field in ["apiVersion", "kind"] {
-            template.remove(&[field]);
-        }
-        template.remove(&["metadata", "name"]);
-        template.set(&["spec", "restartPolicy"], "Always");
-        template
+        let pod = self.build(pod, TemporaryPod { run_as: self.run_as.get(), ..TemporaryPod::default() });
+        into_template(pod).with(&["spec", "restartPolicy"], "Always")
     }
 
     /// Starts a long-running pod and waits until it is ready and has an IP address.
     pub(crate) async fn start_server(&self, pod: &CanaryPod<'_>) -> Result<Value, ActiveCheckError> {
-        self.create_pod(&self.namespace, pod).await?;
-        let is_ready = |pod: &Value| pod.is_ready() && !pod["status"]["podIP"].is_null();
-        let ready = self.wait_for((PODS, &self.namespace, pod.name), is_ready).await;
-        ready.map_err(|pod| ActiveCheckError::PodTimeout { pod })
+        let target = self.create_pod(&self.namespace, pod).await?;
+        Ok(self.runner().waiting_for_retries().wait(&target, Until::Ready).await?)
     }
 
     /// Runs a pod to completion and returns its log.
@@ -199,31 +245,9 @@ impl<'a> TestResources<'a> {
         namespace: &str,
         pod: &CanaryPod<'_>,
     ) -> Result<String, ActiveCheckError> {
-        self.create_pod(namespace, pod).await?;
-        let finished = self.wait_for((PODS, namespace, pod.name), ObjectExt::is_finished).await;
-        finished.map_err(|pod| ActiveCheckError::PodTimeout { pod })?;
+        let target = self.create_pod(namespace, pod).await?;
+        self.runner().waiting_for_retries().wait(&target, Until::Exited(CONTAINER)).await?;
         self.log(namespace, pod.name).await
-    }
-
-    /// Waits until the binary in the pod of this run's Job has exited, and returns its log.
-    pub(crate) async fn job_output(&self, namespace: &str) -> Result<String, ActiveCheckError> {
-        let stuck = |pod: Option<Value>| match pod {
-            Some(pod) => ActiveCheckError::JobPodStuck { namespace: namespace.to_owned(), pod },
-            None => ActiveCheckError::JobWithoutPod { namespace: namespace.to_owned() },
-        };
-        let waited = wait(self.options.step_timeout, POLL_INTERVAL, async || {
-            let pods = match self.list(PODS, namespace).await {
-                Ok(pods) => pods,
-                Err(error) => return Break(Err(error)),
-            };
-            match pods.into_iter().find(|pod| pod.label(LABEL) == Some(self.run_id.as_str())) {
-                Some(pod) if has_exited(&pod) || pod.is_finished() => Break(Ok(pod)),
-                Some(pod) if lacks_image(&pod) => Break(Err(stuck(Some(pod)))),
-                pod => Continue(pod),
-            }
-        });
-        let pod = waited.await.map_err(stuck)??;
-        self.log(namespace, pod.name()).await
     }
 
     pub(crate) async fn log(&self, namespace: &str, pod: &str) -> Result<String, ActiveCheckError> {
@@ -241,22 +265,32 @@ impl<'a> TestResources<'a> {
         });
         self.create(NAMESPACES, "", namespace).await?;
 
+        // OpenShift assigns IDs to every namespace, but only after its creation.
+        if self.assigned_ids("default").await.is_some() {
+            let assigned = async || self.assigned_ids(&self.namespace).await.map_or(Continue(()), Break);
+            self.run_as.set(wait(ASSIGNMENT_TIMEOUT, POLL_INTERVAL, assigned).await.unwrap_or_default());
+        }
+
         // If all nodes are tainted, the scheduler would find none for the first pod.
         let nodes = self.list(NODES, "").await.unwrap_or_default();
-        let usable = self.nodes.get_or_init(|| nodes).iter().filter(|node| node.is_ready());
+        let usable = self.nodes.get_or_init(|| nodes).iter().filter(|node| node.is_ready() && is_linux(node));
         let least_tainted = usable.min_by_key(|node| repelling_taints(node).count());
         let node = least_tainted.filter(|node| repelling_taints(node).next().is_some()).map(ObjectExt::name);
 
         let first = CanaryPod { node, ..CanaryPod::new("first", &["ask"]) };
-        self.create_pod(&self.namespace, &first).await?;
-        let is_decided = |pod: &Value| pod.is_finished() || lacks_image(pod);
-        let pod = self.wait_for((PODS, &self.namespace, first.name), is_decided).await;
-        let pod = pod.map_err(|pod| ActiveCheckError::FirstPodTimeout { pod })?;
+        let target = self.create_pod(&self.namespace, &first).await?;
+
         let image = self.options.image.to_owned();
-        match pod.phase() {
-            "Succeeded" => Ok(()),
-            "Failed" => Err(ActiveCheckError::ImageFails { image, pod }),
-            _ => Err(ActiveCheckError::ImagePull { image, pod }),
+        match self.runner().wait(&target, Until::Exited(CONTAINER)).await {
+            Ok(pod) if container_status(&pod, CONTAINER)["state"]["terminated"]["exitCode"].int() == 0 => {
+                Ok(())
+            }
+            Err(PodError::Failed { pod }) if lacks_image(&pod) => {
+                Err(ActiveCheckError::ImagePull { image, pod })
+            }
+            Ok(pod) | Err(PodError::Failed { pod }) => Err(ActiveCheckError::ImageFails { image, pod }),
+            Err(PodError::TimedOut { pod }) => Err(ActiveCheckError::FirstPodTimeout { pod }),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -274,27 +308,34 @@ impl<'a> TestResources<'a> {
     pub(crate) async fn remove_abandoned_runs(&self, progress: Progress<'_>) -> Result<(), ActiveCheckError> {
         let run_id = |object: &Value| object.label(LABEL).unwrap_or_default().to_owned();
         let heartbeat = |namespace: &Value| namespace["metadata"]["annotations"][HEARTBEAT].str().to_owned();
-        let namespaces = self.list_labelled(NAMESPACES, "", LABEL).await?;
+        let namespaces = self.list_labelled(NAMESPACES, LABEL).await?;
         let mut earlier: BTreeMap<String, String> =
             namespaces.iter().map(|namespace| (run_id(namespace), heartbeat(namespace))).collect_map();
+
         // Pods in other namespaces may outlive the run's namespace. Pods with an owner belong to a remote job, which
         // deletes itself, and `check --probe` looks after its own pods.
-        let pods = self.list_labelled(PODS, "", LABEL).await?;
+        let pods = self.list_labelled(PODS, LABEL).await?;
         for pod in
             pods.iter().filter(|pod| pod.owners().next().is_none() && pod.label(PROBE_POD_LABEL).is_none())
         {
             earlier.entry(run_id(pod)).or_default();
         }
+
         let is_recent =
-            |last: &String| clock::now().since(Time::parse(last).unwrap_or_default()) < HEARTBEAT_TIMEOUT;
+            |last: &String| clock::now().since(Time::parse(last).unwrap_or_default()) < CLOCK_SKEW_MAX;
         if earlier.values().any(is_recent) {
             progress("found test objects of another run; waiting to see whether that run is still active");
             sleep(HEARTBEAT_TIMEOUT).await;
         }
+
         for (run_id, last) in earlier {
             let name = namespace_of(&run_id);
-            let current = self.client.get(&path(NAMESPACES, "", Some(&name))).await;
-            if current.is_ok_and(|current| heartbeat(&current) != last) {
+            let target = Target::Named { collection: path(NAMESPACES, "", None), name: name.clone() };
+            let current = target
+                .read(self.client)
+                .await
+                .map_err(|error| ActiveCheckError::ListLeftovers(error.into()))?;
+            if current.is_some_and(|current| heartbeat(&current) != last) {
                 progress(&format!("skipping namespace {name}, because another run is still using it"));
                 continue;
             }
@@ -363,7 +404,7 @@ impl<'a> TestResources<'a> {
     ) -> Result<Vec<(Resource, Value)>, ActiveCheckError> {
         let mut remaining = Vec::new();
         for resource in [NAMESPACES, PODS] {
-            let labelled = self.list_labelled(resource, "", &format!("{LABEL}={run_id}")).await?;
+            let labelled = self.list_labelled(resource, &format!("{LABEL}={run_id}")).await?;
             let own = labelled.into_iter().filter(|object| object.label(LABEL) == Some(run_id));
             remaining.extend(own.map(|object| (resource, object)));
         }
@@ -373,16 +414,15 @@ impl<'a> TestResources<'a> {
         Ok(remaining)
     }
 
-    /// Lists the objects with [`LABEL`] that match a selector. An empty `namespace` means all namespaces.
-    pub(crate) async fn list_labelled(
+    /// Lists the objects with [`LABEL`] that match a selector, in all namespaces.
+    async fn list_labelled(
         &self,
         resource: Resource,
-        namespace: &str,
         selector: &str,
     ) -> Result<Vec<Value>, ActiveCheckError> {
         let listed = self
             .client
-            .list(&format!("{}?labelSelector={}", path(resource, namespace, None), escape(selector)))
+            .list(&format!("{}?labelSelector={}", path(resource, "", None), escape(selector)))
             .await;
         let mut objects = listed.map_err(|error| ActiveCheckError::ListLeftovers(error.into()))?;
         // A server that ignores selectors would otherwise get all of its objects deleted.

@@ -197,7 +197,7 @@ fn the_roles_have_only_what_the_triggers_and_workflows_use() {
             let values = format!("{task},{more}");
             assert_eq!(
                 granted(&values, "get")?,
-                [&["pods", "pods/log", "pods/exec"], reads].concat(),
+                [&["pods", "pods/log", "pods/exec"], reads, &["namespaces"]].concat(),
                 "{more}"
             );
             assert_eq!(granted(&values, "delete")?, deletes, "{more}");

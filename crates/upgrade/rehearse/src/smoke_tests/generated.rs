@@ -2,11 +2,16 @@
 
 use super::{SmokeTest, TestKind, VolumeTest, choice};
 use object::{ObjectExt, Value, value};
+use std::time::Duration;
+use steps::temporary_pod::{self, RunAs, TemporaryPod, allow_unlabeled_nodes};
 use view::View;
 
 /// The provisioners whose smallest volume is large and costly, so that an unused StorageClass is left alone. Filestore's
 /// basic tier starts at 1 TiB (cloud.google.com/filestore/docs/service-tiers), and GKE installs its classes by itself.
 const COSTLY_PROVISIONERS: [&str; 2] = ["filestore.csi.storage.gke.io", "fsx.csi.aws.com"];
+
+/// The time after which the Job of a killed run ends, so that it does not block the next run.
+const JOB_LIFETIME: Duration = Duration::from_mins(10);
 
 /// How the name of a test's PVC starts.
 pub(crate) const CLAIM_PREFIX: &str = "seaworthy-marker-";
@@ -33,11 +38,13 @@ fn volume_tests(view: &View, chosen: Option<&Value>) -> Vec<SmokeTest> {
 
     let workload = chosen.unwrap_or(&Value::Null);
     let secrets = workload["spec"]["template"]["spec"]["imagePullSecrets"].items();
+    let namespace = chosen.map_or("default", ObjectExt::namespace);
     let test = |class: &Value| {
         let (image, _) = choice::image_and_command(view, workload);
         let volume = VolumeTest {
             storage_class: class.name().to_owned(),
-            namespace: chosen.map_or("default", ObjectExt::namespace).to_owned(),
+            namespace: namespace.to_owned(),
+            run_as: run_as(view, namespace),
             image: if image.is_empty() { "busybox" } else { image }.to_owned(),
             image_pull_secrets: secrets.iter().map(|secret| secret["name"].str().to_owned()).collect(),
         };
@@ -68,9 +75,11 @@ fn operations(view: &View, deployment: &Value) -> Vec<SmokeTest> {
     ];
 
     let (image, command) = choice::image_and_command(view, deployment);
-    let mut pod = restricted_pod(image, command);
+    let settings = TemporaryPod { run_as: run_as(view, namespace), ..TemporaryPod::default() };
+    let mut pod = settings.build(value!({"spec": {"containers": [container(image, command)]}}));
+    allow_unlabeled_nodes(&mut pod, view.list("nodes"));
     for field in ["imagePullSecrets", "tolerations"] {
-        pod.set_or_omit(&[field], &deployment["spec"]["template"]["spec"][field]);
+        pod.set_or_omit(&["spec", field], &deployment["spec"]["template"]["spec"][field]);
     }
 
     let name = deployment.full_name();
@@ -82,31 +91,52 @@ fn operations(view: &View, deployment: &Value) -> Vec<SmokeTest> {
     ]
 }
 
-/// Returns the spec of a pod that meets the `restricted` Pod Security Standard.
-fn restricted_pod(image: &str, command: Value) -> Value {
-    let container = value!({
+fn run_as(view: &View, namespace: &str) -> RunAs {
+    RunAs::in_namespace(view.get("namespaces", "", namespace))
+}
+
+fn container(image: &str, command: Value) -> Value {
+    value!({
         "name": "test", "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
         "resources": {"requests": {"cpu": "10m", "memory": "16Mi"}, "limits": {"cpu": "100m", "memory": "32Mi"}},
-        "securityContext": {
-            "allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": true, "runAsUser": 1000,
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
-    });
-    value!({"restartPolicy": "Never", "containers": [container]})
+    })
 }
 
 /// Returns the steps that run a pod to completion.
 fn job_steps(namespace: &str, name: &str, pod: Value) -> Vec<Value> {
-    // The Job of an interrupted run deletes itself, so that it does not block the next one.
-    let job = value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": {"namespace": namespace, "name": name},
-        "spec": {"backoffLimit": 1, "ttlSecondsAfterFinished": 60, "template": {"spec": pod}},
-    });
+    let job = temporary_pod::job(value!({"namespace": namespace, "name": name}), pod, 1, JOB_LIFETIME);
     let complete = value!({
         "kind": "Job", "namespace": namespace, "name": name, "condition": "Complete", "timeout": "5m",
         "failsOn": {"{.status.conditions[*].type}": ["Failed"]},
     });
     vec![value!({"create": job}), value!({"waitFor": complete})]
+}
+
+impl SmokeTest {
+    /// Returns whether this is one of the `generated` tests, and not one that the user has written or changed.
+    pub(crate) fn is_among(&self, generated: &[Self]) -> bool {
+        generated.iter().any(|test| test == self || test.in_older_plans().as_ref() == Some(self))
+    }
+
+    /// Returns the generated test of a Job as earlier releases wrote it, because users keep their plans.
+    fn in_older_plans(&self) -> Option<Self> {
+        let TestKind::Steps(steps) = &self.kind else { return None };
+        let current = &steps[0].get("create")?["spec"]["template"]["spec"];
+
+        let context = value!({
+            "allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": true, "runAsUser": 1000,
+            "seccompProfile": {"type": "RuntimeDefault"},
+        });
+        let container = current["containers"][0].clone().with(&["securityContext"], context);
+        let mut pod = value!({"restartPolicy": "Never", "containers": [container]});
+        for field in ["imagePullSecrets", "tolerations"] {
+            pod.set_or_omit(&[field], &current[field]);
+        }
+
+        let spec = value!({"backoffLimit": 1, "ttlSecondsAfterFinished": 60, "template": {"spec": pod}});
+        let create = steps[0].clone().with(&["create", "spec"], spec);
+        Some(Self::new(&self.name, TestKind::Steps(vec![create, steps[1].clone()].into())))
+    }
 }
 
 impl VolumeTest {
@@ -136,24 +166,72 @@ impl VolumeTest {
     }
 
     fn job(&self, name: &str, script: &str, marker: &str) -> Vec<Value> {
-        let mut pod = restricted_pod(&self.image, value!(["sh", "-c", script]));
-
-        let container = pod["containers"][0]
-            .clone()
+        let container = container(&self.image, value!(["sh", "-c", script]))
             .with(&["env"], value!([{"name": "MARKER", "value": marker}]))
             .with(&["volumeMounts"], value!([{"name": "volume", "mountPath": "/volume"}]))
             .with(&["terminationMessagePolicy"], "FallbackToLogsOnError");
-        pod.set(&["containers"], vec![container]);
-
         let volume = value!({"name": "volume", "persistentVolumeClaim": {"claimName": self.claim_name()}});
-        pod.set(&["volumes"], vec![volume]);
-        // Without `fsGroup`, only root can write to a new volume.
-        pod.set(&["securityContext"], value!({"fsGroup": 1000}));
+
+        let settings = TemporaryPod { run_as: self.run_as, writes_volumes: true, ..TemporaryPod::default() };
+        let mut pod = settings.build(value!({"spec": {"containers": [container], "volumes": [volume]}}));
 
         let secrets: Value =
             self.image_pull_secrets.iter().map(|name| value!({"name": name.as_str()})).collect();
-        pod.set_or_omit(&["imagePullSecrets"], secrets);
+        pod.set_or_omit(&["spec", "imagePullSecrets"], secrets);
 
         job_steps(&self.namespace, name, pod)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::{Time, yaml};
+
+    const CLUSTER: [&str; 3] = [
+        "{apiVersion: v1, kind: Namespace, metadata: {name: shop, annotations: {openshift.io/sa.scc.uid-range: 5000/100}}}",
+        "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast}, provisioner: example.com}",
+        "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop},
+          spec: {template: {spec: {containers: [{name: web, image: busybox}]}}}, status: {readyReplicas: 1}}",
+    ];
+    const OLDER_STEPS: &str = "
+- create: {apiVersion: batch/v1, kind: Job, metadata: {namespace: shop, name: seaworthy-test},
+    spec: {backoffLimit: 1, ttlSecondsAfterFinished: 60, template: {spec: {restartPolicy: Never, containers: [{
+      name: test, image: busybox, imagePullPolicy: IfNotPresent, command: ['true'],
+      resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {cpu: 100m, memory: 32Mi}},
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, runAsNonRoot: true, runAsUser: 1000,
+        seccompProfile: {type: RuntimeDefault}}}]}}}}
+- waitFor: {kind: Job, namespace: shop, name: seaworthy-test, condition: Complete, timeout: 5m,
+    failsOn: {'{.status.conditions[*].type}': [Failed]}}
+";
+
+    fn check(objects: &[&str]) -> Vec<SmokeTest> {
+        let objects: Vec<Value> = objects.iter().map(|text| yaml::parse(text).unwrap()).collect();
+        tests(&View::from_objects(objects, Time::from_unix_seconds(0)))
+    }
+
+    #[test]
+    fn jobs_select_linux_refuse_sidecars_and_have_the_assigned_uid() {
+        for (objects, user) in [(&CLUSTER[..], "runAsUser: 5000"), (&CLUSTER[1..], "runAsUser: 65532")] {
+            let mut commands: Vec<String> =
+                check(objects).iter().map(|test| test.manual_command(1, true)).collect();
+            commands.retain(|command| command.contains("kind: Job"));
+
+            assert_eq!(commands.len(), 2);
+            for expected in [user, "kubernetes.io/os: linux", "linkerd.io/inject: disabled"] {
+                assert!(
+                    commands.iter().all(|command| command.contains(expected)),
+                    "{expected}: {commands:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn the_job_of_an_older_plan_counts_as_generated_unless_it_was_edited() {
+        let test = |steps: &str| SmokeTest::new("a Job runs", TestKind::Steps(yaml::parse(steps).unwrap()));
+
+        assert!(test(OLDER_STEPS).is_among(&check(&CLUSTER)));
+        assert!(!test(&OLDER_STEPS.replace("32Mi", "1Gi")).is_among(&check(&CLUSTER)));
     }
 }

@@ -7,6 +7,7 @@ use object::{Value, value};
 use rules::RuleSet;
 use schema::KubernetesVersion;
 use std::time::Duration;
+use steps::temporary_pod::RunAs;
 
 /// A load test runs after every step, often against a shared cluster, so it is bounded more tightly than `probe --load`.
 const RATE_MAX: i64 = 1000;
@@ -44,6 +45,7 @@ pub struct VolumeTest {
     /// An image that has `sh`.
     pub image: String,
     pub image_pull_secrets: Vec<String>,
+    pub run_as: RunAs,
 }
 
 /// Compares the latency of a URL under load with that before the upgrade.
@@ -102,7 +104,7 @@ impl SmokeTest {
             TestKind::Workflow(path) => ("workflow", path.as_str().into()),
             TestKind::Connectivity => ("probe", "cluster".into()),
             TestKind::Volume(volume) => {
-                let VolumeTest { storage_class, namespace, image, image_pull_secrets } = volume;
+                let VolumeTest { storage_class, namespace, image, image_pull_secrets, run_as } = volume;
                 let secrets: Value =
                     image_pull_secrets.iter().map(|name| Value::from(name.as_str())).collect();
 
@@ -110,6 +112,10 @@ impl SmokeTest {
                     "storageClass": storage_class.as_str(), "namespace": namespace.as_str(), "image": image.as_str(),
                 });
                 written.set_or_omit(&["imagePullSecrets"], secrets);
+                if *run_as != RunAs::default() {
+                    written.set(&["runAsUser"], run_as.user);
+                    written.set(&["fsGroup"], run_as.fs_group);
+                }
                 ("volume", written)
             }
             TestKind::Load(LoadTest { url, rate, duration }) => (
@@ -169,11 +175,16 @@ impl SmokeTest {
 
 fn read_volume(mut fields: Fields<'_>) -> Read<VolumeTest> {
     let names = |node: &Node<'_>| node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect();
+    let id = |node: &Node<'_>| node.int(0, i32::MAX.into());
     let volume = VolumeTest {
         storage_class: fields.text("storageClass")?,
         namespace: fields.text("namespace")?,
         image: fields.text("image")?,
         image_pull_secrets: fields.or("imagePullSecrets", Vec::new(), names)?,
+        run_as: RunAs {
+            user: fields.or("runAsUser", RunAs::default().user, id)?,
+            fs_group: fields.or("fsGroup", RunAs::default().fs_group, id)?,
+        },
     };
 
     fields.finish()?;

@@ -3,9 +3,10 @@
 use super::{Check, CheckResults, parse_lines};
 use crate::codes;
 use crate::error::ActiveCheckError;
-use crate::pod::{CanaryPod, is_running_normally};
+use crate::pod::CanaryPod;
 use crate::resources::{CLAIMS, PODS, TestResources};
 use futures_util::future::join_all;
+use kubeclient::pods::{PodError, is_running_normally};
 use object::{CollectMap, ObjectExt, Value};
 use report::ObjectRef;
 use std::collections::BTreeMap;
@@ -36,7 +37,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         Err(error) => return results.fail(&error),
     };
 
-    let (mounts, skipped) = mounted(&pods, &claims);
+    let (mounts, skipped) = mounted(&pods, &claims, &resources.non_linux_nodes());
     results.notes.extend(skipped);
     let count: usize = mounts.values().map(Vec::len).sum();
     if count == 0 {
@@ -66,7 +67,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     for (namespace, directories, output_of_pod) in join_all(test_pods).await {
         match output_of_pod {
             // The pod has mounted all of its PVCs, and hangs while reading one.
-            Err(ActiveCheckError::PodTimeout { pod }) if is_running_normally(&pod) => {
+            Err(ActiveCheckError::Pod(PodError::TimedOut { pod })) if is_running_normally(&pod) => {
                 for directory in &directories {
                     evaluate(&mut results, namespace, directory, "the read timed out");
                 }
@@ -106,7 +107,11 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
 }
 
 /// Returns the PVCs that running pods have mounted, and a note for each PVC that a second pod cannot mount.
-fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String>>, Vec<String>) {
+fn mounted(
+    pods: &[Value],
+    claims: &[Value],
+    non_linux_nodes: &[&str],
+) -> (BTreeMap<MountGroup, Vec<String>>, Vec<String>) {
     let known: BTreeMap<(&str, &str), &Value> =
         claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect_map();
     let mut mounts = BTreeMap::<MountGroup, Vec<String>>::new();
@@ -128,6 +133,11 @@ fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String
             let modes = claim["spec"]["accessModes"].items();
             if claim["spec"]["volumeMode"] == "Block" || modes.iter().any(|mode| mode == "ReadWriteOncePod") {
                 left_out.push(format!("skipped PVC {namespace}/{name}, because it has volumeMode Block or access mode ReadWriteOncePod"));
+            } else if non_linux_nodes.contains(&pod.node_name()) {
+                left_out.push(format!(
+                    "skipped PVC {namespace}/{name} on node {}, because test pods need Linux",
+                    pod.node_name()
+                ));
             } else if !seen.contains(&(namespace, name.clone())) {
                 seen.push((namespace, name.clone()));
                 let user = pod["spec"]["securityContext"]["runAsUser"].as_i64();

@@ -11,6 +11,7 @@ use crate::resources::{NODES, TestResources};
 use object::{ObjectExt, Value};
 use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use std::pin::Pin;
+use steps::temporary_pod::is_linux;
 
 /// The description and entry point of an active check.
 pub struct Check {
@@ -70,11 +71,12 @@ impl CheckResults {
     }
 }
 
-/// Returns up to `count_max` ready and schedulable nodes, sampled evenly from the list.
+/// Returns up to `count_max` ready and schedulable Linux nodes, sampled evenly from the list.
 async fn nodes(resources: &TestResources<'_>, count_max: usize) -> Result<Vec<String>, ActiveCheckError> {
     let takes_pods = |node: &Value| {
         let keeps_off = |taint: &Value| taint["effect"] != "PreferNoSchedule";
         node.is_ready()
+            && is_linux(node)
             && !node["spec"]["unschedulable"].bool()
             && !node["spec"]["taints"].items().iter().any(keeps_off)
     };

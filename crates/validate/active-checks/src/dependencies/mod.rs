@@ -58,7 +58,7 @@ pub fn reads() -> impl Iterator<Item = &'static str> {
 /// Returns the RBAC permissions that the probes need in addition to `list` on [`reads`].
 pub fn rbac_rules() -> Vec<PolicyRule> {
     vec![
-        PolicyRule::new("", &["pods"], &["get", "create", "delete"]),
+        PolicyRule::new("", &["pods"], &["get", "watch", "create", "delete"]),
         PolicyRule::new("", &["pods/log"], &["get"]),
     ]
 }

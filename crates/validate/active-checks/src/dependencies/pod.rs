@@ -3,6 +3,8 @@
 use crate::pod::{CanaryPod, NEVER_READY};
 use object::{ObjectExt, Quantity, Selector, Value, value};
 use rules::calls::Caller;
+use std::time::Duration;
+use steps::temporary_pod::{Mesh, RunAs, TemporaryPod};
 use view::View;
 
 /// The labels with which controllers tell their own pods.
@@ -47,6 +49,7 @@ pub(super) enum Obstacle {
 /// A probe pod without its name, image, arguments and variables.
 pub(super) struct Template {
     pod: Value,
+    run_as: RunAs,
     /// The node of one of the caller's pods.
     pub node: Option<String>,
 }
@@ -90,19 +93,31 @@ impl Template {
         for field in COPIED_FIELDS {
             pod.set_or_omit(&["spec", field], caller.spec[field].clone());
         }
-        pod.set(&["spec", "nodeSelector", "kubernetes.io/os"], "linux");
         pod.set(&["spec", "readinessGates"], value!([{"conditionType": NEVER_READY}]));
         for range in view.list_in("limitranges", namespace) {
             fit(container(&mut pod).slot(&["resources"]), range);
         }
 
+        let run_as = RunAs::in_namespace(view.get("namespaces", "", namespace));
         let node = running.filter(|pod| pod.is_ready()).map(|pod| pod.node_name().to_owned());
-        Ok(Self { pod, node })
+        Ok(Self { pod, run_as, node })
     }
 
     /// Returns the pod for a request of the agent. It gets the variables of `sources`, each of which has its prefix.
-    pub(super) fn pod(&self, image: &str, request: &str, sources: &[(String, &Value)]) -> Value {
-        let mut pod = self.pod.clone();
+    pub(super) fn pod(
+        &self,
+        image: &str,
+        request: &str,
+        sources: &[(String, &Value)],
+        lifetime: Duration,
+    ) -> Value {
+        let settings = TemporaryPod {
+            run_as: self.run_as,
+            mesh: Mesh::Inside,
+            lifetime: Some(lifetime),
+            ..TemporaryPod::default()
+        };
+        let mut pod = settings.build(self.pod.clone());
 
         let own = container(&mut pod);
         own.set(&["image"], image);

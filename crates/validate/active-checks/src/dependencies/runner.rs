@@ -3,12 +3,12 @@
 use super::agent::{self, Response};
 use super::plan::{Plan, Probe, Visit};
 use crate::error::ActiveCheckError;
-use crate::pod::{has_exited, lacks_image};
+use crate::pod::CONTAINER;
 use crate::resources::{PODS, TestResources};
 use crate::{LABEL, Options};
 use futures_util::{StreamExt, stream};
-use host::clock;
 use kubeclient::Client;
+use kubeclient::pods::{self, PodError, Until, lacks_image};
 use object::{CollectMap, ObjectExt, Value, value};
 use probe::caller::CallResult;
 use report::Gap;
@@ -102,7 +102,7 @@ impl<'a> Runner<'_, 'a> {
         let pod = self.pod(visit, probes, unread);
 
         // The caller's node has its routes and firewall rules, and needs no scheduling, which the caller's anti-affinity may
-        // forbid. If the node is full or a policy rejects `nodeName`, any other node will do.
+        // forbid. If the node is full or runs Windows, or a policy rejects `nodeName`, any other node will do.
         let log = match &visit.template.node {
             Some(node) => match self.log_of(pod.clone().with(&["spec", "nodeName"], node.as_str())).await {
                 Err(ActiveCheckError::Create { .. } | ActiveCheckError::ProbePodRejected { .. }) => {
@@ -134,9 +134,13 @@ impl<'a> Runner<'_, 'a> {
             containers.map(|container| (prefix(container), container)).collect_map();
 
         let request = agent::request(&callees, &searched);
-        let mut pod = visit.template.pod(self.options.image, &request, &Vec::from_iter(sources));
+        let mut pod = visit.template.pod(
+            self.options.image,
+            &request,
+            &Vec::from_iter(sources),
+            self.resources.lifetime(),
+        );
         pod.set(&["metadata", "labels", PROBE_POD_LABEL], "true");
-        pod.set(&["spec", "activeDeadlineSeconds"], self.resources.deadline_seconds());
         for name in self.options.pull_secrets {
             if !pod["spec"]["imagePullSecrets"].items().iter().any(|known| known["name"] == name.as_str()) {
                 pod.push(&["spec", "imagePullSecrets"], value!({"name": name.as_str()}));
@@ -153,17 +157,16 @@ impl<'a> Runner<'_, 'a> {
         pod.set(&["metadata", "name"], name.as_str());
 
         let created = self.resources.create(PODS, &namespace, pod).await?;
-        let is_decided = |pod: &Value| has_exited(pod) || pod.is_finished() || lacks_image(pod);
-        let log = match self.resources.wait_for((PODS, &namespace, &name), is_decided).await {
-            Ok(pod) if lacks_image(&pod) => {
+        let exited =
+            self.resources.runner().wait(&pods::named(&namespace, &name), Until::Exited(CONTAINER)).await;
+        let log = match exited {
+            Ok(_) => self.resources.log(&namespace, &name).await,
+            Err(PodError::Failed { pod }) if lacks_image(&pod) => {
                 Err(ActiveCheckError::ProbeImagePull { image: self.options.image.to_owned() })
             }
-            // The kubelet gives a reason, such as `OutOfcpu`, only to a pod that it has rejected or evicted.
-            Ok(pod) if pod["status"].get("reason").is_some() => {
-                Err(ActiveCheckError::ProbePodRejected { pod })
-            }
-            Ok(_) => self.resources.log(&namespace, &name).await,
-            Err(pod) => Err(ActiveCheckError::ProbePodTimeout { pod }),
+            Err(PodError::Failed { pod }) => Err(ActiveCheckError::ProbePodRejected { pod }),
+            Err(PodError::TimedOut { pod }) => Err(ActiveCheckError::ProbePodTimeout { pod }),
+            Err(error) => Err(error.into()),
         };
 
         // The cleanup tries again, and reports an error.
@@ -173,24 +176,16 @@ impl<'a> Runner<'_, 'a> {
 
     /// Deletes the remaining pods of this run, and those of killed runs that have passed their deadline.
     async fn clean_up(&self) -> Result<(), ActiveCheckError> {
-        let is_leftover = |pod: &&Value| {
-            let age = clock::now().since(pod["metadata"]["creationTimestamp"].as_time().unwrap_or_default());
-            let deadline = pod["spec"]["activeDeadlineSeconds"].int().unsigned_abs();
-            pod.label(LABEL) == Some(self.resources.run_id()) || age.as_secs() > deadline
-        };
+        let is_own = |pod: &Value| pod.label(LABEL) == Some(self.resources.run_id());
 
         let namespaces: BTreeSet<&str> =
             self.plan.visits.iter().map(|visit| visit.caller.namespace()).collect();
         for namespace in namespaces {
-            let pods = self.resources.list_labelled(PODS, namespace, PROBE_POD_LABEL).await?;
-
-            for pod in pods.iter().filter(|pod| pod.label(PROBE_POD_LABEL).is_some()).filter(is_leftover) {
-                let failed = |error: kubeclient::RequestError| ActiveCheckError::Remove {
-                    name: pod.full_name(),
-                    source: error.into(),
-                };
-                self.resources.delete(PODS, pod).await.map_err(failed)?;
-            }
+            let deleted = self.resources.runner().delete_leftovers(namespace, PROBE_POD_LABEL, is_own).await;
+            deleted.map_err(|error| ActiveCheckError::RemoveProbePods {
+                namespace: namespace.to_owned(),
+                source: error.into(),
+            })?;
         }
         Ok(())
     }

@@ -90,7 +90,7 @@ impl ClusterRunner {
     pub fn role(namespace: &str) -> Role {
         let rules = [
             PolicyRule::new("batch", &["jobs"], &["create", "delete"]),
-            PolicyRule::new("", &["pods"], &["get", "list"]),
+            PolicyRule::new("", &["pods"], &["get", "list", "watch"]),
             PolicyRule::new("", &["pods/log"], &["get"]),
             PolicyRule::new("", &["pods/exec"], &["get", "create"]),
             PolicyRule::new("", &["secrets"], &["create"]),
@@ -98,6 +98,8 @@ impl ClusterRunner {
             PolicyRule::new("", &["configmaps"], &["get"]),
             PolicyRule::new("", &["events"], &["list"]),
             PolicyRule::new("", &["persistentvolumeclaims"], &["create", "patch", "delete"]),
+            // In a Role, this covers only its own Namespace, which has the UIDs that OpenShift allows.
+            PolicyRule::new("", &["namespaces"], &["get"]),
         ];
         Role::new("seaworthy-workflow", namespace, rules)
     }

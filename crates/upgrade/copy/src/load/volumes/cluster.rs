@@ -1,24 +1,18 @@
 //! Creates temporary objects in one cluster, waits for pods, and deletes them all again.
 
 use super::error::VolumeError;
-use crate::load::{POLL, RETRY};
+use super::specs::as_assigned;
+use crate::load::consumer::TASK_LABEL;
 use futures_util::future::join_all;
-use kubeclient::{Client, Container, JSON, Method, Request, RequestError, Retry, escape};
+use kubeclient::pods::{self, PodError, PodRunner, Until, container_status, lacks_image};
+use kubeclient::{Client, Container, RequestError, Target, escape};
 use object::{ObjectExt, Value};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// Pods are rejected until the controller has created the ServiceAccount of a new namespace.
-const UNTIL_ACCOUNT_EXISTS: Retry =
-    Retry::transient(10).when(|error| error.to_string().contains("error looking up service account"));
-
-/// A container that waits for one of these reasons will not start by itself.
-const FINAL_REASONS: [&str; 4] =
-    ["CreateContainerConfigError", "ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"];
+use steps::temporary_pod::RunAs;
 
 /// How many of its last lines a failed command shows.
 const OUTPUT_LINES_MAX: usize = 5;
@@ -45,6 +39,10 @@ impl Cluster {
         Self { client, timeout, created: RefCell::default() }
     }
 
+    fn runner(&self) -> PodRunner<'_> {
+        PodRunner::new(&self.client, self.timeout)
+    }
+
     /// Converts the error of a request. `action` follows "cannot".
     pub(super) fn error(&self, action: &str, error: RequestError) -> VolumeError {
         VolumeError::Request {
@@ -60,8 +58,7 @@ impl Cluster {
 
         // The path is noted first, because the response may be lost or the run interrupted.
         self.created.borrow_mut().insert(path_of(object));
-        let request = Request::new(Method::POST, &collection_of(object)).body(JSON, object);
-        let created = self.client.request(request.idempotent().retry(UNTIL_ACCOUNT_EXISTS)).await;
+        let created = self.runner().create(&collection_of(object), object).await;
 
         created
             .map_err(|error| self.error(&format!("create {} {}", object.kind(), object.full_name()), error))
@@ -69,7 +66,21 @@ impl Cluster {
 
     /// Creates the first of some alternative pods that admission control accepts, and waits until it has started.
     pub(super) async fn start(&self, alternatives: &[Value]) -> Result<Pod, VolumeError> {
-        let mut alternatives = alternatives.iter().peekable();
+        let least_privileged = alternatives.last().expect("there is at least one alternative");
+        let namespace = least_privileged.namespace();
+
+        // These are the pods for other PVCs or targets, which do not keep this run from working.
+        if let Err(error) = self.runner().delete_leftovers(namespace, TASK_LABEL, |_| false).await {
+            tracing::warn!(
+                "cannot delete the temporary pods of earlier runs in namespace {namespace}: {error}"
+            );
+        }
+
+        let namespace = pods::read_namespace(&self.client, namespace).await.unwrap_or_default();
+        let ids = namespace.as_ref().and_then(RunAs::assigned_to);
+        let on_openshift = ids.map(|ids| as_assigned(least_privileged.clone(), ids));
+
+        let mut alternatives = alternatives.iter().chain(&on_openshift).peekable();
         let (object, created) = loop {
             let object = alternatives.next().expect("the loop ends at the last alternative");
             match self.create(object).await {
@@ -80,31 +91,17 @@ impl Cluster {
         };
 
         let pod = Pod { client: self.client.clone(), object: object.clone() };
-        let has_started = async || {
-            let live = match self.client.get(&path_of(object)).await {
-                Ok(live) => live,
-                Err(error) => return ControlFlow::Continue(error.to_string()),
-            };
-
-            let state = pod.state_in(&live);
-            if state.get("running").is_some() || state.get("terminated").is_some() {
-                return ControlFlow::Break(Ok(()));
-            }
-
-            let reason = describe([&state["waiting"], live.condition("PodScheduled"), &live["status"]]);
-            let is_final = live.is_finished() || FINAL_REASONS.contains(&state["waiting"]["reason"].str());
-            if is_final { ControlFlow::Break(Err(reason)) } else { ControlFlow::Continue(reason) }
-        };
-
-        let Err(mut reason) = kubeclient::wait(self.timeout, POLL, has_started).await.flatten() else {
+        let Err(error) = self.runner().wait(&pod.target(), Until::Started(pod.container_name())).await else {
             return Ok(pod);
         };
-        if reason.contains("Image") {
+
+        let mut reason = error.to_string();
+        if matches!(&error, PodError::Failed { pod } if lacks_image(pod)) {
             reason.push_str("; --image names the image that copies files, and any with BusyBox will do");
-        } else if let Some(warning) =
-            self.last_warning(&created).await.filter(|warning| !reason.contains(warning.as_str()))
+        } else if let Ok(Some(warning)) = pods::last_warning(&self.client, &created).await
+            && !reason.contains(warning["message"].str())
         {
-            reason.push_str(&format!("; {warning}"));
+            reason.push_str(&format!("; {}", warning["message"].str()));
         }
 
         Err(VolumeError::NotStarted {
@@ -112,14 +109,6 @@ impl Cluster {
             context: self.client.context().to_owned(),
             reason,
         })
-    }
-
-    /// Returns the message of a pod's last warning. Only an event says why a volume cannot be mounted.
-    async fn last_warning(&self, pod: &Value) -> Option<String> {
-        let selector = escape(&format!("involvedObject.uid={},type=Warning", pod.uid()));
-        let path = format!("/api/v1/namespaces/{}/events?fieldSelector={selector}", escape(pod.namespace()));
-
-        Some(self.client.list(&path).await.ok()?.last()?["message"].str().to_owned())
     }
 
     /// Deletes a pod, and waits until it has released its volumes.
@@ -146,27 +135,15 @@ impl Cluster {
     }
 
     async fn delete(&self, path: &str) -> Result<(), VolumeError> {
-        let name = path.rsplit('/').next().unwrap_or_default();
-        let is_gone = |result: &Result<Value, RequestError>| {
-            result.as_ref().is_err_and(|error| error.code() == Some(404))
-        };
+        let (collection, name) = path.rsplit_once('/').unwrap_or_default();
 
-        let deleted = self.client.request(Request::new(Method::DELETE, path).idempotent().retry(RETRY)).await;
-        if !is_gone(&deleted) {
-            deleted.map_err(|error| self.error(&format!("delete {name}"), error))?;
-
-            let poll = async || {
-                if is_gone(&self.client.get(path).await) {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
-            };
-            let still_there = |()| VolumeError::NotDeleted {
+        let deleted = self.runner().delete(collection, name).await;
+        let is_gone = deleted.map_err(|error| self.error(&format!("delete {name}"), error))?;
+        if !is_gone {
+            return Err(VolumeError::NotDeleted {
                 pod: name.to_owned(),
                 context: self.client.context().to_owned(),
-            };
-            kubeclient::wait(self.timeout, POLL, poll).await.map_err(still_there)?;
+            });
         }
 
         self.created.borrow_mut().remove(path);
@@ -179,11 +156,8 @@ impl Pod {
         self.object["spec"]["containers"].items()[0]["name"].str()
     }
 
-    fn state_in<'a>(&self, live: &'a Value) -> &'a Value {
-        let mut statuses = live["status"]["containerStatuses"].items().iter();
-        statuses
-            .find(|status| status["name"] == self.container_name())
-            .map_or(&Value::Null, |status| &status["state"])
+    fn target(&self) -> Target {
+        pods::named(self.object.namespace(), self.object.name())
     }
 
     /// Runs a shell script in the container.
@@ -211,30 +185,20 @@ impl Pod {
 
     /// Waits until the container of a mask has exited with code 0.
     pub(super) async fn wait_for_mask(&self, timeout: Duration) -> Result<(), VolumeError> {
-        let has_ended = async || {
-            let live = match self.client.get(&path_of(&self.object)).await {
-                Ok(live) => live,
-                Err(error) if error.is_transient() => return ControlFlow::Continue(()),
-                Err(error) => return ControlFlow::Break(Err(VolumeError::MaskLost(error.to_string()))),
-            };
-
-            let end = &self.state_in(&live)["terminated"];
-            match end["exitCode"].as_i64() {
-                Some(0) if !live.is_deleting() => ControlFlow::Break(Ok(())),
-                Some(0) => ControlFlow::Break(Err(VolumeError::MaskLost("it was deleted".to_owned()))),
-                Some(code) => {
-                    ControlFlow::Break(Err(VolumeError::MaskFailed { code, output: last_output(end) }))
-                }
-                None if live.is_finished() => {
-                    ControlFlow::Break(Err(VolumeError::MaskLost(describe([&live["status"]]))))
-                }
-                None => ControlFlow::Continue(()),
-            }
+        let name = self.container_name();
+        let pod = match PodRunner::new(&self.client, timeout).wait(&self.target(), Until::Exited(name)).await
+        {
+            Ok(pod) => pod,
+            Err(PodError::TimedOut { .. }) => return Err(VolumeError::TimedOut { step: "masking", timeout }),
+            Err(error) => return Err(VolumeError::MaskLost(error.to_string())),
         };
 
-        kubeclient::wait(timeout, POLL, has_ended)
-            .await
-            .unwrap_or(Err(VolumeError::TimedOut { step: "masking", timeout }))
+        let end = &container_status(&pod, name)["state"]["terminated"];
+        match end["exitCode"].as_i64() {
+            Some(0) => Ok(()),
+            Some(code) => Err(VolumeError::MaskFailed { code, output: last_output(end) }),
+            None => Err(VolumeError::MaskLost("its status has no exit code".to_owned())),
+        }
     }
 }
 
@@ -247,19 +211,10 @@ fn last_output(end: &Value) -> String {
     reason.into_iter().chain(last).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns the reason and message of the first part of a status that has a reason.
-fn describe<const N: usize>(parts: [&Value; N]) -> String {
-    let Some(part) = parts.into_iter().find(|part| !part["reason"].str().is_empty()) else {
-        return "its status gives no reason".to_owned();
-    };
-
-    format!("{}: {}", part["reason"].str(), part["message"].str()).trim_end_matches([':', ' ']).to_owned()
-}
-
 fn collection_of(object: &Value) -> String {
     let namespace = escape(object.namespace());
     match object.kind() {
-        "Pod" => format!("/api/v1/namespaces/{namespace}/pods"),
+        "Pod" => pods::collection(object.namespace()),
         _ => format!("/apis/networking.k8s.io/v1/namespaces/{namespace}/networkpolicies"),
     }
 }

@@ -9,9 +9,12 @@ use crate::load::data::FileCopy;
 use object::sha256::sha256_hex;
 use object::{ObjectExt, Value, value};
 use std::time::Duration;
+use steps::temporary_pod::{RunAs, TemporaryPod};
 
 /// Where a pod with the transfer image mounts the PVC.
 pub(super) const MOUNT_PATH: &str = "/volume";
+/// The value of [`TASK_LABEL`] for pods in the source cluster.
+const READ_TASK: &str = "read";
 /// The value of [`TASK_LABEL`] for pods that run a mask.
 const MASK_TASK: &str = "mask";
 /// Transfer pods with the same value hold the volumes of one pod.
@@ -40,7 +43,7 @@ impl Specs<'_> {
     /// Returns a pod that mounts the PVC of the source cluster read-only.
     pub(super) fn reader(&self, volume: &Volume) -> Vec<Value> {
         let consumer = volume.source_consumer.as_ref().or(volume.consumer.as_ref());
-        let mut pod = self.with_tools("read", &volume.original, consumer, true);
+        let mut pod = self.with_tools(READ_TASK, &volume.original, consumer, true);
 
         let container = pod["spec"]["containers"].items()[0].clone();
         pod.set(&["spec", "containers"], vec![container.with(&["command"], vec!["sh", "-c", WHILE_ALIVE])]);
@@ -143,19 +146,10 @@ impl Specs<'_> {
 
         let mut pod = value!({
             "apiVersion": "v1", "kind": "Pod",
-            "metadata": {
-                "name": name, "namespace": claim.namespace(),
-                "labels": {TASK_LABEL: task, "sidecar.istio.io/inject": "false"},
-                "annotations": {"linkerd.io/inject": "disabled"},
-            },
+            "metadata": {"name": name, "namespace": claim.namespace(), "labels": {TASK_LABEL: task}},
             "spec": {
-                "restartPolicy": "Never", "terminationGracePeriodSeconds": 1, "activeDeadlineSeconds": seconds,
-                "automountServiceAccountToken": false, "enableServiceLinks": false,
-                "nodeSelector": {"kubernetes.io/os": "linux"},
-                "securityContext": {"seccompProfile": {"type": "RuntimeDefault"}},
                 "containers": [{
                     "name": "files", "image": self.image, "imagePullPolicy": "IfNotPresent", "command": command,
-                    "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}},
                     "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}},
                     "volumeMounts": [{"name": "volume", "mountPath": MOUNT_PATH, "readOnly": is_read_only}],
                 }],
@@ -173,7 +167,8 @@ impl Specs<'_> {
                 consumer.security("seLinuxOptions").clone(),
             );
         }
-        pod
+
+        TemporaryPod { lifetime: Some(self.lifetime), ..TemporaryPod::default() }.build(pod)
     }
 }
 
@@ -213,13 +208,13 @@ fn as_root(mut pod: Value, capabilities: &[&str]) -> Value {
     let container = container.with(&["securityContext", "capabilities", "add"], capabilities.to_vec());
 
     pod.set(&["spec", "containers"], vec![container]);
+    pod.remove(&["spec", "securityContext", "runAsNonRoot"]);
     pod.with(&["spec", "securityContext", "runAsUser"], 0)
 }
 
 /// Lets a pod run as the workload's user. It then meets the `restricted` Pod Security Standard.
 fn as_user(mut pod: Value, consumer: Option<&Consumer>) -> Value {
     let context = pod.slot(&["spec", "securityContext"]);
-    context.set(&["runAsNonRoot"], true);
     context
         .set(&["runAsUser"], consumer.and_then(Consumer::user).filter(|user| *user != 0).unwrap_or(NOBODY));
 
@@ -231,6 +226,21 @@ fn as_user(mut pod: Value, consumer: Option<&Consumer>) -> Value {
         }
     }
     pod
+}
+
+/// Lets a pod run with the IDs that OpenShift has assigned to its namespace, which differ between clusters.
+pub(super) fn as_assigned(mut pod: Value, ids: RunAs) -> Value {
+    let mut container = pod["spec"]["containers"][0].clone();
+    container.remove(&["securityContext", "runAsUser"]);
+    pod.set(&["spec", "securityContext", "runAsUser"], ids.user);
+
+    // In the target cluster, the group and the SELinux level of the source's pod are not allowed either.
+    if pod.label(TASK_LABEL) != Some(READ_TASK) {
+        pod.set(&["spec", "securityContext", "fsGroup"], ids.fs_group);
+        pod.remove(&["spec", "securityContext", "seLinuxOptions"]);
+        container.remove(&["securityContext", "seLinuxOptions"]);
+    }
+    pod.with(&["spec", "containers"], vec![container])
 }
 
 /// Returns the workload's container without its command, ports, probes and hooks, and the path at which it has the volume.

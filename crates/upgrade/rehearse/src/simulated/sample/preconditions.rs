@@ -15,7 +15,8 @@ const WRITTEN: [&str; 7] =
 /// Returns whether the user has written rules, tests, steps or faults, which can be about any object.
 pub(super) fn has_own_content(plan: &Plan, input: &View) -> bool {
     let generated = smoke_tests::tests(input);
-    let is_harmless = |test: &SmokeTest| !matches!(test.kind, TestKind::Steps(_)) || generated.contains(test);
+    let is_harmless =
+        |test: &SmokeTest| !matches!(test.kind, TestKind::Steps(_)) || test.is_among(&generated);
 
     // The generated steps only change the images of add-ons, which always stay in the copy.
     let changes_only_add_ons = |step: &PlanStep| {

@@ -37,7 +37,12 @@ fn check(kind: &str, others: &[&str]) -> Result<Value, Obstacle> {
 
     let running = value!({"metadata": {"name": "orders-1", "uid": "1"}});
     let sources = [("CALLER0_".to_owned(), &caller.spec["containers"][0])];
-    Ok(Template::new(&view, caller, Some(&running))?.pod("seaworthy", "{}", &sources))
+    Ok(Template::new(&view, caller, Some(&running))?.pod(
+        "seaworthy",
+        "{}",
+        &sources,
+        Duration::from_secs(60),
+    ))
 }
 
 fn publishing_service(selector: &str) -> String {
@@ -52,7 +57,8 @@ fn the_pod_has_the_callers_identity_but_no_token_and_is_never_ready() {
     let pod = check("Deployment", &[]).unwrap();
 
     assert_eq!(*pod.labels(), value!({"app": "orders", "tier": "backend"}));
-    assert_eq!(pod["metadata"]["annotations"], value!({"sidecar.istio.io/inject": "true"}));
+    assert_eq!(pod.annotation("sidecar.istio.io/inject"), Some("true"));
+    assert_eq!(pod.annotation("prometheus.io/scrape"), None);
     assert_eq!(pod["spec"]["serviceAccountName"], "orders");
     assert_eq!(pod["spec"]["automountServiceAccountToken"].as_bool(), Some(false));
     assert_eq!(pod["spec"]["readinessGates"][0]["conditionType"], NEVER_READY);
@@ -97,4 +103,14 @@ fn requests_and_limits_fit_the_limit_range() {
         value!({"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"cpu": "200m", "memory": "128Mi"}});
 
     assert_eq!(check("Deployment", &[range]).unwrap()["spec"]["containers"][0]["resources"], expected);
+}
+
+#[test]
+fn the_pod_has_the_uid_that_openshift_has_assigned() {
+    let namespace = "{apiVersion: v1, kind: Namespace,
+        metadata: {name: shop, annotations: {openshift.io/sa.scc.uid-range: 5000/100}}}";
+
+    for (others, user) in [(&[namespace][..], 5000), (&[], 65532)] {
+        assert_eq!(check("Deployment", others).unwrap()["spec"]["securityContext"]["runAsUser"].int(), user);
+    }
 }

@@ -2,11 +2,13 @@
 
 use super::super::{CancelReason, CancelToken};
 use super::{ClusterError, POLL};
-use kubeclient::{Client, RequestError, escape, path_of};
+use kubeclient::pods::{self, API_STARTUP_TIME};
+use kubeclient::{Changes, Client, RequestError, Target, path_of};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use steps::temporary_pod::RunAs;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -15,8 +17,6 @@ const EXEC_TIMEOUT: Duration = Duration::from_mins(60);
 /// How long a command of the agent may continue after the run is canceled.
 const CANCEL_GRACE: Duration = Duration::from_secs(3);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// An API server that has just started denies requests until it has loaded the roles.
-const STARTUP_TIME: Duration = Duration::from_secs(15);
 /// How long a deletion is retried if no server will do that later.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -104,9 +104,7 @@ impl Api {
         mut request: impl AsyncFnMut() -> Result<T, RequestError>,
     ) -> Result<T, ClusterError> {
         let canceled = async {
-            while interruption(cancel).is_none() {
-                sleep(POLL).await;
-            }
+            interrupted(cancel).await;
             sleep(CANCEL_GRACE).await;
         };
         let limited = async || tokio::time::timeout(EXEC_TIMEOUT, request()).await.ok();
@@ -117,6 +115,24 @@ impl Api {
                 () = canceled => Err(ClusterError::Canceled),
             }
         })
+    }
+
+    /// Waits until a pod may have changed, `limit` has passed or `cancel` fires.
+    pub(super) fn await_change(&self, changes: &mut Changes<'_>, limit: Duration, cancel: &CancelToken) {
+        self.runtime.block_on(async {
+            tokio::select! {
+                () = changes.next(limit) => {}
+                () = interrupted(cancel) => {}
+            }
+        });
+    }
+
+    /// Returns the IDs for pods in the namespace.
+    pub(super) fn run_as(&self, cancel: &CancelToken) -> RunAs {
+        let read = async || pods::read_namespace(&self.client, &self.namespace).await;
+
+        // If the cluster is unreachable, the creation of the Job reports that.
+        RunAs::in_namespace(self.request("get the namespace", cancel, read).unwrap_or_default().as_ref())
     }
 
     /// `request` returns `None` if it took too long.
@@ -133,7 +149,7 @@ impl Api {
 
             {
                 let mut outages = self.outages();
-                let is_starting = outages.last_failure.is_some_and(|last| last.elapsed() < STARTUP_TIME);
+                let is_starting = outages.last_failure.is_some_and(|last| last.elapsed() < API_STARTUP_TIME);
                 match result {
                     Err(source) if source.is_outage() => {
                         outages.last_failure = Some(Instant::now());
@@ -204,10 +220,7 @@ impl Api {
         object: &Value,
         cancel: &CancelToken,
     ) -> Result<Option<Value>, ClusterError> {
-        let selector = escape(&format!("involvedObject.uid={},type=Warning", object.uid()));
-        let path = format!("{}?fieldSelector={selector}", self.path("events", None));
-        let events = self.request("list events", cancel, async || self.client.list(&path).await)?;
-        Ok(events.into_iter().max_by_key(|event| event["lastTimestamp"].str().to_owned()))
+        self.request("list events", cancel, async || pods::last_warning(&self.client, object).await)
     }
 }
 
@@ -216,9 +229,9 @@ pub(super) fn path(resource: &str, namespace: &str, name: Option<&str>) -> Strin
     path_of(&GroupVersionResource::new(group, "v1", resource), namespace, name)
 }
 
-/// Returns the path that lists the pods of a Job.
-pub(super) fn pods_of(namespace: &str, job: &str) -> String {
-    format!("{}?labelSelector={}", path("pods", namespace, None), escape(&format!("job-name={job}")))
+/// Selects the pods of a Job.
+pub(super) fn pods_of(namespace: &str, job: &str) -> Target {
+    pods::labeled(namespace, &format!("job-name={job}"))
 }
 
 /// Deletes an object and, in the background, its dependents. Its name is random, so no other object can have taken it.
@@ -232,4 +245,10 @@ pub(super) async fn delete(client: &Client, path: &str) -> Result<(), RequestErr
 /// Returns why waiting must end. A worker that `failFast` cancels still gets its pod, and then skips its steps.
 pub(super) fn interruption(cancel: &CancelToken) -> Option<CancelReason> {
     cancel.reason().filter(|reason| *reason != CancelReason::FailedFast)
+}
+
+async fn interrupted(cancel: &CancelToken) {
+    while interruption(cancel).is_none() {
+        sleep(POLL).await;
+    }
 }

@@ -9,13 +9,14 @@ use super::layout::{Layout, SHARED_RESOURCES};
 use super::{AGENT_CONTAINER, HEARTBEAT_MARGIN, INIT_CONTAINER, LABEL, PROGRAM};
 use crate::fields::POD;
 use crate::merge::merge;
-use active_checks::USER;
 use object::{ObjectExt, Quantity, Value, json, value};
+use std::time::Duration;
+use steps::temporary_pod::{self, Mesh, RunAs, TemporaryPod};
 
 const TOOLS_VOLUME: &str = "seaworthy-tools";
 const LIMITS_VOLUME: &str = "seaworthy-limits";
-/// The Job's `activeDeadlineSeconds` if the workflow sets none: one day.
-const DEFAULT_DEADLINE_SECONDS: i64 = 86_400;
+/// The Job's `activeDeadlineSeconds` if the workflow sets none.
+const DEFAULT_LIFETIME: Duration = Duration::from_hours(24);
 /// How often the kubelet may restart a service's container. Kubernetes has the same default.
 const RESTARTS_MAX: i64 = 6;
 /// The agent's request and limit for each of [`SHARED_RESOURCES`].
@@ -42,25 +43,6 @@ fn with_numeric_ids(context: &Value) -> Value {
         }
     }
     context
-}
-
-/// Returns the security contexts of the pod and of its containers. They meet the `restricted` Pod Security
-/// Standard unless the workflow asks for root or for privileges.
-fn security_contexts(pod: &Value, container: &Value) -> (Value, Value) {
-    let own_pod = with_numeric_ids(&pod["securityContext"]);
-    let own = with_numeric_ids(container);
-    let is_root = own["runAsUser"].as_i64().or(own_pod["runAsUser"].as_i64()) == Some(0);
-    let mut for_pod = value!({"runAsUser": USER, "seccompProfile": {"type": "RuntimeDefault"}});
-    for_pod.set_or_omit(&["runAsNonRoot"], !is_root && own_pod["runAsUser"] != 0);
-    if !pod["disableFsGroupDefaulting"].bool() {
-        for_pod.set(&["fsGroup"], USER);
-    }
-    let defaults = if is_root || own["privileged"].bool() {
-        Value::map()
-    } else {
-        value!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}})
-    };
-    (merge(&for_pod, &own_pod), merge(&defaults, &own))
 }
 
 /// Returns the resources of a step container. Steps run one after another, so only the container with the largest
@@ -188,10 +170,10 @@ fn has_entrypoint(layout: &Layout) -> bool {
     layout.containers.iter().any(|step| step.entrypoint_args.is_some())
 }
 
-pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str) -> Value {
+pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str, run_as: RunAs) -> Value {
     let settings = &sandbox.settings["pod"];
     let name = job_name(&sandbox.name, run);
-    let (pod_context, context) = security_contexts(settings, &layout.common.security_context);
+    let context = with_numeric_ids(&layout.common.security_context);
 
     let empty = |name: &str| value!({"name": name, "emptyDir": {}});
     let mut volumes: Vec<Value> = SHARED_MOUNTS.iter().map(|path| empty(&shared_volume(path))).collect();
@@ -214,10 +196,8 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
 
     let (policy, restarts_max) =
         if restarts(sandbox, layout) { ("OnFailure", RESTARTS_MAX) } else { ("Never", 0) };
-    // Without a grace period, a deleted pod would vanish from the API while its containers still run.
     let mut spec = value!({
-        "restartPolicy": policy, "terminationGracePeriodSeconds": 1, "enableServiceLinks": false,
-        "securityContext": pod_context, "volumes": volumes,
+        "restartPolicy": policy, "securityContext": with_numeric_ids(&settings["securityContext"]), "volumes": volumes,
         "initContainers": [agent(INIT_CONTAINER, "prepare")], "containers": containers,
     });
     // The agent must see the entrypoint's processes in order to kill them.
@@ -239,18 +219,13 @@ pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str
     }
 
     let label = value!({LABEL: run});
-    let seconds = sandbox
-        .limit
-        .and_then(|limit| i64::try_from(limit.as_secs()).ok())
-        .unwrap_or(DEFAULT_DEADLINE_SECONDS);
     let metadata = |own: &Value| value!({"labels": merge(&own["labels"], &label), "annotations": merge(&Value::map(), &own["annotations"])});
-    value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata(&sandbox.settings["job"]).with(&["name"], name),
-        "spec": {
-            "backoffLimit": restarts_max, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": seconds,
-            "template": {"metadata": metadata(settings), "spec": spec},
-        },
-    })
+    let writes_volumes = !settings["disableFsGroupDefaulting"].bool();
+    let pod = TemporaryPod { run_as, mesh: Mesh::Inside, writes_volumes, uses_api: true, lifetime: None };
+    let template = pod.build(value!({"metadata": metadata(settings), "spec": spec}));
+
+    let metadata = metadata(&sandbox.settings["job"]).with(&["name"], name);
+    temporary_pod::job(metadata, template, restarts_max, sandbox.limit.unwrap_or(DEFAULT_LIFETIME))
 }
 
 /// Returns the metadata of an object that is deleted together with a Job.
@@ -278,12 +253,17 @@ mod tests {
     use super::*;
 
     fn check(tasks: &[ContainerTask]) -> Value {
+        check_with(Value::Null, tasks)
+    }
+
+    fn check_with(settings: Value, tasks: &[ContainerTask]) -> Value {
         let step_image = "mirror.test/busybox:1".to_owned();
-        let spec = SandboxSpec { name: "Smoke Test-1".to_owned(), step_image, ..SandboxSpec::default() };
+        let spec =
+            SandboxSpec { name: "Smoke Test-1".to_owned(), step_image, settings, ..SandboxSpec::default() };
         let mut needs =
             tasks.iter().map(|task| (Common::of(&spec, task), StepContainer::of(&spec, task, Vec::new())));
         let (common, first) = needs.next().unwrap();
-        job(&spec, &Layout::new(common, first, needs), "0badf00d", "seaworthy:1")
+        job(&spec, &Layout::new(common, first, needs), "0badf00d", "seaworthy:1", RunAs::default())
     }
 
     fn script(container: Value) -> ContainerTask {
@@ -307,6 +287,24 @@ mod tests {
         for container in spec["containers"].items().iter().chain(spec["initContainers"].items()) {
             assert_eq!(container["securityContext"]["capabilities"]["drop"], value!(["ALL"]));
         }
+    }
+
+    #[test]
+    fn a_pod_selects_linux_and_keeps_what_the_workflow_sets() {
+        let pod = value!({
+            "nodeSelector": {"pool": "tests"}, "securityContext": {"runAsUser": "7"}, "disableFsGroupDefaulting": true,
+            "annotations": {"proxy.istio.io/config": "concurrency: 1"},
+        });
+        let job = check_with(value!({"pod": &pod}), &[script(Value::Null)]);
+        let template = &job["spec"]["template"];
+        let spec = &template["spec"];
+
+        assert_eq!(template["metadata"]["annotations"], pod["annotations"]);
+        assert_eq!(spec["nodeSelector"], value!({"pool": "tests", "kubernetes.io/os": "linux"}));
+        assert_eq!(spec["securityContext"]["runAsUser"].int(), 7);
+        assert!(
+            spec["securityContext"]["fsGroup"].is_null() && spec["automountServiceAccountToken"].is_null()
+        );
     }
 
     #[test]

@@ -4,15 +4,17 @@ use super::super::sandbox::{ContainerTask, SandboxSpec};
 use super::super::{CancelToken, random_hex};
 use super::api::Api;
 use super::layout::{Common, Layout, StepContainer, content_mounts, is_known, parent};
-use super::pod::{Job, Pod, container_status, failure};
+use super::pod::{Job, Pod};
 use super::{ClusterError, START_TIMEOUT, objects};
 use kubeclient::MERGE_PATCH;
+use kubeclient::pods::{container_status, failure};
 use object::{ObjectExt, Value, json, value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{Seek, empty, sink};
 use std::sync::Arc;
 use std::time::Duration;
+use steps::temporary_pod::RunAs;
 
 /// How long a pod with the containers of later steps waits for a quota, before a smaller pod is tried.
 const QUOTA_GRACE: Duration = Duration::from_secs(8);
@@ -23,6 +25,7 @@ pub(super) struct Placement {
     api: Arc<Api>,
     spec: SandboxSpec,
     image: String,
+    run_as: RunAs,
     start_timeout: Duration,
     /// `None` after a pod failed to start.
     pub pod: Option<Arc<Pod>>,
@@ -51,10 +54,12 @@ impl Placement {
         image: String,
         start_timeout: Duration,
     ) -> Result<Self, ClusterError> {
+        let run_as = api.run_as(&spec.cancel);
         let mut placement = Self {
             api,
             spec,
             image,
+            run_as,
             start_timeout,
             pod: None,
             failed_job: None,
@@ -254,7 +259,7 @@ impl Placement {
     }
 
     fn start(&mut self, layout: &Layout) -> Result<Pod, ClusterError> {
-        let job = objects::job(&self.spec, layout, &random_hex::<4>(), &self.image);
+        let job = objects::job(&self.spec, layout, &random_hex::<4>(), &self.image, self.run_as);
         let job = Job::create(&self.api, &job, self.cancel())?;
         self.own_claims(&job.object)?;
         (self.pod, self.failed_job) = (None, None);

@@ -6,10 +6,10 @@ use super::api::{self, Api, interruption};
 use super::layout::Layout;
 use super::log::LogReader;
 use super::records::Record;
-use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, POLL, PROGRAM, quota};
-use active_checks::{lacks_image, status_summary};
-use kubeclient::Container;
-use object::{ObjectExt, Value, value};
+use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, PROGRAM, quota};
+use kubeclient::pods::{self, container_status, failure, status_summary};
+use kubeclient::{Changes, Container};
+use object::{ObjectExt, Value};
 use std::io::{Read, Write, empty, sink};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -57,6 +57,7 @@ impl Job {
         let api = &self.api;
         let started = api.stopwatch();
         let pods = api::pods_of(&api.namespace, self.object.name());
+        let mut changes = Changes::new(&api.client, &pods);
         let mut is_announced = false;
 
         while interruption(cancel).is_none() {
@@ -64,8 +65,7 @@ impl Job {
             let waited = started.elapsed();
             let is_late = waited > timeout;
 
-            if let Some(pod) = api.request("list pods", cancel, async || api.client.list(&pods).await)?.pop()
-            {
+            if let Some(pod) = api.request("list pods", cancel, async || pods.read(&api.client).await)? {
                 let init = container_status(&pod, INIT_CONTAINER);
                 if !init["state"]["running"].is_null() && !pod["status"]["podIP"].is_null() {
                     return Ok(pod);
@@ -114,7 +114,9 @@ impl Job {
                 }
             }
 
-            std::thread::sleep(POLL);
+            // A rejection changes no pod, so the watch does not report it.
+            let limit = timeout.saturating_sub(started.elapsed()).min(REJECTION_GRACE);
+            api.await_change(&mut changes, limit, cancel);
         }
 
         Err(ClusterError::Canceled)
@@ -132,26 +134,6 @@ impl Drop for Job {
             self.record.iter().for_each(Record::remove);
         }
     }
-}
-
-/// Returns the status of a container or init container.
-pub(super) fn container_status<'a>(pod: &'a Value, name: &str) -> &'a Value {
-    let lists = ["initContainerStatuses", "containerStatuses"].map(|list| pod["status"][list].items());
-    lists.into_iter().flatten().find(|status| status["name"] == name).unwrap_or(&Value::Null)
-}
-
-/// Describes why a container has terminated or cannot start.
-pub(super) fn failure(status: &Value) -> Option<String> {
-    let waiting = &status["state"]["waiting"];
-    let terminated = &status["state"]["terminated"];
-    let is_stuck = waiting["reason"].str().ends_with("Error")
-        || lacks_image(&value!({"status": {"containerStatuses": [status.clone()]}}));
-    let state = if is_stuck { waiting } else { terminated.as_map().map(|_| terminated)? };
-    Some(
-        format!("{}: {}", state["reason"].str(), state["message"].str().trim())
-            .trim_end_matches(": ")
-            .to_owned(),
-    )
 }
 
 /// Runs commands of the [`agent`](super::super::agent) in a pod.
@@ -251,7 +233,10 @@ impl Pod {
         }
         let names = (0..self.layout.containers.len()).map(|at| self.layout.name(at));
         let names: Vec<String> = names.chain([AGENT_CONTAINER.to_owned()]).collect();
-        let started = self.job.api.stopwatch();
+
+        let api = &self.job.api;
+        let mut changes = Changes::new(&api.client, &pods::named(&api.namespace, self.object.name()));
+        let started = api.stopwatch();
         while interruption(cancel).is_none() {
             let pod = self.get(cancel)?;
             let is_starting = |name: &String| {
@@ -270,12 +255,10 @@ impl Pod {
                 let status = failure(container_status(&pod, INIT_CONTAINER)).filter(|_| pod.is_finished());
                 let status =
                     status.unwrap_or_else(|| format!("container {starting}: {}", status_summary(&pod)));
-                return Err(ClusterError::PodNotRunning {
-                    namespace: self.job.api.namespace.clone(),
-                    status,
-                });
+                return Err(ClusterError::PodNotRunning { namespace: api.namespace.clone(), status });
             }
-            std::thread::sleep(POLL);
+
+            api.await_change(&mut changes, timeout.saturating_sub(started.elapsed()), cancel);
         }
         Err(ClusterError::Canceled)
     }

@@ -95,7 +95,7 @@ impl Abandoned {
                 || client.server_time().zip(deleted).is_some_and(|(now, then)| now.since(then) > lifetime)
         };
 
-        let is_gone = client.list(&api::pods_of(namespace, job)).await?.iter().all(has_stopped);
+        let is_gone = client.list(&api::pods_of(namespace, job).list_path()).await?.iter().all(has_stopped);
         if is_gone {
             drop(fs::remove_file(&self.path));
         }
