@@ -2,7 +2,8 @@
 //!
 //! [`Client::open`] reads the kubeconfig and obtains credentials. [`Client::get`], [`Client::list`], [`Client::create`],
 //! [`Client::patch`] and [`Client::delete`] send one request to a path (see [`path_of`]); [`Client::request`] takes a
-//! [`Request`] with a [`Retry`] policy. [`wait`] polls until a deadline. Objects are untyped [`object::Value`] trees.
+//! [`Request`] with a [`Retry`] policy. [`wait`] polls until a deadline, [`Target::wait`] watches an object, and [`pods`] runs
+//! temporary pods. Objects are untyped [`object::Value`] trees.
 //!
 //! The client is `Send + Sync` and runs on the caller's tokio runtime.
 //!

@@ -92,7 +92,8 @@ fn operations(view: &View, deployment: &Value) -> Vec<SmokeTest> {
 }
 
 fn run_as(view: &View, namespace: &str) -> RunAs {
-    RunAs::in_namespace(view.get("namespaces", "", namespace))
+    // A Namespace that was not read is no gap here, because a pod with the wrong UID fails its test visibly.
+    RunAs::in_namespace(view.recording().get("namespaces", "", namespace))
 }
 
 fn container(image: &str, command: Value) -> Value {
