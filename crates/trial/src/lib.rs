@@ -21,6 +21,7 @@
 //! # Invariants
 //!
 //! - This crate does no I/O: it takes views and returns chapters.
+//! - The module `demo` uses the others, and none of them uses it.
 //! - Nothing writes a status into the demo cluster. Its problems result from requests, misbehaving containers
 //!   and failed machines.
 //! - Faults are independent: leaving one out removes exactly its findings. A test compares the identities of
@@ -40,6 +41,7 @@ mod validate;
 
 pub use demo::actions::ActionError;
 pub use demo::run::{DemoCluster, DemoError, RouteResponse, run_demo};
+pub use demo::self_test::{expect_demo_upgrade, self_test_summary, validate_demo};
 pub use demo::{Defect, ExpectedFinding, Lookalike};
 pub use fixes::{Destination, FixSearch, KUSTOMIZATION, NEEDS_DECISION, PatchFile, TrialRun};
 pub use losses::{LossSelection, test_losses};
@@ -49,5 +51,5 @@ pub use new_manifests::{
     installed_releases, is_installed, rehearse_add_on, try_change, try_manifests, with_api_versions,
 };
 pub use resilience::{ClusterOrigin, test_resilience};
-pub use upgrade::{UpgradeTest, expect_demo_upgrade, merge_repeats};
-pub use validate::{self_test_summary, validate, validate_demo};
+pub use upgrade::{UpgradeTest, merge_repeats};
+pub use validate::validate;

@@ -1,15 +1,14 @@
 //! Chapters 3 and 4: the upgrade to the next minor version, and its rollback.
 
-use crate::demo::run::DemoCluster;
-use object::{Selector, Value};
+use object::Selector;
 use rehearse::{
     CONTROL_PLANE_UPGRADE, NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, upgrade_headline,
 };
 use report::runbook::Runbook;
-use report::{Chapter, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Standing, Table, plural};
+use report::{Chapter, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Table};
 use rules::Parameters;
 use scenario::InitialState;
-use scenario::simulation::{ControllerManagerLookup, STAND_INS, affected_objects};
+use scenario::simulation::{ControllerManagerLookup, STAND_INS};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -177,45 +176,4 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
         }
         chapter.judge();
     }
-}
-
-/// Marks the findings of the demo's upgrade as expected if they follow from an injected fault or a single replica.
-pub fn expect_demo_upgrade(demo: &DemoCluster, mut chapters: Vec<Chapter>) -> Vec<Chapter> {
-    let view = &demo.view;
-    let results = rules::run_all(view, None, &Parameters::default(), &[]);
-    let found = results.iter().flat_map(|result| &result.findings);
-    let unhealthy: BTreeSet<ObjectRef> = found.flat_map(|finding| affected_objects(view, finding)).collect();
-    let is_planned = |object: &ObjectRef| {
-        let service =
-            view.get("services", &object.namespace, &object.name).filter(|_| object.kind == "Service");
-        let selects = service.map(|service| Selector::from_map(&service["spec"]["selector"]));
-        let behind = selects.iter().flat_map(|selector| view.pods_matching(&object.namespace, selector));
-        let behind: Vec<&Value> = behind.collect();
-        unhealthy.contains(object)
-            || behind.len() == 1
-            || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
-    };
-    for chapter in &mut chapters {
-        let mut planned = 0;
-        let mut own = 0;
-        for finding in chapter.all_findings_mut() {
-            if affected_objects(view, finding).iter().all(is_planned) {
-                finding.set_standing(
-                    Standing::Expected,
-                    "caused by an injected fault or by a workload with one replica",
-                );
-                planned += 1;
-            } else {
-                own += 1;
-            }
-        }
-        chapter.judge();
-        if planned + own > 0 {
-            chapter.headline = format!(
-                "{} caused by injected faults or single replicas; {own} unexpected",
-                plural(planned, "finding")
-            );
-        }
-    }
-    chapters
 }

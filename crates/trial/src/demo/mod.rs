@@ -9,6 +9,7 @@ mod defects;
 mod lookalikes;
 mod objects;
 pub(crate) mod run;
+pub(crate) mod self_test;
 
 pub use defects::Defect;
 pub use lookalikes::Lookalike;
