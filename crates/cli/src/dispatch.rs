@@ -9,13 +9,14 @@ use crate::commands::{
 };
 use crate::console::Console;
 use crate::flags::PipelineArgs;
-use crate::outcome::{CommandOutput, worse};
+use crate::outcome::CommandOutput;
 use crate::output::{Output, print};
 use api::rbac::Role;
 use clap::{ArgMatches, FromArgMatches};
 use pipeline::failure::Failure;
 use pipeline::notify::Notifier;
 use pipeline::panics::guard;
+use report::Verdict;
 use std::process::ExitCode;
 
 impl Command {
@@ -140,29 +141,30 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
         failures = delivery.failures;
     }
 
-    let (written, code) = match &answer {
-        CommandOutput::Text(text) | CommandOutput::Roles { text, .. } => (print(text), 0),
-        CommandOutput::Rendered { text, code } => (guard(|| output.write_text(text, &console)), *code),
+    let (written, verdict) = match &answer {
+        CommandOutput::Text(text) | CommandOutput::Roles { text, .. } => (print(text), Verdict::Proven),
+        CommandOutput::Rendered { text, verdict } => (guard(|| output.write_text(text, &console)), *verdict),
         CommandOutput::Demo { demo, preface } => {
-            (guard(|| output.write_demo(demo, preface, &console)), demo.self_test.verdict.exit_code)
+            (guard(|| output.write_demo(demo, preface, &console)), demo.self_test.verdict.result)
         }
         // The error is already on stderr, so a text report would repeat it.
         CommandOutput::Report(report) if has_failed && output.is_for_people() => {
-            (guard(|| output.keep(report, &console)), report.verdict.exit_code)
+            (guard(|| output.keep(report, &console)), report.verdict.result)
         }
         CommandOutput::Report(report) => {
-            (guard(|| output.write(report, &console)), destinations.exit_code(report))
+            (guard(|| output.write(report, &console)), destinations.exit_verdict(report))
         }
     };
     if let CommandOutput::Report(report) = &answer {
-        workflow::report_to_step(report, code);
+        workflow::report_to_step(report, verdict.exit_code());
     }
 
     failures.extend(written.err());
     for failure in &failures {
         console.print_failure(failure);
     }
-    ExitCode::from(failures.iter().map(|failure| failure.report(name).verdict.exit_code).fold(code, worse))
+    let of_failures = failures.iter().map(|failure| failure.report(name).verdict.result);
+    ExitCode::from(of_failures.fold(verdict, Verdict::worse).exit_code())
 }
 
 /// Validates a task of `serve`, and returns whether it needs `--current-cluster`.

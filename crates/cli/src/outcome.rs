@@ -2,7 +2,7 @@
 
 use api::rbac::Role;
 use pipeline::demo::Demo;
-use report::Report;
+use report::{Report, Verdict};
 
 /// The result of a command.
 pub(crate) enum CommandOutput {
@@ -14,12 +14,6 @@ pub(crate) enum CommandOutput {
     Text(String),
     /// The output of `--rbac`, and the roles in it.
     Roles { text: String, roles: Vec<Role> },
-    /// Output that is already in the requested format, with its exit code.
-    Rendered { text: String, code: u8 },
-}
-
-/// Returns the exit code that takes precedence.
-pub(crate) fn worse(one: u8, other: u8) -> u8 {
-    let by_precedence = report::Verdict::BY_PRECEDENCE.map(report::Verdict::exit_code);
-    by_precedence.into_iter().find(|code| *code == one || *code == other).unwrap_or(one)
+    /// Output that is already in the requested format, with the verdict that determines the exit code.
+    Rendered { text: String, verdict: Verdict },
 }

@@ -4,6 +4,8 @@
 //! with a baseline and publishes the report. The commands differ only in their [`Job`]: [`check::Checks`],
 //! [`upgrade::Rehearsal`] or [`trial::Trial`].
 //!
+//! [`copies`], [`corpus`], [`mod@drift`] and [`search`] do the work of other commands, without those stages.
+//!
 //! # Invariants
 //!
 //! - A stage that leaves something out records a [`report::Gap`].
@@ -16,7 +18,10 @@ pub mod check;
 mod clusters;
 pub mod config;
 mod confirm;
+pub mod copies;
+pub mod corpus;
 pub mod demo;
+pub mod drift;
 pub mod failure;
 pub mod files;
 pub mod fixes;
@@ -29,6 +34,7 @@ pub mod panics;
 pub mod publish;
 pub mod rbac;
 pub mod rule_files;
+pub mod search;
 pub mod select;
 mod stages;
 pub mod trial;

@@ -123,14 +123,14 @@ impl Destinations {
         Delivery { failures, is_notified }
     }
 
-    /// Returns the exit code. `--exit-zero` excuses findings, but not an incomplete run.
-    pub fn exit_code(&self, report: &Report) -> u8 {
+    /// Returns the verdict that determines the exit code. `--exit-zero` excuses findings, but not an incomplete run.
+    pub fn exit_verdict(&self, report: &Report) -> Verdict {
         let is_complete = report.problems.is_empty() && report.verdict.counts.errors == 0;
 
         match report.verdict.result {
-            Verdict::Findings if self.exit_zero && is_complete => 0,
-            Verdict::Findings if self.exit_zero => Verdict::CouldNotLook.exit_code(),
-            verdict => verdict.exit_code(),
+            Verdict::Findings if self.exit_zero && is_complete => Verdict::NothingWrong,
+            Verdict::Findings if self.exit_zero => Verdict::CouldNotLook,
+            verdict => verdict,
         }
     }
 }

@@ -105,17 +105,16 @@ impl Confirmation {
         Self { result, notes, run, ..Self::not_possible(simulated, Some(binaries), &reason) }
     }
 
-    /// Returns the exit code of the real run alone.
-    pub fn exit_code(&self) -> u8 {
+    /// Returns the verdict of the real run alone.
+    pub fn verdict(&self) -> Verdict {
         let has_violation =
             self.run.iter().flat_map(|run| &run.verdicts).any(|it| it.outcome == Outcome::Violated);
-        let verdict = match self.result {
+        match self.result {
             Conclusion::Confirmed | Conclusion::OnlyReal => Verdict::Findings,
             Conclusion::NotReproduced if has_violation => Verdict::Findings,
             Conclusion::NotReproduced | Conclusion::Passed => Verdict::Proven,
             Conclusion::NotPossible => Verdict::CouldNotLook,
-        };
-        verdict.exit_code()
+        }
     }
 }
 

@@ -256,7 +256,7 @@ pub(crate) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
 
     if args.list {
         let text = list::selected(&checks.built_in, &checks.user_rules, &checks.names, args.output.format())?;
-        return Ok(CommandOutput::Rendered { text, code: 0 });
+        return Ok(CommandOutput::Rendered { text, verdict: report::Verdict::Proven });
     }
     match args.watch {
         Some(every) => watch::run(&pipeline, &checks, every, &args.output.output(), console),

@@ -4,27 +4,13 @@ use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
-use crate::runtime::block_on;
 use crate::sources::{self, SourceArgs, parse_duration};
 use clap::{Args, Subcommand};
-use copy::{DataPlan, DataSource, LoadError, LoadOptions, NameMap, SelectionError, Stop, WrittenArchive};
-use kubeclient::ClientConfig;
-use object::{GroupResource, Value};
+use pipeline::copies::{self, DataSource, LoadRequest};
 use pipeline::failure::Failure;
-use pipeline::files;
-use pipeline::input::{Input, draft};
-use report::{Draft, Headline, ProblemKind, Report, plural};
-use source::{Loaded, Options, Record, SourceError};
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use report::Report;
+use std::path::PathBuf;
 use std::time::Duration;
-
-/// The size limit of the `--map`, `--key` and `--data` files.
-const NAMES_BYTES_MAX: u64 = 16 << 20;
-/// The shortest key for pseudonyms.
-const KEY_BYTES_MIN: usize = 16;
-/// The most addresses that a warning lists.
-const ADDRESSES_SHOWN_MAX: usize = 5;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -274,251 +260,42 @@ impl CopyArgs {
 
 pub(crate) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let report = match &args.what {
-        CopyCommand::Take(args) => take(args, console),
-        CopyCommand::Show(args) => show(args, console),
-        CopyCommand::Rename(args) => rename(args, console),
-        CopyCommand::Anonymize(args) => anonymize(args, console),
+        CopyCommand::Take(args) => copies::take(&args.source.input(), args.secrets, &args.to.output, console),
+        CopyCommand::Show(args) => copies::show(&args.copy, console),
+        CopyCommand::Rename(args) => {
+            copies::rename(&args.source.input(), &args.map, args.secrets, &args.to.output, console)
+        }
+        CopyCommand::Anonymize(args) => {
+            copies::anonymize(&args.source.input(), args.key.as_deref(), &args.to.output, console)
+        }
         CopyCommand::Load(args) => load(args, console),
         CopyCommand::Diff(args) => diff(args, console),
     };
     report.map(|report| CommandOutput::Report(Box::new(report)))
 }
 
-fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
-    block_on(copy::take(config, options))
-}
-
-fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
-    if args.source.input().live().is_none() {
-        return Err(Failure::usage("`seaworthy copy take` needs a live cluster, and cannot read files with -f")
-            .hint("select a cluster with --context or --kubeconfig. If you already have exported files, pass them directly to other commands with -f"));
-    }
-    let options = Options { secrets: args.secrets, ..Options::default() };
-    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
-    let record = loaded.record.clone().unwrap_or_default();
-    let written = write(&args.to.output, loaded.view.snapshot().iter(), &record, console)?;
-    let mut draft = draft("copy", &loaded, &args.source.input(), &[]);
-    let mut chapter = written.chapter("Copy");
-    chapter.errors.extend(copy::missing_lists(&record));
-    announce(&mut draft, &written.archive);
-    draft.chapters.push(chapter);
-    Ok(draft.conclude())
-}
-
-fn show(args: &ShowArgs, console: &Console) -> Result<Report, Failure> {
-    let source = Input::files(&args.copy);
-    let options = Options { reduce_secrets: Some(rules::calls::addresses_only), ..Options::default() };
-    let loaded = source.read(console, &options)?;
-    let mut draft = draft("copy", &loaded, &source, &[]);
-    let chapter = copy::describe(&loaded);
-    draft.headline =
-        Headline::default().passed(format!("The copy contains {}", plural(loaded.objects, "object")));
-    draft.chapters.push(chapter);
-    Ok(draft.conclude())
-}
-
-fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
-    let text = files::read(&args.map, NAMES_BYTES_MAX)?;
-    let names = NameMap::parse(&args.map.display().to_string(), &text);
-    let names = names.map_err(|error| Failure::usage(error.to_string()))?;
-    let options =
-        Options { secrets: args.secrets || args.source.input().live().is_none(), ..Options::default() };
-    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
-    if let Some(damaged) = damaged(&loaded, &args.source.input()) {
-        return Ok(damaged);
-    }
-    let mut renamed =
-        copy::rename(&loaded.view, &names).map_err(|error| Failure::usage(error.to_string()))?;
-    let mut record = names.rename_record(&copy::record_of(&loaded));
-    if loaded.record.is_none() && !args.secrets {
-        for (_, object) in &mut renamed.objects {
-            source::redact::redact_for_copy(object);
-        }
-        record.secrets = false;
-    }
-    let written = write(
-        &args.to.output,
-        renamed.objects.iter().map(|(resource, object)| (resource, object)),
-        &record,
-        console,
-    )?;
-    let mut draft = draft("copy", &loaded, &args.source.input(), &[]);
-    let chapter = renamed.chapter(&names, &written);
-    announce(&mut draft, &written.archive);
-    draft.chapters.push(chapter);
-    Ok(draft.conclude())
-}
-
-fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure> {
-    let key = match &args.key {
-        Some(path) => files::read(path, NAMES_BYTES_MAX)?.into_bytes(),
-        None => copy::random_key(),
-    };
-    if key.len() < KEY_BYTES_MIN {
-        return Err(Failure::usage(format!(
-            "--key: the key is too short; it needs at least {KEY_BYTES_MIN} bytes"
-        ))
-        .hint("create a key with: head -c 32 /dev/urandom | base64 > key"));
-    }
-    let options = Options { secrets: true, ..Options::default() };
-    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
-    if let Some(damaged) = damaged(&loaded, &args.source.input()) {
-        return Ok(damaged);
-    }
-    let known = rules::ALL.iter().flat_map(|check| check.reads.iter().copied());
-    let bar = console.progress("anonymizing");
-    let new = copy::anonymise(&loaded.view, &copy::record_of(&loaded), &key, known);
-    bar.finish_and_clear();
-    if !new.leaked.is_empty() {
-        let leaked = new.leaked.join(", ");
-        return Err(Failure::internal(format!(
-            "nothing was written, because these words could not be anonymized: {leaked}"
-        ))
-        .hint(
-            "replace the words that could not be anonymized with `seaworthy copy rename`, then anonymize the new archive",
-        ));
-    }
-    let objects = new.objects.iter().map(|(resource, object)| (resource, object));
-    let written = write(&args.to.output, objects, &new.record, console)?;
-    // The name of the source must not appear in the report either.
-    let mut draft = Draft::new("copy", report::Source::new("copy", "anonymized").objects(written.objects));
-    let chapter = new.chapter(&written);
-    announce(&mut draft, &written.archive);
-    draft.chapters.push(chapter);
-    Ok(draft.conclude())
-}
-
 fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
-    let read_plan = |path: &PathBuf| {
-        let text = files::read(path, NAMES_BYTES_MAX)?;
-        DataPlan::parse(&path.display().to_string(), &text).map_err(|error| Failure::usage(error.to_string()))
-    };
-    let data = args.data.as_ref().map(read_plan).transpose()?.unwrap_or_default();
-
-    let source = Input::files(&args.copy);
-    let loaded = source.read(console, &Options { secrets: true, ..Options::default() })?;
-    if let Some(damaged) = damaged(&loaded, &source) {
-        return Ok(damaged);
-    }
-
-    // The report comes only after the pods have started.
-    let outside = copy::outside_calls(&loaded.view);
-    if !args.block_egress && !outside.is_empty() {
-        let addresses: BTreeSet<&String> = outside.iter().map(|call| &call.address).collect();
-        console.warn(
-            &format!(
-                "the copy will call addresses outside the cluster: {}",
-                report::abbreviate(addresses, ADDRESSES_SHOWN_MAX)
-            ),
-            "to deny these connections, pass --block-egress",
-        );
-    }
-
-    let access_to = |context: &str, kubeconfig: Option<&PathBuf>| {
-        sources::cluster(Some(context), kubeconfig.map(PathBuf::as_path), args.request_timeout).access()
-    };
-    let access = access_to(&args.context, args.kubeconfig.as_ref());
-    let data_source = args.data_from.as_ref().map(|context| DataSource {
-        config: access_to(context, args.data_kubeconfig.as_ref().or(args.kubeconfig.as_ref())),
+    let kubeconfig = args.kubeconfig.as_deref();
+    let data_kubeconfig = args.data_kubeconfig.as_deref().or(kubeconfig);
+    let data_source = args.data_from.as_deref().map(|context| DataSource {
+        config: sources::cluster(Some(context), data_kubeconfig, args.request_timeout).access(),
         image: super::canary::image(args.image.as_deref()),
     });
-    let options = LoadOptions {
-        data: &data,
-        source: data_source,
+
+    let request = LoadRequest {
+        archive: &args.copy,
+        target: sources::cluster(Some(&args.context), kubeconfig, args.request_timeout),
+        context: &args.context,
+        data_plan: args.data.as_deref(),
+        data_source,
         blocks_egress: args.block_egress,
         timeout: args.timeout,
     };
-
-    let bar = console.progress("load");
-    let progress = |step: &str| bar.set_message(step.to_owned());
-    let outcome = block_on(copy::load(&loaded.view, &access, &options, &progress));
-    bar.finish_and_clear();
-    let outcome = outcome.map_err(|error| match error {
-        LoadError::Open(error) => error.into(),
-        unread @ (LoadError::UnknownTarget(_) | LoadError::Selection(SelectionError::Unreadable { .. })) => {
-            Failure { kind: ProblemKind::CouldNotLook, message: unread.to_string(), hints: Vec::new() }
-        }
-        other => Failure::usage(other.to_string()),
-    })?;
-
-    let mut draft = draft("copy", &loaded, &source, &[]);
-    draft.chapters.push(outcome.chapter(&args.context));
-    let summary =
-        format!("Loaded {} into {}", plural(outcome.created.values().sum(), "object"), args.context);
-    let not_ready = plural(outcome.readiness.findings.len(), "workload");
-    draft.headline =
-        Headline::default().failed(format!("{summary}; {not_ready} did not become ready")).passed(summary);
-
-    if let Some(stop) = &outcome.stopped {
-        if !matches!(stop, Stop::Interrupted) {
-            draft.headline = Headline::default().caveat("no workload was started");
-        }
-        return Ok(draft.conclude());
-    }
-
-    let kubeconfig = args
-        .kubeconfig
-        .iter()
-        .map(|path| format!(" --kubeconfig {}", files::quoted(path)))
-        .collect::<String>();
-    let copy = files::quoted(&args.copy);
-    let context = redact::shell_word(&args.context);
-    draft.next.push(format!("seaworthy copy diff {copy} {context}{kubeconfig}"));
-    Ok(draft.conclude())
+    copies::load(request, console)
 }
 
 fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
-    let names = [&args.one, &args.other];
-    let sources = names.map(|name| sources::named(name, args.kubeconfig.as_deref(), args.request_timeout));
-    let read = |source: &Input| source.read_by(read_cluster, console, &Options::default());
-    let one = read(&sources[0])?;
-    let other = read(&sources[1])?;
-    let source = report::Source::new("clusters", format!("{}, {}", args.one, args.other));
-    let mut draft = Draft::new("copy", source);
-    // A copy is named after the last component of its path.
-    let names = names.map(|name| name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name));
-    let clusters = [(names[0], &one), (names[1], &other)];
-    let mut chapter = copy::compare(clusters);
-    for (name, loaded) in clusters {
-        let lacks = loaded.record.iter().flat_map(copy::missing_lists);
-        chapter.errors.extend(lacks.map(|lack| format!("{name}: {lack}")));
-        draft.notes.extend(loaded.problems.iter().map(|error| format!("{name}: {error}")));
-    }
-    let result = if chapter.findings.is_empty() { "No differences found" } else { "The clusters differ" };
-    draft.headline = Headline::default().passed(result);
-    draft.chapters.push(chapter);
-    Ok(draft.conclude())
-}
-
-/// Returns a report if part of the source could not be read. A partial copy would look like a complete one.
-fn damaged(loaded: &Loaded, source: &Input) -> Option<Report> {
-    let mut draft = draft("copy", loaded, source, &[]);
-    draft.notes = vec![
-        "nothing was done, because part of the input could not be read and the result would be incomplete"
-            .to_owned(),
-    ];
-    (!loaded.problems.is_empty()).then(|| draft.conclude())
-}
-
-fn write<'a>(
-    path: &Path,
-    objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
-    record: &Record,
-    console: &Console,
-) -> Result<WrittenArchive, Failure> {
-    let bar = console.progress("writing");
-    let shown = objects.inspect(|_| bar.inc(1));
-    let written = copy::write(path, shown, record);
-    bar.finish_and_clear();
-    written.map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
-}
-
-/// Sets the last line and the suggested commands for a new archive.
-fn announce(draft: &mut Draft, archive: &Path) {
-    draft.headline = Headline::default().passed(format!("Wrote {}", archive.display()));
-    let archive = files::quoted(archive);
-    draft.next = vec![
-        format!("seaworthy check -f {archive}"),
-        format!("seaworthy rehearse --to VERSION --controllers model -f {archive}"),
-    ];
+    let names = [args.one.as_str(), args.other.as_str()];
+    let inputs = names.map(|name| sources::named(name, args.kubeconfig.as_deref(), args.request_timeout));
+    copies::diff(names, &inputs, console)
 }

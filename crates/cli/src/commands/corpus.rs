@@ -3,17 +3,14 @@
 use super::programs;
 use crate::console::Console;
 use crate::help::EXIT_CODES;
-use crate::outcome::{CommandOutput, worse};
+use crate::outcome::CommandOutput;
 use crate::output::print;
 use clap::Args;
-use explore::campaign_report::describe_fix;
-use explore::search::{STRATEGIES, Search, SearchOptions, SearchState};
+use pipeline::corpus::Corpus;
 use pipeline::failure::Failure;
-use report::plural;
-use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
-use std::collections::BTreeMap;
+use scenario::library;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,9 +20,6 @@ Examples:
   seaworthy corpus k8s-69376 --seeds 2
   # Measure how quickly each search strategy finds that bug
   seaworthy corpus k8s-69376 --search 200";
-
-/// The table cell of a bug without a fix.
-const NO_FIX: &str = "no known fix";
 
 /// List and verify reproductions of known Kubernetes bugs
 ///
@@ -69,138 +63,16 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
     }
 
     sim::quiet_panics();
-    let is_run = args.seeds.is_some() || args.search.is_some();
-    let mut header =
-        if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix", "Evidence"] };
-    header.extend(args.seeds.iter().flat_map(|_| ["Fails without the fix", "Passes with the fix"]));
-    header.extend(args.search.iter().flat_map(|_| STRATEGIES));
+    let corpus = Corpus {
+        names: &args.names,
+        only_models: args.models,
+        seeds: args.seeds.clone(),
+        search_runs: args.search,
+        search_budget: args.budget,
+        load_programs: &|file, settings| programs::load(file, settings, console),
+        show: &print,
+    };
 
-    let mut counts = BTreeMap::<u8, usize>::new();
-    let mut kinds_of_evidence = BTreeMap::<&str, usize>::new();
-    print(&format!("| {} |\n{}|\n", header.join(" | "), "|---".repeat(header.len())))?;
-    let names =
-        library::corpus().filter(|name| args.names.is_empty() || args.names.iter().any(|it| it == name));
-    for file in names.filter_map(library::scenario) {
-        let scenario = file.resolve(&Settings::default()).map_err(scenario::RunError::from)?;
-        let program = scenario.topology.components.values().next();
-        if args.models && program.is_some() {
-            continue;
-        }
-
-        // The settings without the fix and, if there is one, with it.
-        let is_open = library::is_open(file.name());
-        let mut variants = vec![Settings::default()];
-        variants.extend((!is_open).then(|| library::fix(&file)));
-
-        let mut row = vec![file.name().to_owned()];
-        let mut code = 0;
-        if !is_run {
-            row[0] = format!("[{}]({})", file.name(), scenario.issue);
-            let controllers =
-                program.and_then(|it| it.split(' ').next()).map_or("simulated".to_owned(), |it| {
-                    format!("real, {}", it.trim_start_matches("guest:kubernetes@"))
-                });
-            let fix = describe_fix(&file).unwrap_or_else(|| NO_FIX.to_owned());
-            let evidence = library::evidence(&scenario);
-            *kinds_of_evidence.entry(evidence.kind()).or_default() += 1;
-            row.extend([file.title().to_owned(), controllers, fix, evidence.to_string()]);
-        } else if let Err(failure) =
-            variants.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
-        {
-            row.push(format!("not run: {}; {}", failure.message, failure.hints.join("; ")));
-            code = worse(code, 3);
-        } else {
-            let bar = console.progress(file.name());
-            if let Some(seeds) = &args.seeds {
-                let seeds: Vec<u64> = seeds.clone().take(100_000).collect();
-                for (settings, is_expected) in variants.iter().zip([fails, holds]) {
-                    let runs = for_each(&seeds, |seed| {
-                        scenario::run(&file, settings, *seed, &RecordOptions::default())
-                            .map(|run| usize::from(is_expected(&run.result)))
-                    });
-                    let as_expected = runs.into_iter().sum::<Result<usize, _>>()?;
-                    code = worse(code, u8::from(as_expected < seeds.len()));
-                    row.push(format!("{as_expected} of {}", seeds.len()));
-                }
-                row.extend(is_open.then(|| NO_FIX.to_owned()));
-            }
-            for found in args.search.iter().flat_map(|runs| {
-                for_each(&STRATEGIES, |strategy| search(&file, &variants, strategy, *runs, args.budget))
-            }) {
-                row.push(found?);
-            }
-            bar.finish_and_clear();
-        }
-
-        print(&format!("| {} |\n", row.join(" | ")))?;
-        *counts.entry(code).or_default() += 1;
-    }
-
-    let summary = if is_run { last_line(args, &counts) } else { count_evidence(&kinds_of_evidence) };
-    let text = format!("\n{summary}\n");
-    Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, worse) })
-}
-
-/// Sums up how many scenarios have each kind of evidence.
-fn count_evidence(kinds: &BTreeMap<&str, usize>) -> String {
-    let total = plural(kinds.values().sum(), "known bug");
-    let counts: Vec<String> = kinds.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-
-    if counts.is_empty() { total } else { format!("{total}: {}", counts.join(", ")) }
-}
-
-/// Sums up how many scenarios had each exit code.
-fn last_line(args: &CorpusArgs, counts: &BTreeMap<u8, usize>) -> String {
-    let count = |code: u8| counts.get(&code).copied().unwrap_or(0);
-    let verb = if args.seeds.is_some() { "Verified" } else { "Searched" };
-    let mut line = format!("{verb} {} of {}", count(0), plural(counts.values().sum(), "scenario"));
-    for (code, what) in [(1, "gave the wrong result"), (3, "could not be run")] {
-        line.extend((count(code) > 0).then(|| format!("; {} {what}", count(code))));
-    }
-    line
-}
-
-fn fails(run: &RunResult) -> bool {
-    run.is_violated() || run.findings_of(FindingKind::ProgramFailed).next().is_some()
-}
-
-fn holds(run: &RunResult) -> bool {
-    !run.is_violated() && run.findings.is_empty()
-}
-
-/// Returns how many runs and seconds a strategy needs to find a failure on one core, as a table cell.
-fn search(
-    file: &ScenarioFile,
-    variants: &[Settings],
-    strategy: &str,
-    runs: u64,
-    budget: Duration,
-) -> Result<String, Failure> {
-    let strategies = vec![strategy.to_owned()];
-    let jobs = Some(std::num::NonZeroUsize::MIN);
-    let options =
-        SearchOptions { strategies, jobs, is_blind: true, only_properties: true, ..SearchOptions::default() };
-    let broken = Search::new(file, &variants[0], options.clone())?;
-    let fixed = variants.get(1).map(|fixed| Search::new(file, fixed, options)).transpose()?;
-
-    let began = Instant::now();
-    let mut progress = SearchState::default();
-    // The first batch is only the run without faults.
-    let mut batch_size_max = 0;
-    let is_over = || began.elapsed() > budget;
-    while progress.runs() < runs && !is_over() {
-        for hit in broken.batch(&mut progress, batch_size_max, &is_over)? {
-            // Without a fix, any violation counts as the known bug.
-            if fixed.as_ref().map_or(Ok(true), |fixed| fixed.withstands(&hit))? {
-                let seconds = began.elapsed().as_secs_f64();
-                return Ok(if hit.attempt.faults.is_empty() {
-                    "found without faults".to_owned()
-                } else {
-                    format!("run {} ({seconds:.1}s)", hit.runs)
-                });
-            }
-        }
-        batch_size_max = runs - progress.runs();
-    }
-    Ok(format!("not found in {}", plural(progress.runs() as usize, "run")))
+    let (summary, verdict) = corpus.run(console)?;
+    Ok(CommandOutput::Rendered { text: format!("\n{summary}\n"), verdict })
 }

@@ -1,7 +1,5 @@
 //! `seaworthy explore`: searches for bugs within a time budget.
 
-mod budget;
-mod directory;
 mod job;
 mod target;
 
@@ -12,15 +10,12 @@ use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, parse_duration};
-use budget::Budget;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use directory::SearchDirectory;
-use explore::search::{
-    FailedRun, STRATEGIES, SYSTEMATIC, Search, SearchOptions, SearchState, fault_names, generates_workloads,
-};
+use explore::search::{STRATEGIES, SYSTEMATIC, SearchOptions, fault_names};
 use indicatif::ProgressBar;
 use pipeline::failure::Failure;
+use pipeline::search::{Limits, OpenSearch, SearchRequest};
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -28,12 +23,6 @@ use std::time::{Duration, Instant};
 
 /// The parent of the search directories if `--output` names none.
 const DIRECTORY: &str = "seaworthy-explore";
-/// The budget if neither `--budget` nor `--runs` is given.
-const BUDGET: Duration = Duration::from_secs(60);
-/// The same for an operator with generated workloads.
-const OPERATOR_BUDGET: Duration = Duration::from_secs(600);
-/// Runs share the work of their programs up to this simulated time, which no search reaches.
-const SHARED_UNTIL: sim::Instant = sim::Instant::from_secs(365 * 24 * 3600);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -128,12 +117,8 @@ impl ExploreArgs {
         Output::to_folder_or_format(self.format, self.output.as_deref().unwrap_or(default), default)
     }
 
-    fn budget(&self, generates_workloads: bool) -> Option<Duration> {
-        self.budget.or(self.runs.is_none().then_some(if generates_workloads {
-            OPERATOR_BUDGET
-        } else {
-            BUDGET
-        }))
+    fn limits(&self) -> Limits {
+        Limits { time: self.budget, runs: self.runs, stops_at_bug: self.stop_at_violation }
     }
 }
 
@@ -145,22 +130,10 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     let (file, has_made_up_steps) = target::read(args, &mut draft, console)?;
     let mut settings = args.changes.settings(&file)?;
     programs::load(&file, &mut settings, console)?;
-    settings.programs = settings.programs.remembering(SHARED_UNTIL);
 
     let default = Path::new(DIRECTORY).join(file.name());
     let output = args.output_in(&default);
     let path = output.folder().unwrap_or(&default).to_owned();
-    settings.edition = directory::stored_edition(&path, &args.job.merge);
-
-    // With --job, the budget is that of each pod.
-    let is_searching = !args.job.job && args.job.merge.is_empty();
-    let generates = !settings.programs.is_empty()
-        && generates_workloads(&file.flatten(&settings).map_err(scenario::RunError::from)?);
-    // The short default would not cover the preparation of a large cluster, so it starts afterwards.
-    let includes_preparation = args.budget.is_some() || generates;
-    let mut budget =
-        Budget::new(started, args.budget(generates).filter(|_| is_searching && includes_preparation));
-    args.limit.watch_until(budget.deadline(), &mut settings, &ProgressBar::hidden());
 
     let options = SearchOptions {
         strategies: args.strategy.clone(),
@@ -173,89 +146,30 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         share: args.job.share()?,
         jobs: args.jobs,
     };
-    let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
-    bar.set_message("running without faults");
-    let search = Search::new(&file, &settings, options);
-    // This comes before the error of `search`, because the deadline aborts the runs that are in progress.
-    if budget.is_search_over() {
-        return Err(Failure::unchecked("the time of --budget was used up before the runs without faults had finished")
-            .hint("increase --budget; the first runs of a new build are slow, because its code is compiled and cached"));
-    }
+    let request = SearchRequest {
+        file: &file,
+        directory: &path,
+        options,
+        limits: args.limits(),
+        merged: &args.job.merge,
+        is_for_job: args.job.job,
+        started,
+        set_deadline: &|deadline, settings| {
+            args.limit.watch_until(deadline, settings, &ProgressBar::hidden())
+        },
+    };
 
-    let search = search?;
-    if !includes_preparation {
-        budget = Budget::new(Instant::now(), args.budget(generates));
-    }
-    budget.end_preparation();
-    // The runs that explain a bug must finish.
-    args.limit.watch(&mut settings, &ProgressBar::hidden());
-
-    let (directory, mut progress) = SearchDirectory::open(&path, &file, &settings, &search.written)?;
+    let mut search = OpenSearch::prepare(request, settings, console)?;
     if args.job.job {
-        return job::write(args, &directory, &search.written).map(CommandOutput::Text);
+        return job::write(args, &search.directory, search.scenario()).map(CommandOutput::Text);
     }
 
-    if args.job.merge.is_empty() {
-        spend(args, &search, &directory, &mut progress, &mut budget, &bar)?;
-        draft.notes.push(budget.note());
-    } else {
-        directory::merge(&mut progress, &args.job.merge)?;
-    }
-    directory.save(&progress)?;
-    bar.finish_and_clear();
-
+    search.run(&mut draft)?;
     if args.job.shard.is_some() {
-        return Ok(CommandOutput::Text(directory::line(&progress)?));
+        return search.state_line().map(CommandOutput::Text);
     }
 
-    draft.gaps = scenario::simulation::ignored_input(
-        &file.resolve(&settings).map_err(scenario::RunError::from)?,
-        &settings,
-    );
-    let report = explore::search_report::report(&path, draft, &search, &progress);
+    let report = search.report(draft)?;
     output.keep(&report, console)?;
     Ok(CommandOutput::Report(Box::new(report)))
-}
-
-/// Searches until the budget is used up. The state is saved periodically, so that Ctrl-C loses little.
-fn spend(
-    args: &ExploreArgs,
-    search: &Search,
-    directory: &SearchDirectory,
-    progress: &mut SearchState,
-    budget: &mut Budget,
-    bar: &ProgressBar,
-) -> Result<(), Failure> {
-    let before = progress.seconds;
-    let known = progress.bugs.len();
-    let end = args.runs.map_or(u64::MAX, |runs| progress.runs().saturating_add(runs));
-    let mut saved = (Instant::now(), known);
-    bar.set_length(budget.total.map_or(end, |total| total.as_secs()));
-    while progress.runs() < end
-        && !budget.is_search_over()
-        && (!args.stop_at_violation || progress.bugs.len() == known)
-    {
-        bar.set_position(budget.total.map_or(progress.runs(), |_| budget.used().as_secs()));
-        let unit = budget.total.map_or("runs".to_owned(), |_| format!("seconds; runs: {}", progress.runs()));
-        bar.set_message(format!(
-            "{unit}, states: {}, bugs: {}",
-            progress.coverage.len(),
-            progress.bugs.len()
-        ));
-        let mut hits = search.batch(progress, end - progress.runs(), &|| budget.is_search_over())?;
-        if args.stop_at_violation && !hits.iter().any(FailedRun::needs_no_fault) {
-            hits.truncate(1);
-        }
-        if !hits.is_empty() {
-            bar.set_message(format!("{unit}, bugs: {}; shrinking the failing run", progress.bugs.len()));
-        }
-        let found = before + budget.used().as_secs_f64();
-        budget.shrink(args.stop_at_violation, |is_over| search.file_bugs(progress, hits, found, is_over));
-        progress.seconds = before + budget.used().as_secs_f64();
-        if saved.0.elapsed() > Duration::from_secs(2) || saved.1 < progress.bugs.len() {
-            directory.save(progress)?;
-            saved = (Instant::now(), progress.bugs.len());
-        }
-    }
-    Ok(())
 }

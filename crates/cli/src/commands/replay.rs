@@ -8,11 +8,12 @@ use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
-use explore::campaign_report;
+use explore::campaign_report::{self, ReplayOutcome};
 use pipeline::failure::Failure;
+use report::Verdict;
 use scenario::{
-    CampaignResult, FindingKind, Key, ReplayError, RunResult, ScenarioFile, Settings, TraceFilter,
-    describe_outcome, replay,
+    CampaignResult, Key, ReplayError, RunResult, ScenarioFile, Settings, TraceFilter, describe_outcome,
+    replay,
 };
 use sim::{Trace, TraceLevel};
 use std::fmt::Write as _;
@@ -112,43 +113,27 @@ fn repeat(
         replayed.result.name_feedback_loops(file)?;
     }
 
-    // A bug may also be a program that fails, or a step that never ends.
     let is_bug = std::path::Path::new(&args.key).exists();
-    let is_failure = |it: &&scenario::Finding| {
-        matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed)
-            || (is_bug && it.kind == FindingKind::StepFailed)
-    };
-    let has_failed = replayed.result.is_timed_out()
-        || (is_bug && replayed.result.findings.iter().any(|it| is_failure(&it)));
-    let errors: Vec<_> = replayed.result.findings_of(FindingKind::RuleFailed).cloned().collect();
-
-    let (code, outcome) = if replayed.result.is_violated() || has_failed {
-        (1, "the failure was reproduced")
-    } else if errors.is_empty() {
-        (0, "no property was violated")
-    } else {
-        (report::Verdict::CouldNotLook.exit_code(), "a rule could not be evaluated")
-    };
+    let ReplayOutcome { verdict, shown, reported } = ReplayOutcome::of(&replayed.result, is_bug);
 
     if format == Format::Json {
         let result = campaign_report::WithCoverage::new(&replayed.result, file, &key.settings)?;
-        return Ok(CommandOutput::Rendered { text: versioned_json(&result)?, code });
+        return Ok(CommandOutput::Rendered { text: versioned_json(&result)?, verdict });
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
-        let findings = if has_failed { replayed.result.findings.clone() } else { errors };
-        let campaign = CampaignResult { scenario, runs: vec![replayed.result], findings };
+        let campaign = CampaignResult { scenario, runs: vec![replayed.result], findings: reported };
         let report = campaign_report::report("replay", file, args.file.as_deref(), &key.settings, &campaign)?;
         return Ok(CommandOutput::Report(Box::new(report)));
     }
 
     let mut text = if args.trace { filtered_trace(args, &replayed.trace) } else { String::new() };
-    for finding in replayed.result.findings.iter().filter(is_failure).chain(&errors) {
+    for finding in &shown {
         let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
     }
     if replayed.result.is_timed_out() {
         text.push_str("The run exceeded --time-limit\n");
-        return Ok(CommandOutput::Rendered { text, code });
+        return Ok(CommandOutput::Rendered { text, verdict });
     }
 
     let proof = if key.trace_hash.is_some() { "matches the key" } else { "was the same in two runs" };
@@ -168,8 +153,13 @@ fn repeat(
         let _ = writeln!(text, "\n{}", coverage.join("\n"));
     }
 
+    let outcome = match verdict {
+        Verdict::Findings => "the failure was reproduced",
+        Verdict::CouldNotLook => "a rule could not be evaluated",
+        _ => "no property was violated",
+    };
     let _ = writeln!(text, "\nReplayed seed {}: {outcome}", replayed.result.seed);
-    Ok(CommandOutput::Rendered { text, code })
+    Ok(CommandOutput::Rendered { text, verdict })
 }
 
 /// Formats the events that `--process`, `--object` and `--kind` select.

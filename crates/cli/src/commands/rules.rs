@@ -132,5 +132,5 @@ fn test(args: &TestArgs) -> Result<CommandOutput, Failure> {
     };
     lines.push(last_line);
     let text = redact::text(&(lines.join("\n") + "\n"));
-    Ok(CommandOutput::Rendered { text, code: verdict.exit_code() })
+    Ok(CommandOutput::Rendered { text, verdict })
 }

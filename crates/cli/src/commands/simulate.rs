@@ -182,21 +182,22 @@ fn render(
     format: Format,
     elapsed: Duration,
 ) -> Result<CommandOutput, Failure> {
-    let code = campaign_report::exit_code(result);
+    let verdict = campaign_report::verdict(result);
     match format {
         Format::Json => Ok(CommandOutput::Rendered {
             text: versioned_json(&WithCoverage::new(result, campaign.file, &campaign.settings)?)?,
-            code,
+            verdict,
         }),
         Format::Text => {
             let text = summary::describe(campaign, path, result, elapsed)?;
-            Ok(CommandOutput::Rendered { text, code })
+            Ok(CommandOutput::Rendered { text, verdict })
         }
         _ => {
             let report =
                 campaign_report::report("simulate", campaign.file, path, &campaign.settings, result)?;
             assert_eq!(
-                report.verdict.exit_code, code,
+                report.verdict.exit_code,
+                verdict.exit_code(),
                 "the text and the report must have the same exit code"
             );
             Ok(CommandOutput::Report(Box::new(report)))

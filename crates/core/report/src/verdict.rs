@@ -33,6 +33,11 @@ impl Verdict {
     pub const BY_PRECEDENCE: [Self; 6] =
         [Self::Internal, Self::Usage, Self::Findings, Self::CouldNotLook, Self::NothingWrong, Self::Proven];
 
+    /// Returns the verdict that takes precedence.
+    pub fn worse(self, other: Self) -> Self {
+        Self::BY_PRECEDENCE.into_iter().find(|verdict| [self, other].contains(verdict)).unwrap_or(self)
+    }
+
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Proven | Self::NothingWrong => 0,

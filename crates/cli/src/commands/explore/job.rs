@@ -1,13 +1,13 @@
 //! Distributes a search over many pods, as an Indexed Job.
 
 use super::ExploreArgs;
-use super::directory::SearchDirectory;
 use clap::Args;
 use explore::bug_report::SCENARIO_FILE;
 use explore::search::Share;
 use object::{ObjectExt, Value, value, yaml};
 use pipeline::failure::Failure;
 use pipeline::files::quoted;
+use pipeline::search::SearchDirectory;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
@@ -125,7 +125,7 @@ fn pod_arguments(args: &ExploreArgs, written: &Value, jobs: usize) -> Vec<String
     );
     let mut arguments: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
     for (option, time) in [
-        ("budget", args.budget(explore::search::generates_workloads(written))),
+        ("budget", args.limits().budget(explore::search::generates_workloads(written))),
         ("time-limit", args.limit.time_limit),
     ] {
         arguments.extend(time.map(|time| format!("--{option}={}", report::duration::timestamp(time))));

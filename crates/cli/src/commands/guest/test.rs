@@ -199,5 +199,5 @@ fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
         seed + 1
     );
     text += &format!("\nFAIL: the tests of {package} failed with {} of {seeds}\n", failed.len());
-    CommandOutput::Rendered { text, code: 1 }
+    CommandOutput::Rendered { text, verdict: report::Verdict::Findings }
 }

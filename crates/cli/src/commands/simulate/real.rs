@@ -2,7 +2,7 @@
 
 use crate::commands::real_control_plane::ControlPlane;
 use crate::console::{Console, print_stderr};
-use crate::outcome::{CommandOutput, worse};
+use crate::outcome::CommandOutput;
 use crate::output::Format;
 use crate::runtime;
 use clap::Args;
@@ -100,13 +100,13 @@ pub(crate) fn confirm(
         CommandOutput::Report(report) => {
             CommandOutput::Report(Box::new(confirmation.add_to(*report, real.scenario())))
         }
-        CommandOutput::Rendered { text, code } => {
+        CommandOutput::Rendered { text, verdict } => {
             let text = if format == Format::Json {
                 with_field(&text, &confirmation).map_err(|error| Failure::internal(error.to_string()))?
             } else {
                 format!("{text}\n{}", confirmation.text(real.scenario()))
             };
-            CommandOutput::Rendered { text, code: worse(code, confirmation.exit_code()) }
+            CommandOutput::Rendered { text, verdict: verdict.worse(confirmation.verdict()) }
         }
         other => other,
     })

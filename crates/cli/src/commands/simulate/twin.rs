@@ -2,7 +2,7 @@
 
 use crate::outcome::CommandOutput;
 use crate::output::Format;
-use explore::campaign_report::{describe_coverage, share_of_runs};
+use explore::campaign_report::{describe_coverage, share_of_runs, twin_verdict};
 use indicatif::ProgressBar;
 use pipeline::failure::Failure;
 use scenario::{Campaign, MODEL, ScenarioFile, TwinRuns};
@@ -31,7 +31,7 @@ pub(super) fn run(
     let all = campaign.twins(&|_| bar.inc(1)).map_err(|error| Failure::usage(error.to_string()));
     bar.finish_and_clear();
     let all = all?;
-    let code = u8::from(all.iter().any(|pair| !pair.are_alike()));
+
     let text = match format {
         Format::Json => {
             serde_json::to_string_pretty(&all).map_err(|error| Failure::internal(error.to_string()))? + "\n"
@@ -42,7 +42,7 @@ pub(super) fn run(
             describe(file, &all, &coverage)
         }
     };
-    Ok(CommandOutput::Rendered { text, code })
+    Ok(CommandOutput::Rendered { text, verdict: twin_verdict(&all) })
 }
 
 fn describe(file: &ScenarioFile, all: &[TwinRuns], coverage: &[String]) -> String {

@@ -32,6 +32,12 @@ fn each_verdict_has_its_exit_code() {
 }
 
 #[test]
+fn the_worse_verdict_follows_precedence_and_not_the_exit_code() {
+    assert_eq!(Verdict::CouldNotLook.worse(Verdict::Findings), Verdict::Findings);
+    assert_eq!(Verdict::CouldNotLook.worse(Verdict::Proven), Verdict::CouldNotLook);
+}
+
+#[test]
 fn partial_input_is_never_proven() {
     let pods = |count| {
         check_result()

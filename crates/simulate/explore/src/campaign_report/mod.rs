@@ -9,15 +9,17 @@ mod coverage;
 pub mod curves;
 mod load;
 mod phrases;
+mod verdicts;
 
 pub use charts::queue_waits;
 pub use coverage::{WithCoverage, conclude, describe_coverage};
 pub use load::describe_loops;
 pub use phrases::{applied_fix, describe_fix, describe_gates, format_figure, headline, share_of_runs};
+pub use verdicts::{ReplayOutcome, twin_verdict, verdict};
 
 pub(crate) use chapter::ChapterBuilder;
 use phrases::has_fix;
-use report::{Draft, Headline, Report, Source, Verdict};
+use report::{Draft, Headline, Report, Source};
 use scenario::{CampaignResult, FindingKind, RecordOptions, RunError, RunResult, ScenarioFile, Settings};
 
 /// Returns the report of a campaign. Its charts show the first run with a violation, or else the first run, which is repeated
@@ -95,17 +97,4 @@ pub fn replay_command(run: &RunResult, file: &ScenarioFile, path: Option<&str>) 
 fn rule_options(file: &ScenarioFile) -> String {
     let names = file.added_rules().files().map(|(name, _)| redact::shell_word(name));
     names.flat_map(|name| [" --rules ".to_owned(), name]).collect()
-}
-
-/// Returns the exit code of a campaign, which is also that of its [`report()`].
-pub fn exit_code(result: &CampaignResult) -> u8 {
-    let is_failure = |finding: &scenario::Finding| finding.kind != FindingKind::RuleFailed;
-    let verdict = if result.violated().next().is_some() || result.findings.iter().any(is_failure) {
-        Verdict::Findings
-    } else if result.findings.is_empty() {
-        Verdict::Proven
-    } else {
-        Verdict::CouldNotLook
-    };
-    verdict.exit_code()
 }

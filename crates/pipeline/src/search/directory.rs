@@ -1,13 +1,12 @@
 //! The directory of a search: its scenario, its state, and a subdirectory for each bug.
 
+use crate::failure::Failure;
+use crate::files::{self, quoted};
 use controlplane::{Edition, KUBERNETES};
 use explore::bug_report::{self, BugReportError, SCENARIO_FILE, SUMMARY_FILE};
 use explore::search::{Bug, SearchState, StateError};
 use explore::search_report::bug_directory;
 use object::Value;
-use pipeline::failure::Failure;
-use pipeline::files::{self, quoted};
-
 use scenario::{GuestCommand, ScenarioFile, Settings, scenario_text};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -17,13 +16,13 @@ const LOCK: &str = ".lock";
 const BYTES_MAX: u64 = 256 << 20;
 
 /// A search directory, locked by this process.
-pub(super) struct SearchDirectory {
-    pub(super) path: PathBuf,
+pub struct SearchDirectory {
+    pub path: PathBuf,
     /// The loaded programs, the monitor and the edition.
-    pub(super) settings: Settings,
+    pub settings: Settings,
     components: Value,
     /// For each WebAssembly module: its process, its path as written, and its resolved path.
-    pub(super) modules: Vec<(String, String, PathBuf)>,
+    pub modules: Vec<(String, String, PathBuf)>,
     _lock: File,
 }
 
@@ -111,7 +110,7 @@ impl SearchDirectory {
     }
 
     /// Formats a scenario of this search, with the paths of modules mapped by `path_of`.
-    pub(super) fn text(&self, written: &Value, path_of: &dyn Fn(&Path) -> String) -> String {
+    pub fn text(&self, written: &Value, path_of: &dyn Fn(&Path) -> String) -> String {
         let mut components = self.components.clone();
         for (process, module, path) in &self.modules {
             let place = if components[&**process].as_map().is_some() {

@@ -1,0 +1,109 @@
+//! The work of `drift`: reads what is declared and what is running, and compares them.
+
+use crate::Frontend;
+use crate::failure::Failure;
+use crate::input::{Input, draft};
+use drift::{
+    Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster, dry_run_requests,
+    record_dry_runs, replaced_since,
+};
+use kubeclient::{Client, ClientConfig};
+use report::{Chapter, Draft, Headline, Problem, ProblemKind, Report};
+use source::{Loaded, Options};
+use std::path::{Path, PathBuf};
+
+/// Compares a cluster with the snapshot `since`, or with manifests, or else with its own Helm releases and last applied
+/// configurations.
+pub fn run(
+    input: &Input,
+    manifests: &[PathBuf],
+    since: Option<&Path>,
+    frontend: &dyn Frontend,
+) -> Result<Report, Failure> {
+    let (declared, origins) = read(manifests)?;
+    let earlier = since.map(|path| earlier(path, input)).transpose()?;
+    let running = input.load_with_releases(frontend, None)?;
+
+    let mut draft = draft("drift", &running, input, &[]);
+    // Finding drift is the purpose of this command, so warnings fail it too.
+    draft.strict = true;
+    draft.headline = Headline::default().passed("No drift found").failed("Drift found");
+
+    let mut declared = match &earlier {
+        Some(earlier) => declared_by_snapshot(&earlier.view),
+        None if manifests.is_empty() => {
+            let (declared, unreadable) = declared_in_cluster(&running.view);
+            let problem = |what| Problem::new(ProblemKind::CouldNotLook, what);
+            draft.problems.extend(unreadable.into_iter().map(problem));
+            declared
+        }
+        None => declared,
+    };
+    if declared.is_empty() && draft.problems.is_empty() {
+        let hint = "pass the manifests to compare with, such as: seaworthy drift manifests/";
+        let what =
+            "nothing to compare with: found no Helm release and no last-applied-configuration annotation";
+        return Err(Failure::usage(what).hint(hint));
+    }
+
+    if let Some(access) = input.live() {
+        merge(&access, &mut declared, &running, &mut draft, frontend)?;
+    }
+
+    let mut result = compare(&declared, &running.view);
+    if let Some(earlier) = &earlier {
+        result = result.with_findings(added_since(&earlier.view, &running.view));
+        draft.notes.extend(replaced_since(&earlier.view, &running.view));
+    }
+
+    draft.chapters.push(Chapter::of_checks("drift", "Drift", [result]));
+    earlier.as_ref().map_or(&origins, |earlier| &earlier.origins).locate(&mut draft.chapters);
+    Ok(draft.conclude())
+}
+
+/// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.
+fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failure> {
+    if paths.is_empty() {
+        return Ok((Vec::new(), source::Origins::default()));
+    }
+    let given = source::read_objects(paths, None)?;
+    if let Some(error) = given.problems.first() {
+        return Err(Failure::usage(error.to_string()).hint(
+            "if the files are templates, render them first, for example: helm template ./chart | seaworthy drift -",
+        ));
+    }
+
+    let declare = |mut placed: source::PlacedObject| {
+        source::redact::redact(&mut placed.object);
+        Declaration::new(placed.object, placed.place)
+    };
+    Ok((given.objects.into_iter().map(declare).collect(), given.origins))
+}
+
+fn earlier(path: &Path, input: &Input) -> Result<Loaded, Failure> {
+    let options = Options { namespace: input.namespace(), ..Options::default() };
+    let loaded = source::read_path(path, &options)?;
+    match loaded.problems.first() {
+        Some(error) => Err(Failure::usage(error.to_string())),
+        None => Ok(loaded),
+    }
+}
+
+/// Sends the declarations to the cluster as server-side dry-run applies. Failures become a note.
+fn merge(
+    config: &ClientConfig,
+    declared: &mut [Declaration],
+    running: &Loaded,
+    draft: &mut Draft,
+    frontend: &dyn Frontend,
+) -> Result<(), Failure> {
+    let (indices, objects): (Vec<usize>, Vec<_>) = dry_run_requests(declared, &running.view)
+        .into_iter()
+        .map(|(at, resource, object)| (at, (resource, object)))
+        .unzip();
+
+    let client = frontend.block_on(Client::open(config))?;
+    let responses = frontend.block_on(source::apply_dry(&client, &objects));
+    draft.notes.extend(record_dry_runs(declared, indices.into_iter().zip(responses)));
+    Ok(())
+}
