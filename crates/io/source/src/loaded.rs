@@ -220,6 +220,8 @@ pub struct LoadProblem {
     /// The column, from 1.
     pub column: Option<usize>,
     pub message: String,
+    /// Whether the input is a Helm chart, which must be rendered first.
+    pub is_helm_chart: bool,
 }
 
 impl fmt::Display for LoadProblem {

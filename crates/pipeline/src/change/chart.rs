@@ -38,9 +38,7 @@ pub(super) fn is_chart(path: &Path) -> bool {
         path.is_file() && path.extension().is_some_and(|ending| ending == "tgz" || ending == "gz");
     let holds_chart = || {
         let given = source::read_objects(&[path.to_owned()], None);
-        given.is_ok_and(|given| {
-            given.problems.iter().any(|problem| problem.message.contains("unrendered Helm chart"))
-        })
+        given.is_ok_and(|given| given.problems.iter().any(|problem| problem.is_helm_chart))
     };
 
     path.join("Chart.yaml").is_file() || is_archive && holds_chart()

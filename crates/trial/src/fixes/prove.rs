@@ -236,7 +236,8 @@ impl<'a> Proof<'a> {
     /// Returns whether the control run got as far as a chapter. A blocked drain keeps it from the rollback and from later versions,
     /// so a patch that unblocks the drain only uncovers their findings.
     fn is_in_control(&self, chapter: &Chapter) -> bool {
-        let is_rollback = chapter.title.starts_with("Rollback");
+        // Unlike titles, the IDs are part of the report's format: `way-back`, `back-from-1.36` and `change-back-2`.
+        let is_rollback = chapter.id.split('-').any(|part| part == "back");
         let mut chapters = self.control.run.chapters.iter();
 
         chapters.any(|control| control.id == chapter.id && !(is_rollback && control.skipped.is_some()))

@@ -9,6 +9,9 @@ use crate::trigger::Trigger;
 use std::rc::Rc;
 use std::time::Duration;
 
+/// The name of the version request in the list of problems.
+pub(crate) const COMPONENT: &str = "cluster version";
+
 /// `/version` cannot be watched.
 const POLL: Duration = Duration::from_secs(30);
 
@@ -43,7 +46,7 @@ impl Engine {
             let version = self.get("/version").await.and_then(|response| {
                 response["gitVersion"].as_str().map(str::to_owned).ok_or(ClusterError::MissingVersion)
             });
-            if let Some(version) = self.track_problem("cluster version", version) {
+            if let Some(version) = self.track_problem(COMPONENT, version) {
                 self.write(&mut || {
                     triggers.iter().try_for_each(|trigger| self.observe_versions(trigger, &version))
                 });

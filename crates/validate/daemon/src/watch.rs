@@ -24,12 +24,14 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 const LINE_BYTES_MAX: usize = 16 << 20;
 /// Events that have already arrived are batched into one transaction up to this size.
 const BATCH_BYTES_MAX: usize = 1 << 20;
+/// The start of the name of each watch in the list of problems.
+pub(crate) const COMPONENT_PREFIX: &str = "watch of ";
 
 impl WatchTarget {
     /// Returns the watch's name in the list of problems.
     pub(crate) fn component(&self) -> String {
         let within = if self.namespace.is_empty() { "" } else { " in namespace " };
-        format!("watch of {} {}{within}{}", self.api_version, self.kind, self.namespace)
+        format!("{COMPONENT_PREFIX}{} {}{within}{}", self.api_version, self.kind, self.namespace)
     }
 }
 

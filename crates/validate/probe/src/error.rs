@@ -9,6 +9,7 @@ use crate::protocols::{
 use crate::result::Phase;
 use bytes::TryGetError;
 use host::http::ConnectError;
+use host::tls::{HandshakeError, TlsConfigError};
 use report::Code;
 use std::io;
 
@@ -34,7 +35,7 @@ pub(crate) enum ProbeError {
     ConnectionClosed,
 
     #[error(transparent)]
-    TlsConfig(host::tls::TlsConfigError),
+    TlsConfig(TlsConfigError),
     #[error("the host name is not a valid TLS server name")]
     InvalidServerName,
     #[error("the server does not support TLS")]
@@ -108,6 +109,37 @@ impl ProbeError {
         }
     }
 
+    /// Returns whether a client with a valid certificate might not get this error.
+    pub(crate) fn may_need_client_certificate(&self) -> bool {
+        match self {
+            Self::InPhase { source, .. }
+            | Self::Http(HttpError::Elsewhere { source, .. })
+            | Self::Redis(RedisError::Redirection { source, .. }) => source.may_need_client_certificate(),
+            Self::Postgres(PostgresError::BothAttempts { first, second, .. }) => {
+                first.may_need_client_certificate() || second.may_need_client_certificate()
+            }
+
+            Self::Io(error) | Self::InvalidCertificate(error) => {
+                is_tls_alert(&ConnectError::from_error(error))
+            }
+            Self::Http(HttpError::Protocol(error) | HttpError::Http2(error)) => {
+                is_tls_alert(&ConnectError::from_error(error))
+            }
+            Self::Redis(RedisError::Connection(error)) => is_tls_alert(error),
+            Self::TlsConfig(
+                TlsConfigError::InvalidCertificate
+                | TlsConfigError::KeyMismatch
+                | TlsConfigError::UnusableCertificate(_),
+            ) => true,
+
+            // These are the server's words. PostgreSQL, for example, has one SQLSTATE for this and for an unknown role.
+            Self::Server { message, .. }
+            | Self::Postgres(PostgresError::Server { message, .. })
+            | Self::Grpc(GrpcError::Status { message, .. }) => message.contains("client certificate"),
+            _ => false,
+        }
+    }
+
     /// Returns the finding code, or `None` if the code of the current phase applies.
     pub(crate) fn code(&self) -> Option<Code> {
         match self {
@@ -128,6 +160,11 @@ impl ProbeError {
     }
 }
 
+/// Only TLS 1.3 has an alert for a missing client certificate, so any alert may stand for it.
+fn is_tls_alert(error: &ConnectError) -> bool {
+    matches!(error, ConnectError::Tls(HandshakeError::Alert(_) | HandshakeError::NoAgreement(_)))
+}
+
 impl From<io::Error> for ProbeError {
     /// Unwraps the errors of a [`crate::connection::Connection`] that a library used as its stream.
     fn from(error: io::Error) -> Self {
@@ -144,6 +181,27 @@ impl From<TryGetError> for ProbeError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_alerts_and_the_server_ask_for_a_client_certificate() {
+        use rustls::AlertDescription::{CertificateRequired, HandshakeFailure};
+
+        for alert in [CertificateRequired, HandshakeFailure] {
+            let source = Box::new(ProbeError::Io(io::Error::other(rustls::Error::AlertReceived(alert))));
+            assert!(ProbeError::InPhase { phase: Phase::Login, source }.may_need_client_certificate());
+        }
+
+        for (message, expected) in
+            [("connection requires a valid client certificate", true), ("role does not exist", false)]
+        {
+            let error = PostgresError::Server { state: "28000".to_owned(), message: message.to_owned() };
+            assert_eq!(ProbeError::from(error).may_need_client_certificate(), expected);
+        }
+
+        let own_words = ProbeError::WrongResponse { query: "PING", expected: "no client certificate" };
+        assert!(!own_words.may_need_client_certificate());
+        assert!(!ProbeError::ConnectionClosed.may_need_client_certificate());
+    }
 
     #[test]
     fn the_innermost_code_wins() {

@@ -91,10 +91,20 @@ pub(super) fn explain(
     }
 
     let undo = kubectl(&format!("rollout undo --to-revision={}", working.number), &named);
-    finding.remedy.retain(|step| !step.contains("rollout undo") && !step.ends_with("roll back:"));
+    remove_undo(&mut finding.remedy);
     finding
         .remedy
         .extend([format!("if the rollout is the cause, roll back to revision {}", working.number), undo]);
+}
+
+/// Removes the command `kubectl rollout undo`, and the sentence that introduces it.
+fn remove_undo(remedy: &mut Vec<String>) {
+    let Some(at) = remedy.iter().position(|step| step.contains("rollout undo")) else { return };
+
+    remedy.remove(at);
+    if at > 0 && !remedy[at - 1].starts_with("kubectl ") {
+        remedy.remove(at - 1);
+    }
 }
 
 /// Says why a failed rolling update has left no working pods.

@@ -90,7 +90,8 @@ impl Unrendered {
             // A packaged chart is rendered from its archive.
             let chart = shown(first.ancestors().find(|path| path.is_file()).unwrap_or(first));
             let command = format!("helm template {chart} > rendered.yaml");
-            problems.push(problem(&chart, "an unrendered Helm chart", others.len(), &command));
+            let problem = problem(&chart, "an unrendered Helm chart", others.len(), &command);
+            problems.push(LoadProblem { is_helm_chart: true, ..problem });
         }
         let templates: Vec<PathBuf> =
             self.templates.iter().filter(|file| is_new(file, &roots)).cloned().collect();

@@ -279,6 +279,7 @@ impl File<'_> {
             line: Some(fault.line),
             column: Some(fault.column).filter(|column| *column > 0),
             message: fault.message,
+            is_helm_chart: false,
         };
         for (api_version, kind) in kinds.iter().filter(|(_, kind)| !kind.is_empty() && kind != "List") {
             let reason = format!("some objects could not be parsed: {problem}");
@@ -409,6 +410,7 @@ impl Location {
             line: Some(self.line),
             column: None,
             message,
+            is_helm_chart: false,
         }
     }
 

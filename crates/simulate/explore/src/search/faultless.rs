@@ -29,9 +29,11 @@ const KEPT: [&str; 6] =
 
 fn is_failing_write(problem: &Problem) -> bool {
     let mut words = problem.key.split(' ');
+    let rejection = problem.rejection.as_deref().unwrap_or_default();
+
     matches!(words.next(), Some("rejected" | "denied"))
         && words.next().is_some_and(|verb| WRITE_VERBS.contains(&verb))
-        && !EXCUSES.iter().any(|excuse| problem.message.contains(excuse))
+        && !EXCUSES.iter().any(|excuse| rejection.contains(excuse))
 }
 
 /// Returns whether a difference after a revert is one that an operator may intend.

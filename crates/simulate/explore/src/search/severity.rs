@@ -1,5 +1,6 @@
 //! Rates a difference from the run without faults, and names its cause.
 
+use super::writes::WRITE_CAUSE;
 use super::writes::{Divergence, section};
 use object::{FieldPath, ObjectExt, Value, name_fits};
 use rules::faultless::{Deviation, Difference, Mask, is_reordered};
@@ -51,7 +52,7 @@ impl Severity {
     pub fn with_cause(self, cause: &str) -> String {
         match self {
             Self::Harmless => format!("{}: {cause}", self.words()),
-            _ if cause.contains(" write: ") => format!("{}; {cause}", self.words()),
+            _ if cause.contains(WRITE_CAUSE) => format!("{}; {cause}", self.words()),
             _ => self.words().to_owned(),
         }
     }

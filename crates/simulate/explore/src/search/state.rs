@@ -1,5 +1,6 @@
 //! The persistent state of a search, which is enough to resume it and to merge shards.
 
+use super::writes::WRITE_CAUSE;
 use super::{Attempt, AttemptResult, Workloads};
 use super::{Severity, Symptom};
 use crate::bug_report::{CRD_SECTIONS, is_crd};
@@ -146,7 +147,7 @@ impl Bug {
             own.iter().all(|it| it["changeField"].is_null()) || classes(own).is_subset(&classes(faults));
 
         // A write can be missing because an event came late, or because the controller was interrupted. Those are two bugs.
-        let names_object = self.cause.contains(" write: ") && self.cause.ends_with(')');
+        let names_object = self.cause.contains(WRITE_CAUSE) && self.cause.ends_with(')');
         let needed = classes(own).into_iter().max().filter(|_| names_object);
         let is_same_trigger = needed.is_none_or(|class| classes(faults).contains(&class));
 

@@ -253,8 +253,11 @@ impl Symptom {
 }
 
 /// Returns whether the status of an object repeats the reason why the API server rejects a request.
-fn is_in_a_status(run: &Run, problem: &str) -> bool {
-    let Some((_, rejection)) = problem.split_once(": ") else { return false };
+fn is_in_a_status(run: &Run, observed: &str) -> bool {
+    let problem = run.problems.iter().find(|problem| problem.message == observed);
+    let rejection = problem.and_then(|problem| problem.rejection.as_deref());
+    let Some(rejection) = rejection.filter(|rejection| !rejection.is_empty()) else { return false };
+
     let quoted = Value::from(format!("{rejection:.60}")).to_string();
     run.state.iter().any(|(_, object)| object["status"].to_string().contains(quoted.trim_matches('"')))
 }

@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use store::{Event, EventKind};
 
+/// Marks a cause that names a write. Causes are stored in `search.json`, so it must not change.
+pub(super) const WRITE_CAUSE: &str = " write: ";
+
 /// What the controllers under test wrote in a run, apart from statuses.
 #[derive(Clone, Debug, Default)]
 pub struct Writes {
@@ -198,7 +201,7 @@ impl Divergence<'_> {
     pub(super) fn extra_deletion(&self, kind: &str) -> Option<String> {
         let write = self.extra.iter().find(|write| write.is_deletion && write.kind == kind)?;
         Some(format!(
-            "extra write: {} after the user {} an object{}",
+            "extra{WRITE_CAUSE}{} after the user {} an object{}",
             write.what,
             write.after.1,
             self.which(write)
@@ -215,7 +218,7 @@ impl Divergence<'_> {
         let (sign, write) = all
             .filter(|(_, write)| self.is_of_operator || write.kind == kind)
             .min_by_key(|(_, write)| (write.kind != kind, std::cmp::Reverse(write.after.0)))?;
-        Some(format!("{sign} write: {}{}", write.what, self.which(write)))
+        Some(format!("{sign}{WRITE_CAUSE}{}{}", write.what, self.which(write)))
     }
 
     /// Names the object of an operator's write, without ordinals and hashes. An operator has other code for each of its objects.

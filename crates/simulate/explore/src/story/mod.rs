@@ -16,6 +16,9 @@ use scenario::{FaultReport, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+/// Marks the operation that only the run without faults has.
+const MISSING: &str = "NEVER HAPPENS";
+
 /// The maximum number of lines between title and result, unless there are more faults.
 const LINES_MAX: usize = 7;
 /// The maximum number of further lines for the writes to the object of the symptom. The last writes are kept.
@@ -233,7 +236,7 @@ impl Story {
     /// Marks the operation that the run lacks with another word, because it may still happen.
     pub(crate) fn reword_missing(&mut self, word: &str) {
         for line in self.lines.iter_mut().filter(|line| line.is_missing) {
-            line.text = line.text.replacen("NEVER HAPPENS", word, 1);
+            line.text = line.text.replacen(MISSING, word, 1);
         }
     }
 
@@ -321,7 +324,7 @@ impl Story {
         let never = lacking.map(|op| StoryLine {
             at: symptom.at,
             text: format!(
-                "NEVER HAPPENS: {} {} (happens at {} without faults)",
+                "{MISSING}: {} {} (happens at {} without faults)",
                 op.who,
                 op.text,
                 timestamp(op.at)

@@ -57,6 +57,8 @@ pub struct Problem {
     /// Identifies the problem in all runs, and under `acceptedProblems`.
     pub key: String,
     pub message: String,
+    /// The API server's own message, if it has rejected a request.
+    pub rejection: Option<String>,
     /// What to change in the scenario.
     pub fix: String,
     /// Since the start of the run.

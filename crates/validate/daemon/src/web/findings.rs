@@ -102,7 +102,9 @@ impl RequestContext<'_> {
 
         // An unreachable API server breaks every watch, and is already listed as an incident.
         let is_explained = |component: &str| {
-            is_unreachable && (component.starts_with("watch ") || component == "cluster version")
+            is_unreachable
+                && (component.starts_with(crate::watch::COMPONENT_PREFIX)
+                    || component == crate::upgrade::COMPONENT)
         };
 
         let problems = engine.problems.borrow();

@@ -237,7 +237,7 @@ fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<
     if let Some(code) = error.code().filter(|code| CERTAIN.contains(code)) {
         return Some(code);
     }
-    if needs_client_certificate(error) {
+    if error.may_need_client_certificate() {
         return None;
     }
 
@@ -269,11 +269,6 @@ fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<
     }
 }
 
-/// TLS alerts and PostgreSQL's error have no code of their own for this.
-fn needs_client_certificate(error: &ProbeError) -> bool {
-    error.to_string().contains("client certificate")
-}
-
 fn lacks_login(error: &ProbeError, target: &Target) -> bool {
     let is_demanded = error.without_phase().code() == Some(codes::SERVER_LOGIN)
         || matches!(
@@ -281,7 +276,7 @@ fn lacks_login(error: &ProbeError, target: &Target) -> bool {
             ProbeError::Postgres(_) | ProbeError::Kafka(KafkaError::NotAdmitted)
         );
 
-    needs_client_certificate(error) || is_demanded && target.password.is_none()
+    error.may_need_client_certificate() || is_demanded && target.password.is_none()
 }
 
 #[cfg(test)]

@@ -17,6 +17,8 @@ const WORKLOADS: &[(&str, &str)] = &[
     ("StatefulSet", "statefulsets.apps"),
 ];
 
+const READY_PODS: &str = "ready pods";
+
 /// A count that differs from its desired value.
 struct CountMismatch {
     what: &'static str,
@@ -65,7 +67,7 @@ impl ReplicasConverge {
         let pods = |wanted: i64| {
             [
                 CountMismatch { what: "live pods", is: count.live, wanted },
-                CountMismatch { what: "ready pods", is: count.ready, wanted },
+                CountMismatch { what: READY_PODS, is: count.ready, wanted },
             ]
         };
         let field = |what: &'static str, name: &str, wanted: i64| CountMismatch {
@@ -98,7 +100,7 @@ impl ReplicasConverge {
             _ => Vec::new(),
         };
 
-        gaps.retain(|gap| gap.is != gap.wanted && (self.ready || gap.what != "ready pods"));
+        gaps.retain(|gap| gap.is != gap.wanted && (self.ready || gap.what != READY_PODS));
         gaps
     }
 
