@@ -1,10 +1,13 @@
 //! The source options that all commands share.
 
 use clap::{ArgAction, Args};
-use object::{GoDuration, Time};
+use object::Time;
 use pipeline::input::Input;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+/// Go's longest duration, about 292 years. Many more days would overflow a deadline.
+const DURATION_MAX: Duration = Duration::from_nanos(i64::MAX as u64);
 
 /// The options that say where objects come from.
 ///
@@ -61,10 +64,11 @@ fn parse_time(text: &str) -> Result<Time, String> {
 }
 
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let duration =
-        GoDuration::parse(text).map_err(|error| format!("{error}; expected a duration such as 90s or 2m"))?;
-    let duration = Some(duration).filter(|duration| duration.as_nanos() > 0).map(GoDuration::to_std);
-    duration.ok_or_else(|| "the duration must be greater than zero".to_owned())
+    match rules::parse_duration(text).filter(|duration| *duration <= DURATION_MAX) {
+        Some(Duration::ZERO) => Err("the duration must be greater than zero".to_owned()),
+        Some(duration) => Ok(duration),
+        None => Err("expected a positive duration such as 90s, 2m or 7d".to_owned()),
+    }
 }
 
 /// Interprets a name as a path if it exists and contains a slash or a dot, and as a context otherwise.

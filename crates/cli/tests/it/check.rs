@@ -37,6 +37,18 @@ fn check_refused(cli: &Cli, arguments: &[&str], code: i32, expected: &[&str]) {
 }
 
 #[test]
+fn duration_flags_accept_days() {
+    let cli = cli();
+    for valid in ["7d", "1h30m"] {
+        assert!(cli.run(["check", "--list", "--request-timeout", valid]).exits(0).contains("pod-health"));
+    }
+
+    for (invalid, expected) in [("0d", "zero"), ("1w", "7d"), ("200000000000000d", "7d")] {
+        check_refused(&cli, &["check", "--list", "--request-timeout", invalid], 2, &[expected]);
+    }
+}
+
+#[test]
 fn help_names_every_option_and_exit_code() {
     let cli = cli();
     let help = cli.run(["check", "--help"]);

@@ -6,8 +6,9 @@ mod lists;
 mod updates;
 
 use crate::equivalence::{GeneratedNames, is_sign_of_life};
+use crate::glob;
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
-use object::{FieldPath, ObjectExt, OrderBy, Text, Value, json, name_fits};
+use object::{FieldPath, ObjectExt, OrderBy, Text, Value, json};
 use report::count_of;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -51,7 +52,7 @@ const CHANCE: &[(&str, &str)] = &[
 pub struct Mask {
     pub kind: String,
     pub namespace: String,
-    /// The name, which may end in `*`.
+    /// The name, in which `*` matches any text.
     pub name: String,
     pub hides: Hides,
 }
@@ -311,7 +312,9 @@ impl Tally {
         for key in self.groups.keys().chain(faultless.groups.keys()).collect::<BTreeSet<_>>() {
             let [kind, namespace, name] = key;
             let fits = |it: &&Mask| {
-                name_fits(&it.kind, kind) && name_fits(&it.namespace, namespace) && name_fits(&it.name, name)
+                glob::selects(&it.kind, kind)
+                    && glob::selects(&it.namespace, namespace)
+                    && glob::selects(&it.name, name)
             };
             let hidden: Vec<&Hides> =
                 masks.iter().chain(&random_masks).filter(fits).map(|mask| &mask.hides).collect();

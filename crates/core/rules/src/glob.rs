@@ -1,7 +1,7 @@
 //! Patterns with asterisks.
 
 /// Matches a pattern in which `*` stands for any text.
-pub(crate) fn matches(pattern: &str, text: &str) -> bool {
+pub fn matches(pattern: &str, text: &str) -> bool {
     let Some((begin, rest)) = pattern.split_once('*') else { return pattern == text };
     let Some(mut text) = text.strip_prefix(begin) else { return false };
     let Some((middle, end)) = rest.rsplit_once('*') else { return text.ends_with(rest) };
@@ -10,6 +10,11 @@ pub(crate) fn matches(pattern: &str, text: &str) -> bool {
         text = after;
     }
     text.ends_with(end)
+}
+
+/// Like [`matches()`], for an optional field: an empty pattern selects every name.
+pub fn selects(pattern: &str, name: &str) -> bool {
+    pattern.is_empty() || matches(pattern, name)
 }
 
 #[cfg(test)]

@@ -59,7 +59,7 @@ pub mod faultless;
 mod format;
 mod formula;
 mod gateways;
-mod glob;
+pub mod glob;
 mod impact;
 mod indexes;
 mod later_runs;
@@ -89,7 +89,9 @@ pub use check::{Check, Layer, Stage};
 pub use diagnosis::{DIAGNOSIS_READS, mismatched_label, suggest_logs};
 pub use logs::{logs_max, logs_to_read};
 pub use operators::{OPERATOR_FILES, not_checked, operators_that_report, unfinished_state};
-pub use parameters::{Arguments, GracePeriods, Parameter, ParameterError, ParameterType, Parameters};
+pub use parameters::{
+    Arguments, GracePeriods, Parameter, ParameterError, ParameterType, Parameters, parse_duration,
+};
 pub use pods::config_maps_used_by_key;
 pub use policies::dns::server::is_cluster_dns;
 pub use registry::{ALL, find, find_rule, run_all};

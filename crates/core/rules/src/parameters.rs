@@ -90,7 +90,7 @@ impl ParameterType {
                 number.filter(|number| number.is_finite() && *number >= 0.0).map(Setting::Number)
             }
             Self::Bool => value.as_bool().map(Setting::Bool),
-            Self::Duration => duration(value.as_str()?).map(Setting::Duration),
+            Self::Duration => parse_duration(value.as_str()?).map(Setting::Duration),
             Self::Text | Self::Required | Self::Expression => {
                 value.as_str().map(|text| Setting::Text(text.to_owned()))
             }
@@ -115,7 +115,7 @@ impl ParameterType {
 }
 
 /// Parses a Go duration, or a number of days such as `7d`.
-pub(crate) fn duration(text: &str) -> Option<Duration> {
+pub fn parse_duration(text: &str) -> Option<Duration> {
     if let Some(days) = text.strip_suffix('d') {
         return Some(Duration::from_secs(days.parse::<u64>().ok()?.checked_mul(86_400)?));
     }

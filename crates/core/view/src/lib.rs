@@ -40,6 +40,7 @@ mod owners;
 pub mod placement;
 mod plurals;
 mod pod_spec;
+pub mod ports;
 mod references;
 mod rollout;
 mod routes;

@@ -135,6 +135,8 @@ impl ProbeError {
             // These are the server's words. PostgreSQL, for example, has one SQLSTATE for this and for an unknown role.
             Self::Server { message, .. }
             | Self::Postgres(PostgresError::Server { message, .. })
+            | Self::MySql(MySqlError::Server { message, .. })
+            | Self::Kafka(KafkaError::LoginRejected { message, .. })
             | Self::Grpc(GrpcError::Status { message, .. }) => message.contains("client certificate"),
             _ => false,
         }

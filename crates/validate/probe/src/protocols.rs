@@ -87,13 +87,24 @@ pub(crate) trait Session: Send {
 #[derive(Debug)]
 pub(crate) struct Scheme {
     pub name: &'static str,
-    /// The default port; 0 if there is none.
-    pub port: u16,
+    own_port: Option<u16>,
     pub tls_mode: TlsMode,
 }
 
-const fn scheme(name: &'static str, port: u16, tls_mode: TlsMode) -> Scheme {
-    Scheme { name, port, tls_mode }
+const fn scheme(name: &'static str, tls_mode: TlsMode) -> Scheme {
+    Scheme { name, own_port: None, tls_mode }
+}
+
+impl Scheme {
+    /// Sets a default port that only probes assume, because other clients give the scheme another meaning or port.
+    const fn on_port(self, port: u16) -> Self {
+        Self { own_port: Some(port), ..self }
+    }
+
+    /// Returns the default port.
+    pub(crate) fn port(&self) -> Option<u16> {
+        self.own_port.or_else(|| view::ports::of_scheme(self.name))
+    }
 }
 
 /// The description and entry point of a protocol.

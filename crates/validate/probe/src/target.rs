@@ -229,7 +229,10 @@ impl Target {
         if host.is_empty() || host.starts_with('/') {
             return Err(TargetError::InvalidHost { host });
         }
-        let port = port.or(self.hosts.first().map(|address| address.port)).unwrap_or(self.scheme.port);
+        let port = port
+            .or(self.hosts.first().map(|address| address.port))
+            .or(self.scheme.port())
+            .unwrap_or_default();
         self.via = vec![HostPort { host, port }];
         Ok(())
     }
@@ -334,7 +337,7 @@ impl fmt::Display for Target {
         if !self.hosts.is_empty() {
             let hosts = self.hosts.iter().map(|address| {
                 let written = address.to_string();
-                let usual = format!(":{}", self.scheme.port);
+                let usual = format!(":{}", self.scheme.port().unwrap_or_default());
                 written.strip_suffix(&usual).map_or(written.clone(), str::to_owned)
             });
             let user = if self.user.is_empty() { String::new() } else { format!("{}@", self.user) };
@@ -414,8 +417,7 @@ fn read_hosts(
         if host.starts_with('/') && !protocol.has_unix_sockets() {
             return Err(TargetError::InvalidHost { host });
         }
-        let port =
-            ports.get(at).or(ports.first()).copied().flatten().or((scheme.port != 0).then_some(scheme.port));
+        let port = ports.get(at).or(ports.first()).copied().flatten().or(scheme.port());
         let port =
             port.ok_or_else(|| TargetError::MissingPort { scheme: scheme.name, host: host.clone() })?;
         Ok(HostPort { host, port })

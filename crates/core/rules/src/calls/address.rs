@@ -28,24 +28,6 @@ const SCHEMES_WITHOUT_SERVER: [&str; 18] = [
     "wasbs",
 ];
 
-/// The ports that clients use if a URL has none, from IANA's service name registry and the clients' documentation.
-const DEFAULT_PORTS: [(&str, u16); 14] = [
-    ("amqp", 5672),
-    ("amqps", 5671),
-    ("http", 80),
-    ("https", 443),
-    ("mariadb", 3306),
-    ("mongodb", 27017),
-    ("mysql", 3306),
-    ("nats", 4222),
-    ("postgres", 5432),
-    ("postgresql", 5432),
-    ("redis", 6379),
-    ("rediss", 6379),
-    ("ws", 80),
-    ("wss", 443),
-];
-
 /// Any other number below 80 is more likely the tag of an image, as in `postgres:16`.
 const LOW_PORTS: [u16; 3] = [22, 25, 53];
 
@@ -63,8 +45,7 @@ pub struct Address {
 impl Address {
     /// Returns the configured port, or else the default port of the scheme.
     pub fn effective_port(&self) -> Option<u16> {
-        let default = DEFAULT_PORTS.iter().find(|(scheme, _)| self.scheme.as_deref() == Some(scheme));
-        self.port.or(default.map(|(_, port)| *port))
+        self.port.or_else(|| view::ports::of_scheme(self.scheme.as_deref()?))
     }
 
     /// Returns whether the host has the form `….svc[.DOMAIN]`, which only Services have.
@@ -116,7 +97,7 @@ pub(super) fn usual_port(key: &str) -> Option<u16> {
         .into_iter()
         .chain(servers)
         .find(|(part, _)| key.contains(part) && !key.contains("sentinel"))?;
-    DEFAULT_PORTS.iter().find(|(name, _)| *name == scheme).map(|(_, port)| *port)
+    view::ports::of_scheme(scheme)
 }
 
 pub(super) fn parse_port(text: &str) -> Option<u16> {

@@ -48,9 +48,6 @@ const TELEMETRY: [&str; 12] = [
     "zipkin",
 ];
 
-/// The ports of MySQL, PostgreSQL, RabbitMQ, Redis and MongoDB.
-const STORE_PORTS: [u16; 5] = [3306, 5432, 5672, 6379, 27017];
-
 /// A workload that runs pods, or a pod that stands for an owner without a pod template.
 #[derive(Clone, Debug)]
 pub struct Caller<'a> {
@@ -145,7 +142,8 @@ impl Call<'_> {
     /// Returns whether a variable of the container's own names a database, cache or queue, which is rarely optional.
     pub fn is_of_store(&self) -> bool {
         let is_own_variable = matches!(self.origin, Origin::Variable { is_imported: false, .. });
-        is_own_variable && self.address.effective_port().is_some_and(|port| STORE_PORTS.contains(&port))
+        is_own_variable
+            && self.address.effective_port().and_then(view::ports::find).is_some_and(|port| port.is_essential)
     }
 
     pub fn shown_address(&self) -> String {

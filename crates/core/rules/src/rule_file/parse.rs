@@ -215,7 +215,7 @@ fn namespaces(fields: &mut Fields<'_>) -> Read<Vec<String>> {
 }
 
 fn grace(node: &Node<'_>) -> Read<Grace> {
-    let fixed = || parameters::duration(node.value.str()).map(Grace::Fixed);
+    let fixed = || parameters::parse_duration(node.value.str()).map(Grace::Fixed);
     let grace = if *node.value == "default" { Some(Grace::Default) } else { fixed() };
     grace.ok_or_else(|| node.error("grace must be a duration such as 10m or 2d, or the word `default`"))
 }

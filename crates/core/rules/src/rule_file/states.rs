@@ -43,7 +43,7 @@ impl States {
         let mut fields = node.fields()?;
         let kinds_node = fields.require("kinds");
         let grace = fields.maybe("grace", |node| {
-            parameters::duration(node.value.str())
+            parameters::parse_duration(node.value.str())
                 .ok_or_else(|| node.error("grace must be a duration such as 10m or 2d"))
         })?;
 

@@ -9,8 +9,9 @@ use super::severity::{Severity, is_incidental};
 use super::trial::SEED;
 use super::workloads::{PAUSE, Workload};
 use super::{Attempt, Baseline, FailedRun, Search};
-use object::{ObjectExt, Value, name_fits, value};
+use object::{ObjectExt, Value, value};
 use rules::faultless::{Deviation, Difference, Hides};
+use rules::glob;
 use scenario::rewrite::{span, with_faults};
 use scenario::{CONTROLLER_HEALTHY, Problem, Run, RunError, SAME_AS_BEFORE, SkipIdle, write_mask};
 use std::time::Duration;
@@ -110,7 +111,7 @@ impl Search {
         let is_own = |difference: &&Difference| {
             let mask = &difference.mask;
             !self.sample_kinds.contains(&mask.kind)
-                && written.iter().any(|it| it.kind() == mask.kind && name_fits(&mask.name, it.name()))
+                && written.iter().any(|it| it.kind() == mask.kind && glob::selects(&mask.name, it.name()))
         };
         let (intended, wrong): (Vec<&Difference>, Vec<_>) =
             run.differences.iter().filter(is_own).partition(|it| may_remain(it));

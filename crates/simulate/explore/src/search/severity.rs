@@ -2,8 +2,9 @@
 
 use super::writes::WRITE_CAUSE;
 use super::writes::{Divergence, section};
-use object::{FieldPath, ObjectExt, Value, name_fits};
+use object::{FieldPath, ObjectExt, Value};
 use rules::faultless::{Deviation, Difference, Mask, is_reordered};
+use rules::glob;
 use serde::{Deserialize, Serialize};
 use store::Snapshot;
 
@@ -218,8 +219,9 @@ impl Context<'_> {
         let Some(states) = self.reverted else { return false };
         let Mask { kind, namespace, name, .. } = &difference.mask;
         let [before, after] = states.map(|state| {
-            let is_same_object =
-                |it: &&Value| it.kind() == kind && it.namespace() == namespace && name_fits(name, it.name());
+            let is_same_object = |it: &&Value| {
+                it.kind() == kind && it.namespace() == namespace && glob::selects(name, it.name())
+            };
             state.iter().map(|(_, object)| object).filter(is_same_object).collect::<Vec<_>>()
         });
         match &difference.deviation {

@@ -3,8 +3,9 @@
 use super::Problem;
 use crate::format::{Earlier, ObjectSelector, PropertySpec, Scenario};
 use controlplane::World;
-use object::{ObjectExt, Text, name_fits};
+use object::{ObjectExt, Text};
 use rules::faultless::{Deviation, Difference, Hides, Mask, Tally};
+use rules::glob;
 use rules::property::{Subject, Verdict, Violation};
 use sim::{Control, Instant};
 use std::cell::RefCell;
@@ -37,9 +38,9 @@ pub(super) fn same_as_before(
     let mut differences = now.differences(before, &[&always, &*rule.masks].concat());
 
     let selects = |wanted: &ObjectSelector, [kind, namespace, name]: [&str; 3]| {
-        name_fits(&wanted.kind, kind)
-            && name_fits(&wanted.namespace, namespace)
-            && name_fits(&wanted.name, name)
+        glob::selects(&wanted.kind, kind)
+            && glob::selects(&wanted.namespace, namespace)
+            && glob::selects(&wanted.name, name)
     };
     let is_selected = |it: &Mask| {
         rule.objects.is_empty()

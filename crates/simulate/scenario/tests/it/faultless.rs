@@ -47,6 +47,8 @@ fn a_mask_hides_what_it_names_and_no_more() {
         (image, "{kind: Pod, field: 'spec.containers.*.image'}", Outcome::Held),
         (image, "{kind: Pod, name: 'web-*'}", Outcome::Held),
         (image, "{kind: Pod, field: status}, {kind: Job}, {name: db}, {counts: any}", Outcome::Violated),
+        (image, "{kind: Pod, namespace: '*fault', name: 'w*b-*'}", Outcome::Held),
+        (image, "{kind: Pod, name: '*db-*'}", Outcome::Violated),
         (twice, "{kind: Pod, counts: any}", Outcome::Held),
         (twice, "{kind: Pod, counts: fewer}", Outcome::Violated),
     ] {

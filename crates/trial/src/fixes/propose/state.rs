@@ -12,12 +12,6 @@ const DATA_STORES: &str = "activemq arangodb artemis cassandra chroma clickhouse
     nats neo4j opensearch percona pgvector postgis postgres prometheus pulsar qdrant rabbitmq redis \
     redpanda scylla solr spilo timescale typesense valkey vault weaviate zookeeper";
 
-/// The default ports of databases, caches and brokers, by which an image with another name is recognized.
-const DATA_STORE_PORTS: [i64; 22] = [
-    1433, 1521, 1883, 2181, 2379, 3306, 4222, 5432, 5672, 5984, 6333, 6379, 7687, 8086, 9042, 9092, 9200,
-    11211, 19530, 26257, 27017, 61616,
-];
-
 /// Returns the sign that a workload has state, or must run only once.
 pub(super) fn state_of(workload: &Value) -> Option<String> {
     let template = &workload["spec"]["template"];
@@ -53,9 +47,10 @@ fn data_store(container: &Value) -> Option<String> {
         return Some(format!("its image suggests that {word} keeps state"));
     }
 
-    let mut ports = container["ports"].items().iter().map(|port| port["containerPort"].int());
+    let mut ports =
+        container["ports"].items().iter().filter_map(|port| u16::try_from(port["containerPort"].int()).ok());
     ports
-        .find(|port| DATA_STORE_PORTS.contains(port))
+        .find(|port| view::ports::find(*port).is_some_and(|known| known.keeps_data))
         .map(|port| format!("port {port} is that of a data store"))
 }
 

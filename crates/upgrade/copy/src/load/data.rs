@@ -117,11 +117,9 @@ fn command(node: &Node<'_>) -> Read<String> {
 fn read_files(mut fields: Fields<'_>) -> Read<FileCopy> {
     let claim = fields.require("claim")?;
     let pattern = claim.text()?.to_owned();
-    let start = pattern.strip_suffix('*');
-    if start.map_or(!pattern.contains('/') || pattern.contains('*'), |start| start.contains('*')) {
-        return Err(
-            claim.error("expected the PVC as NAMESPACE/NAME, which may end with *, such as shop/data-db-*")
-        );
+    if !pattern.contains(['/', '*']) {
+        return Err(claim
+            .error("expected the PVC as NAMESPACE/NAME, where * matches any text, such as shop/data-db-*"));
     }
 
     // An empty `mask:` must not mean that the files need no masking.

@@ -18,21 +18,6 @@ const WORDS: [(&str, &[&str]); 12] = [
     ("https", &["wss"]),
 ];
 
-const WELL_KNOWN_PORTS: [(u16, &str); 12] = [
-    (80, "http"),
-    (443, "https"),
-    (3306, "mysql"),
-    (4222, "nats"),
-    (4317, "grpc"),
-    (5432, "postgres"),
-    (5671, "amqps"),
-    (5672, "amqp"),
-    (6379, "redis"),
-    (6432, "postgres"),
-    (9092, "kafka"),
-    (50051, "grpc"),
-];
-
 /// Returns the probe's scheme for that of a URL, such as `postgres` for `jdbc:postgresql` and `postgresql+asyncpg`.
 pub fn known_scheme(written: &str) -> Option<&'static str> {
     let word = written.trim_start_matches("jdbc:").split('+').next()?.to_lowercase();
@@ -45,7 +30,7 @@ pub fn known_scheme(written: &str) -> Option<&'static str> {
 pub fn scheme_of_port(app_protocol: &str, name: &str, number: u16) -> &'static str {
     // The last word is the most specific one: `tcp-redis`, `http-grpc`, `kubernetes.io/ws`.
     let of_words = |text: &str| text.rsplit(['-', '/']).find_map(known_scheme);
-    let of_number = WELL_KNOWN_PORTS.iter().find(|(known, _)| *known == number).map(|(_, scheme)| *scheme);
+    let of_number = view::ports::find(number).and_then(|port| port.probe.as_deref());
 
     of_words(app_protocol).or_else(|| of_words(name)).or(of_number).unwrap_or("tcp")
 }
@@ -53,6 +38,13 @@ pub fn scheme_of_port(app_protocol: &str, name: &str, number: u16) -> &'static s
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_scheme_except_tcp_has_a_default_port() {
+        for scheme in crate::protocols::PROTOCOLS.iter().flat_map(|protocol| protocol.schemes) {
+            assert_eq!(scheme.port().is_none(), scheme.name == "tcp", "{}", scheme.name);
+        }
+    }
 
     #[test]
     fn the_protocol_comes_from_the_scheme_or_else_the_port() {

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
+    schemes: &[scheme("amqp", TlsMode::Disabled), scheme("amqps", TlsMode::Verified)],
     proves: "RabbitMQ accepts a login and messages; with management=PORT in the URL, the probe also checks for alarms",
     query: "a queue name, and the probe returns the number of ready messages",
     options: &[

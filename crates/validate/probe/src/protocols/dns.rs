@@ -23,7 +23,7 @@ use tokio::time::{Instant, timeout_at};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("dns", 53, TlsMode::Disabled)],
+    schemes: &[scheme("dns", TlsMode::Disabled).on_port(53)],
     proves: "the DNS name has records of the requested type, over both UDP and TCP",
     query: "a DNS record type, such as AAAA, which overrides type= in the URL",
     options: &[option(

@@ -15,7 +15,10 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("grpc", 80, TlsMode::Disabled), scheme("grpcs", 443, TlsMode::Verified)],
+    schemes: &[
+        scheme("grpc", TlsMode::Disabled).on_port(80),
+        scheme("grpcs", TlsMode::Verified).on_port(443),
+    ],
     proves: "the gRPC health service (grpc.health.v1) reports SERVING",
     query: "a gRPC service name, such as shop.v1.Orders (default: the whole server)",
     options: &[],

@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("http", 80, TlsMode::Disabled), scheme("https", 443, TlsMode::Verified)],
+    schemes: &[scheme("http", TlsMode::Disabled), scheme("https", TlsMode::Verified)],
     proves: "a request returns the expected status after any redirects (by default, one below 400; without credentials, also 401 or 403)",
     query: "the part of the HTTP response to return: `status`, `header NAME`, a JSON pointer such as `/status/ready`, or a JSONPath such as `{.items[0].name}` (default: the body)",
     options: &[],

@@ -25,7 +25,7 @@ use std::time::Duration;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("kafka", 9092, TlsMode::Disabled)],
+    schemes: &[scheme("kafka", TlsMode::Disabled)],
     proves: "all Kafka brokers are reachable, all partitions have a leader, and all replicas are in sync",
     query: "a topic name, and the probe returns the number of partitions",
     options: &[

@@ -28,9 +28,9 @@ use tokio::io::AsyncReadExt;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[
-        scheme("mysql", 3306, TlsMode::Preferred),
-        scheme("mariadb", 3306, TlsMode::Preferred),
-        scheme("mysql2", 3306, TlsMode::Preferred),
+        scheme("mysql", TlsMode::Preferred),
+        scheme("mariadb", TlsMode::Preferred),
+        scheme("mysql2", TlsMode::Preferred),
     ],
     proves: "MySQL or MariaDB accepts a login and a query, has free connections, and has working replication",
     query: "one SQL query, run in a read-only session",

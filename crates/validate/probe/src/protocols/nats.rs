@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
+    schemes: &[scheme("nats", TlsMode::Disabled)],
     proves: "NATS accepts a login, a PING and (if enabled) JetStream requests",
     query: "a NATS request in the form `SUBJECT MESSAGE`, and the probe returns the first reply",
     options: &[

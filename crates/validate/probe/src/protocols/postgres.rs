@@ -19,7 +19,7 @@ use tokio_postgres::{Client, SimpleQueryMessage};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("postgres", 5432, TlsMode::Preferred), scheme("postgresql", 5432, TlsMode::Preferred)],
+    schemes: &[scheme("postgres", TlsMode::Preferred), scheme("postgresql", TlsMode::Preferred)],
     proves: "PostgreSQL accepts a login and a query, has free connections, and has working replication",
     query: "one SQL query, run in a read-only transaction",
     options: &[

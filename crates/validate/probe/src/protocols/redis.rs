@@ -21,10 +21,10 @@ use std::sync::Arc;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[
-        scheme("redis", 6379, TlsMode::Disabled),
-        scheme("rediss", 6379, TlsMode::Verified),
-        scheme("valkey", 6379, TlsMode::Disabled),
-        scheme("valkeys", 6379, TlsMode::Verified),
+        scheme("redis", TlsMode::Disabled),
+        scheme("rediss", TlsMode::Verified),
+        scheme("valkey", TlsMode::Disabled),
+        scheme("valkeys", TlsMode::Verified),
     ],
     proves: "Redis or Valkey accepts a login, has free connections and memory, does not reject writes, and has working replication",
     query: "a read-only Redis command, such as `GET greeting`",

@@ -25,7 +25,7 @@ use std::time::{Duration, SystemTime};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("s3", 443, TlsMode::Disabled)],
+    schemes: &[scheme("s3", TlsMode::Disabled).on_port(443)],
     proves: "the S3 bucket, or the prefix in the URL's path, can be listed; with write=true in the URL, the probe also writes and reads an object",
     query: "the key of an S3 object, and the probe returns the object's content",
     options: &[

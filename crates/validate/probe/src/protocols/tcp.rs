@@ -9,7 +9,7 @@ use async_trait::async_trait;
 
 pub(super) static TCP: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("tcp", 0, TlsMode::Disabled)],
+    schemes: &[scheme("tcp", TlsMode::Disabled)],
     proves: "the port accepts TCP connections; this does not show that the server works",
     query: "a line of text to send, and the probe returns the first line of the response",
     options: &[],
@@ -19,7 +19,7 @@ pub(super) static TCP: Protocol = Protocol {
 };
 
 pub(super) static TLS: Protocol = Protocol {
-    schemes: &[scheme("tls", 443, TlsMode::Verified)],
+    schemes: &[scheme("tls", TlsMode::Verified).on_port(443)],
     proves: "the TLS handshake succeeds, and the certificates are valid and do not expire soon",
     ..TCP
 };

@@ -246,3 +246,13 @@ fn an_unread_secret_may_hide_an_address_unless_its_variable_is_a_credential() {
     assert!(is_unread("DATABASE_URL") && is_unread("ConnectionStrings__Orders"));
     assert!(!is_unread("DB_PASSWORD"));
 }
+
+#[test]
+fn a_url_without_a_port_has_the_port_that_probes_use() {
+    assert_eq!(servers(&[caller("orders", "valkey://cache.data")]), "data/cache:6379");
+    assert_eq!(servers(&[caller("orders", "kafka://events"), service("events", 9092)]), "shop/events:9092");
+    assert_eq!(
+        servers(&[caller("orders", "kafka://events:9093"), service("events", 9093)]),
+        "shop/events:9093"
+    );
+}

@@ -7,7 +7,8 @@ use crate::load::data::{DataPlan, FileCopy, TIMEOUT};
 use crate::load::{CONCURRENCY, RETRY, objects, ready};
 use futures_util::{StreamExt, stream};
 use kubeclient::{Client, Request, RequestError, escape};
-use object::{CollectMap, GroupResource, ObjectExt, Value, name_fits};
+use object::{CollectMap, GroupResource, ObjectExt, Value};
+use rules::glob;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -144,7 +145,8 @@ fn wanted(
     let mut wanted: BTreeMap<String, Vec<FileCopy>> =
         names.filter(|name| !is_dumped(name)).map(|name| (name, Vec::new())).collect_map();
     for entry in &data.files {
-        let mut matching = wanted.iter_mut().filter(|(name, _)| name_fits(&entry.pattern, name)).peekable();
+        let mut matching =
+            wanted.iter_mut().filter(|(name, _)| glob::matches(&entry.pattern, name)).peekable();
 
         // A misspelled name must not leave a PVC unmasked that another entry selects.
         if matching.peek().is_none() {

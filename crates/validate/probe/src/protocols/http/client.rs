@@ -234,7 +234,10 @@ impl HttpClient {
 
 fn authority(target: &Target, address: &HostPort) -> String {
     let written = address.to_string();
-    written.strip_suffix(&format!(":{}", target.scheme.port)).unwrap_or(&written).to_owned()
+    written
+        .strip_suffix(&format!(":{}", target.scheme.port().unwrap_or_default()))
+        .unwrap_or(&written)
+        .to_owned()
 }
 
 /// Returns the HTTP version, or `None` if ALPN selects it.
