@@ -4,7 +4,7 @@ use crate::age::created_at;
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, OrderBy, Time, Value};
-use view::View;
+use view::{PodSpec, View};
 
 /// Words that mark a repetition in a name, as in `installer-6-retry-1`.
 const REPETITIONS: [&str; 4] = ["attempt", "rerun", "retry", "try"];
@@ -75,7 +75,7 @@ fn inputs(spec: &Value) -> Vec<String> {
     let mut inputs: Vec<String> =
         volumes.chain([&spec["nodeSelector"], &spec["affinity"]]).map(object::json::to_string).collect();
 
-    for container in spec["initContainers"].items().iter().chain(spec["containers"].items()) {
+    for container in PodSpec::new(spec).all_containers() {
         let image = container["image"].str();
         let repository = image
             .rsplit_once(':')

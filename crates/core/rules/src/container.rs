@@ -154,13 +154,6 @@ pub(crate) fn exit_status(terminated: &Value) -> String {
     format!("code {} ({})", terminated["exitCode"].int(), terminated["reason"].as_str().unwrap_or("Error"))
 }
 
-/// Returns the specs of the containers that run as long as a pod, including native sidecars.
-pub(crate) fn long_running(pod: &Value) -> impl Iterator<Item = &Value> {
-    let sidecars =
-        pod["spec"]["initContainers"].items().iter().filter(|init| init["restartPolicy"] == "Always");
-    pod["spec"]["containers"].items().iter().chain(sidecars)
-}
-
 /// Returns the spec of the container that `kubectl logs` would choose, if it is no well-known sidecar.
 pub(crate) fn primary(pod: &Value) -> &Value {
     let all = pod["spec"]["containers"].items();

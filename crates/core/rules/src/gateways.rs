@@ -2,7 +2,7 @@
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, Outcome};
-use view::Lookup;
+use view::{Backend, BackendPort, BackendTarget, Lookup, Route};
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -159,11 +159,8 @@ fn route(context: &mut CheckContext<'_>, route: &Value) {
         }
     }
     let mut is_explained = false;
-    for (rule, backends) in route["spec"]["rules"].items().iter().enumerate() {
-        for (at, backend) in backends["backendRefs"].items().iter().enumerate() {
-            is_explained |=
-                !check_backend(context, route, backend, &format!("/spec/rules/{rule}/backendRefs/{at}"));
-        }
+    for backend in Route::all_of(route).iter().flat_map(Route::services) {
+        is_explained |= !check_backend(context, route, backend);
     }
     for (at, parent) in route["status"]["parents"].items().iter().enumerate() {
         let pointer = format!("/status/parents/{at}");
@@ -197,16 +194,10 @@ fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) 
 }
 
 /// Checks one backend and returns whether it is healthy.
-fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
-    let kind = backend["kind"].as_str().unwrap_or("Service");
-    // A backend with weight 0 receives no traffic.
-    if kind != "Service" || backend["weight"].as_i64() == Some(0) {
-        return true;
-    }
+fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Backend<'_>) -> bool {
+    let BackendTarget::Service(BackendPort::Number(port)) = backend.target else { return true };
 
-    let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
-    let name = backend["name"].str();
-    let port = backend["port"].int();
+    let Backend { namespace, name, .. } = *backend;
     let service = ObjectRef::new("v1", "Service", namespace, name);
     let consequence =
         || format!("cannot check that {service}, a backend of route {}, exists", route.full_name());
@@ -245,7 +236,7 @@ fn check_backend(context: &mut CheckContext<'_>, route: &Value, backend: &Value,
         .finding(code, route, title)
         .about([route.kind(), route.namespace(), route.name(), &service.to_string()])
         .affecting([ObjectRef::of(route), service])
-        .evidence(Evidence::new(pointer, observed).expected(expected));
+        .evidence(Evidence::new(&backend.pointer, observed).expected(expected));
     context.report(finding);
     false
 }

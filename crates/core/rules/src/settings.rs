@@ -5,9 +5,9 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Code, Evidence};
-use view::Lookup;
+use view::{Lookup, PodSpec, Reference, ReferenceKind};
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -50,28 +50,6 @@ const DELETION_GRACE: Parameter = Parameter::duration(
     "how long a deleted built-in object may wait for its finalizers before it is reported",
 );
 
-/// References in a pod spec: the path, the resource, whether it is namespaced, and the code.
-///
-/// `*` matches each item of a list. A reference with `optional: true` may be missing.
-const NAMES: &[(&str, &str, bool, Code)] = &[
-    ("serviceAccountName", "serviceaccounts", true, codes::ACCOUNT_MISSING),
-    ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, codes::PRIORITY_CLASS_MISSING),
-    ("runtimeClassName", "runtimeclasses.node.k8s.io", false, codes::RUNTIME_CLASS_MISSING),
-    ("imagePullSecrets.*.name", "secrets", true, codes::PULL_SECRET_MISSING),
-    ("volumes.*.configMap.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("volumes.*.projected.sources.*.configMap.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("containers.*.envFrom.*.configMapRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("containers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("initContainers.*.envFrom.*.configMapRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("initContainers.*.env.*.valueFrom.configMapKeyRef.name", "configmaps", true, codes::CONFIG_MAP_MISSING),
-    ("volumes.*.secret.secretName", "secrets", true, codes::SECRET_MISSING),
-    ("volumes.*.projected.sources.*.secret.name", "secrets", true, codes::SECRET_MISSING),
-    ("containers.*.envFrom.*.secretRef.name", "secrets", true, codes::SECRET_MISSING),
-    ("containers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, codes::SECRET_MISSING),
-    ("initContainers.*.envFrom.*.secretRef.name", "secrets", true, codes::SECRET_MISSING),
-    ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, codes::SECRET_MISSING),
-];
-
 /// Removed node labels and their replacements (kubernetes.io, Well-Known Labels; KEP-2067).
 const GONE: &[(&str, &str)] = &[
     ("node-role.kubernetes.io/master", "node-role.kubernetes.io/control-plane"),
@@ -112,30 +90,17 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
 }
 
-/// A reference to another object.
-struct Reference<'a> {
-    name: &'a str,
-    /// The enclosing map, which may have `optional`.
-    beside: &'a Value,
-    pointer: String,
-}
-
-/// Collects the references at a path. `pointer` is the JSON pointer of `value`.
-fn follow<'a>(value: &'a Value, path: &str, pointer: &str, found: &mut Vec<Reference<'a>>) {
-    match path.split_once('.') {
-        Some(("*", rest)) => {
-            for (at, item) in value.items().iter().enumerate() {
-                follow(item, rest, &format!("{pointer}/{at}"), found);
-            }
-        }
-        Some((field, rest)) if !value[field].is_null() => {
-            follow(&value[field], rest, &format!("{pointer}/{field}"), found);
-        }
-        Some(_) => {}
-        None => found.extend(value[path].as_str().map(|name| {
-            let pointer = format!("{pointer}/{path}");
-            Reference { name, beside: value, pointer }
-        })),
+/// Returns the code for a reference to an object that does not exist. The rules about volumes report PVCs.
+fn code_if_missing(reference: &Reference<'_>) -> Option<Code> {
+    match reference.kind {
+        _ if reference.is_optional() => None,
+        ReferenceKind::ConfigMap => Some(codes::CONFIG_MAP_MISSING),
+        ReferenceKind::PersistentVolumeClaim => None,
+        ReferenceKind::PriorityClass => Some(codes::PRIORITY_CLASS_MISSING),
+        ReferenceKind::RuntimeClass => Some(codes::RUNTIME_CLASS_MISSING),
+        ReferenceKind::Secret if reference.is_pull_secret() => Some(codes::PULL_SECRET_MISSING),
+        ReferenceKind::Secret => Some(codes::SECRET_MISSING),
+        ReferenceKind::ServiceAccount => Some(codes::ACCOUNT_MISSING),
     }
 }
 
@@ -145,24 +110,23 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
         return;
     }
 
+    let mut references = PodSpec::new(template.spec).references();
+    references.order_by_key(|reference| reference.place);
+
     let mut missing: BTreeMap<(Code, &str), String> = BTreeMap::new();
-    for (path, resource, is_namespaced, code) in NAMES {
-        let mut found = Vec::new();
-        follow(template.spec, path, &format!("{}/spec", template.pointer()), &mut found);
-        let namespace = if *is_namespaced { workload.namespace() } else { "" };
-        for Reference { name, beside, pointer } in found {
-            let is_skipped =
-                name.is_empty() || beside["optional"].bool() || missing.contains_key(&(*code, name));
-            let consequence = || {
-                format!(
-                    "cannot check the objects that {} {} refers to",
-                    workload.kind(),
-                    workload.full_name()
-                )
-            };
-            if !is_skipped && matches!(context.get(resource, namespace, name, consequence), Lookup::Absent) {
-                missing.insert((*code, name), pointer);
-            }
+    for reference in references {
+        let Some(code) = code_if_missing(&reference) else { continue };
+        let namespace = if reference.kind.is_namespaced() { workload.namespace() } else { "" };
+        let consequence = || {
+            format!("cannot check the objects that {} {} refers to", workload.kind(), workload.full_name())
+        };
+
+        if matches!(
+            context.get(reference.kind.resource(), namespace, reference.name, consequence),
+            Lookup::Absent
+        ) {
+            let pointer = format!("{}{}", template.pointer(), reference.pointer());
+            missing.entry((code, reference.name)).or_insert(pointer);
         }
     }
 

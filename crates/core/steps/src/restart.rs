@@ -3,8 +3,9 @@
 use crate::execute::{POLL, merge_patch, retry};
 use crate::{Client, StepError, Target};
 use api::Request;
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, value};
 use std::time::Duration;
+use view::{Workload, WorkloadKind};
 
 const ANNOTATION: &str = "seaworthy.dev/rolled-out";
 
@@ -28,10 +29,13 @@ pub(crate) async fn restart(
     let deadline = client.elapsed() + timeout;
     loop {
         let (state, has_failed) = match get().await {
-            Ok(deployment) => match unfinished(&deployment) {
-                Some(state) => (state, has_exceeded_deadline(&deployment)),
-                None => return Ok(()),
-            },
+            Ok(object) => {
+                let deployment = Workload { object: &object, kind: WorkloadKind::Deployment };
+                if deployment.is_rolled_out() {
+                    return Ok(());
+                }
+                (describe(deployment), deployment.has_exceeded_deadline())
+            }
             Err(error) => (error.to_string(), false),
         };
 
@@ -42,36 +46,12 @@ pub(crate) async fn restart(
     }
 }
 
-fn is_observed(deployment: &Value) -> bool {
-    deployment["status"]["observedGeneration"].int() >= deployment["metadata"]["generation"].int()
-}
+/// Says what a rollout is waiting for.
+fn describe(deployment: Workload<'_>) -> String {
+    let status = deployment.rollout_status();
 
-fn has_exceeded_deadline(deployment: &Value) -> bool {
-    is_observed(deployment) && deployment.condition("Progressing")["reason"] == "ProgressDeadlineExceeded"
-}
-
-/// Says what a rollout is waiting for, with the conditions of `DeploymentStatusViewer` in `k8s.io/kubectl`.
-fn unfinished(deployment: &Value) -> Option<String> {
-    let status = &deployment["status"];
-    let desired = deployment["spec"]["replicas"].as_i64().unwrap_or(1);
-    let updated = status["updatedReplicas"].int();
-    let available = status["availableReplicas"].int();
-    let old = status["replicas"].int() - updated;
-
-    let state = if !is_observed(deployment) {
-        "the controller has not observed the change".to_owned()
-    } else if updated < desired {
-        format!("{updated} of {desired} replicas are updated")
-    } else if old > 0 {
-        format!("{old} of the old replicas still run")
-    } else if available < updated {
-        format!("{available} of {updated} updated replicas are available")
-    } else {
-        return None;
-    };
-
-    match deployment.condition("ReplicaFailure")["message"].as_str() {
-        Some(cause) => Some(format!("{state}: {cause}")),
-        None => Some(state),
+    match deployment.object.condition("ReplicaFailure")["message"].as_str() {
+        Some(cause) => format!("{status}: {cause}"),
+        None => status.to_string(),
     }
 }

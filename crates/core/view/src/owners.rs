@@ -35,7 +35,7 @@ impl<'a> WorkloadRef<'a> {
         };
 
         // The pod has a workload whether or not its owner was read, so this is no access to an unread resource.
-        if let Some(object) = view.snapshot().get(kind.resource(), owner.namespace, owner.name) {
+        if let Some(object) = view.snapshot.get(kind.resource(), owner.namespace, owner.name) {
             return Self::controller_of(object).unwrap_or(owner);
         }
 

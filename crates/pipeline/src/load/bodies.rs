@@ -6,7 +6,7 @@ use crate::stages::Needs;
 use object::{ObjectExt, Time, Value};
 use report::{Draft, Source};
 use std::collections::{BTreeMap, BTreeSet};
-use view::{View, is_metadata_only};
+use view::{PodSpec, View, is_metadata_only};
 
 /// Returns the resources of which the checks need only some objects whole.
 pub(super) fn on_demand(needs: &Needs) -> Vec<&'static str> {
@@ -69,12 +69,12 @@ fn add_names(
         return add_mentions(object, known, named);
     }
 
-    if needs.calls {
-        let spec = &object["spec"];
-        let specs = [spec, &spec["template"]["spec"], &spec["jobTemplate"]["spec"]["template"]["spec"]];
-
-        // The ReplicaSet of an earlier revision has no pods, and may refer to what nothing uses anymore.
-        for holder in specs.into_iter().filter(|_| spec["replicas"] != 0).flat_map(rules::calls::holders) {
+    // The ReplicaSet of an earlier revision has no pods, and may refer to what nothing uses anymore.
+    if needs.calls
+        && object["spec"]["replicas"] != 0
+        && let Some(spec) = PodSpec::of(object)
+    {
+        for holder in rules::calls::holders(spec.value) {
             let kind = if holder.is_secret { "Secret" } else { "ConfigMap" };
             named.insert((kind.to_owned(), object.namespace().to_owned(), holder.name.to_owned()));
         }

@@ -12,10 +12,9 @@ use crate::input::{namespaces_of, sample};
 use object::{GroupResource, ObjectExt, Selector, Value};
 use report::{Draft, Finding, Gap, GapKind, plural};
 use schema::{KubernetesVersion, Schema};
-use scope::template;
 use std::collections::BTreeSet;
 use std::path::Path;
-use view::View;
+use view::{PodTemplate, View};
 
 const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
@@ -206,7 +205,7 @@ impl Selection {
         if let (Some(selector), []) = (&self.selector, &self.targets[..]) {
             // A workload often has its labels only in its pod template, and may have no pods.
             let has_labels = |object: &&Value| {
-                let of_pods = &template(object)["metadata"]["labels"];
+                let of_pods = PodTemplate::in_spec(&object["spec"]).labels();
                 selector.parsed.matches(object.labels())
                     || !of_pods.is_null() && selector.parsed.matches(of_pods)
             };

@@ -199,13 +199,6 @@ fn applies(result: &CheckResult, counts: &BTreeMap<String, usize>) -> bool {
         || reads.contains(&source::CUSTOM) && counts.keys().any(is_custom)
 }
 
-/// Returns the pod template of a workload, or null.
-pub(crate) fn template(object: &Value) -> &Value {
-    let spec =
-        if object.kind() == "CronJob" { &object["spec"]["jobTemplate"]["spec"] } else { &object["spec"] };
-    &spec["template"]
-}
-
 /// The fields that name another object: the last field of the path to a map, the field in that map, and the kind.
 ///
 /// Nodes are not among them. Most findings on a node do not concern its pods, and the others are causes.

@@ -279,8 +279,8 @@ fn paused(shop: &Shop) -> Lookalike {
             ScheduledAction::at(RELEASES, patch),
         ],
         move |view| {
-            let status = &view.get("deployments.apps", namespace, &name)?["status"];
-            (status["updatedReplicas"].int() == 0).then(|| "no updated replicas".to_owned())
+            let deployment = view.get("deployments.apps", namespace, &name)?;
+            (view::Replicas::of(deployment).updated == 0).then(|| "no updated replicas".to_owned())
         },
     )
 }

@@ -7,10 +7,10 @@ use super::limitations;
 use super::plan::Plan;
 use super::requests::{CRD, Item};
 use crate::codes;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, Outcome};
 use steps::Condition;
-use view::View;
+use view::{PodSpec, Reference, ReferenceKind, View};
 
 pub(super) const BEFORE_CREATION: &str = "before-hook-creation";
 pub(super) const SUCCEEDED: &str = "hook-succeeded";
@@ -63,7 +63,11 @@ pub(super) fn missing_dependency(
     let namespace = hook.object.namespace();
     let manifests = plan.manifests();
 
-    needed(&hook.object).into_iter().find_map(|(resource, kind, name)| {
+    needed(&hook.object).into_iter().find_map(|reference| {
+        let resource = reference.kind.resource();
+        let kind = reference.kind.name();
+        let name = reference.name;
+
         let is_it = |object: &Value| {
             object.kind() == kind && object.namespace() == namespace && object.name() == name
         };
@@ -95,40 +99,15 @@ pub(super) fn missing_dependency(
     })
 }
 
-/// Returns the resource, kind and name of each object without which the pod of a hook does not start.
-fn needed(hook: &Value) -> Vec<(&'static str, &'static str, &str)> {
-    const CONFIG_MAP: (&str, &str) = ("configmaps", "ConfigMap");
-    const SECRET: (&str, &str) = ("secrets", "Secret");
+/// Returns the objects in its namespace without which the pod of a hook does not start.
+fn needed(hook: &Value) -> Vec<Reference<'_>> {
+    let Some(spec) = completion(hook).and(PodSpec::of(hook)) else { return Vec::new() };
 
-    let spec = match hook.kind() {
-        "Job" => &hook["spec"]["template"]["spec"],
-        "Pod" => &hook["spec"],
-        _ => return Vec::new(),
-    };
-
-    let mut references = Vec::new();
-    for volume in spec["volumes"].items() {
-        for source in volume["projected"]["sources"].items().iter().chain([volume]) {
-            references.extend([(CONFIG_MAP, &source["configMap"]), (SECRET, &source["secret"])]);
-        }
-        references
-            .push((("persistentvolumeclaims", "PersistentVolumeClaim"), &volume["persistentVolumeClaim"]));
-    }
-    for container in spec["initContainers"].items().iter().chain(spec["containers"].items()) {
-        for source in container["envFrom"].items() {
-            references.extend([(CONFIG_MAP, &source["configMapRef"]), (SECRET, &source["secretRef"])]);
-        }
-        for source in container["env"].items().iter().map(|variable| &variable["valueFrom"]) {
-            references.extend([(CONFIG_MAP, &source["configMapKeyRef"]), (SECRET, &source["secretKeyRef"])]);
-        }
-    }
-
-    let account = spec["serviceAccountName"].as_str().filter(|name| !["", "default"].contains(name));
-    let required = references.into_iter().filter(|(_, reference)| !reference["optional"].bool());
-    let named = required.filter_map(|((resource, kind), reference)| {
-        let name =
-            ["name", "secretName", "claimName"].into_iter().find_map(|field| reference[field].as_str())?;
-        Some((resource, kind, name))
+    let mut references = spec.references();
+    references.retain(|reference| match reference.kind {
+        ReferenceKind::ServiceAccount => reference.name != "default",
+        kind => kind.is_namespaced() && !reference.is_optional() && !reference.is_pull_secret(),
     });
-    account.map(|name| ("serviceaccounts", "ServiceAccount", name)).into_iter().chain(named).collect()
+    references.order_by_key(|reference| reference.place);
+    references
 }

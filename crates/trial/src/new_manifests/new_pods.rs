@@ -14,7 +14,7 @@ use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::{Action, Step};
-use view::View;
+use view::{PodSpec, View};
 
 /// The sysctls that every kubelet allows (kubernetes.io, "Using sysctls in a Kubernetes Cluster").
 const SAFE_SYSCTLS: [&str; 12] = [
@@ -68,7 +68,7 @@ pub(super) fn check_kubelets(plan: &Plan<'_>, comparison: &Comparison, results: 
 fn refusal(plan: &Plan<'_>, after: &View, pod: &Value) -> Option<Result<String, String>> {
     let spec = &pod["spec"];
 
-    for container in ["initContainers", "containers"].iter().flat_map(|list| spec[*list].items()) {
+    for container in PodSpec::new(spec).all_containers() {
         let setting = |field: &str| {
             [&container["securityContext"][field], &spec["securityContext"][field]]
                 .into_iter()

@@ -3,6 +3,7 @@
 use super::helm::{self, Release};
 use super::plan::Plan;
 use object::{ObjectExt, Value, json, value};
+use view::PodTemplate;
 
 pub(super) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -95,7 +96,7 @@ fn usual_fields(live: &Value) -> Value {
 
     // The API server adds to the selector and the template of a Job.
     if live.kind() != "Job" {
-        for field in ["selector", "template", "jobTemplate"] {
+        for field in ["selector"].into_iter().chain(PodTemplate::SPEC_FIELDS) {
             manifest.set_or_omit(&["spec", field], &live["spec"][field]);
         }
     }

@@ -9,7 +9,7 @@ use object::{ObjectExt, Selector, Value};
 use rehearse::WorkloadTimes;
 use report::{Chapter, Finding, Observation, ObservationKind, Outcome, Table, plural};
 use std::time::Duration;
-use view::View;
+use view::{Replicas, View, Workload};
 
 /// The kinds that must have Ready pods.
 pub(super) const WITH_PODS: [&str; 5] = ["DaemonSet", "Deployment", "Pod", "ReplicaSet", "StatefulSet"];
@@ -29,28 +29,13 @@ pub(super) struct Rollout {
 impl Rollout {
     /// Returns `None` unless the view has the object, and it is a workload.
     pub(super) fn of(item: &Item, view: &View) -> Option<Self> {
-        let is_built_in = matches!(&*item.resource.group, "" | "apps");
-        let workload = item.find(view).filter(|it| is_built_in && WITH_PODS.contains(&it.kind()))?;
-        let spec = &workload["spec"];
-        let status = |field: &str| workload["status"][field].int();
+        let workload = Workload::of(item.find(view).filter(|it| WITH_PODS.contains(&it.kind()))?)?;
+        let Replicas { desired, ready, updated, .. } = workload.replicas();
 
-        let replicas = spec["replicas"].int();
-        let (desired, ready, updated) = match workload.kind() {
-            "DaemonSet" => {
-                (status("desiredNumberScheduled"), status("numberReady"), status("updatedNumberScheduled"))
-            }
-            "Pod" => (i64::from(workload.phase() != "Succeeded"), i64::from(workload.is_ready()), 1),
-            "ReplicaSet" => (replicas, status("readyReplicas"), replicas),
-            _ => (replicas, status("readyReplicas"), status("updatedReplicas")),
-        };
-
-        // These strategies leave old pods on purpose.
-        let strategy = &spec["updateStrategy"];
-        let is_manual = strategy["type"] == "OnDelete" || spec["paused"].bool();
-        let is_updated = updated >= desired - strategy["rollingUpdate"]["partition"].int()
-            && (workload.kind() != "Deployment" || status("replicas") <= updated);
-
-        Some(Self { desired, ready, updated, is_complete: ready >= desired && (is_manual || is_updated) })
+        // Applying a change does not start a manual update, so there is nothing to wait for.
+        let is_complete =
+            if workload.is_updated_manually() { workload.is_ready() } else { workload.is_rolled_out() };
+        Some(Self { desired, ready, updated, is_complete })
     }
 
     fn describe(&self) -> String {
@@ -70,10 +55,8 @@ pub(super) fn is_progressing(item: &Item, view: &View, times: &WorkloadTimes<'_>
     }
 
     let is_becoming_available = item.find(view).is_some_and(|workload| {
-        let count =
-            |fields: [&str; 2]| fields.iter().map(|field| workload["status"][*field].int()).sum::<i64>();
-        workload["spec"]["minReadySeconds"].int() > 0
-            && count(["readyReplicas", "numberReady"]) > count(["availableReplicas", "numberAvailable"])
+        let replicas = Replicas::of(workload);
+        workload["spec"]["minReadySeconds"].int() > 0 && replicas.ready > replicas.available
     });
     let is_starting = |pod: &Value| {
         pod.phase() == "Running"

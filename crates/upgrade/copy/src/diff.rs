@@ -1,12 +1,12 @@
 //! Compares two clusters, and explains what a rehearsal on one does not show about the other.
 
 use crate::codes;
-use crate::workloads::{is_ready, ready_and_desired};
 use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
 use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
+use view::{PodTemplate, Replicas, Workload};
 
 /// The maximum number of differences that are listed per aspect.
 const NAMED_MAX: usize = 8;
@@ -216,11 +216,12 @@ fn not_ready(of: &Loaded) -> Option<Inventory> {
     // Manifests have no status.
     let workloads =
         resources.iter().flat_map(|resource| of.view.list(*resource)).filter(|it| !it.uid().is_empty());
-    let named = |workload: &Value| {
-        let (ready, wanted) = ready_and_desired(workload);
-        (format!("{} {}", workload.kind(), workload.full_name()), format!("{ready}/{wanted} pods ready"))
+    let named = |workload: Workload<'_>| {
+        let Replicas { ready, desired, .. } = workload.replicas();
+        let name = format!("{} {}", workload.object.kind(), workload.object.full_name());
+        (name, format!("{ready}/{} pods ready", desired.max(1)))
     };
-    Some(workloads.filter(|workload| !is_ready(workload)).map(named).collect())
+    Some(workloads.filter_map(Workload::of).filter(|workload| !workload.is_ready()).map(named).collect())
 }
 
 /// Returns a table of object counts and allocatable resources.
@@ -307,7 +308,5 @@ fn add_ons(of: &Loaded) -> Option<Inventory> {
 }
 
 fn template(workload: &Value) -> String {
-    let spec = &workload["spec"];
-    let spec = if workload.kind() == "CronJob" { &spec["jobTemplate"]["spec"] } else { spec };
-    written(&spec["template"]["spec"])
+    written(PodTemplate::in_spec(&workload["spec"]).spec().value)
 }

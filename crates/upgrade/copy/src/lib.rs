@@ -27,7 +27,6 @@ mod names;
 mod rename;
 mod summary;
 mod take;
-mod workloads;
 
 pub use anonymise::{Anonymised, anonymise, random_key};
 pub use archive::{WrittenArchive, write};

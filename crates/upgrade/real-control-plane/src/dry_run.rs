@@ -4,6 +4,7 @@ use crate::api::{Api, Listing, ObjectKey, Response, for_each};
 use crate::error::Result;
 use object::{CollectMap, ObjectExt, Value, json, value};
 use std::collections::BTreeMap;
+use view::{PodSpec, PodTemplate, Workload};
 
 const DRY_RUN: &str = "?dryRun=All";
 /// The ServiceAccount admission plugin adds a volume with this prefix and a random suffix.
@@ -19,13 +20,6 @@ pub(crate) enum Operation {
 
 /// The response to each dry run. An accepted pod has only what does not vary between requests; an accepted update is null.
 pub(crate) type DryRuns = BTreeMap<(ObjectKey, Operation), Response>;
-
-/// Returns the pod template of a workload, a CronJob, a PodTemplate, or a custom resource with the same layout.
-pub(crate) fn pod_template(object: &Value) -> Option<&Value> {
-    let spec = &object["spec"];
-    let places = [&spec["template"], &spec["jobTemplate"]["spec"]["template"], &object["template"]];
-    places.into_iter().find(|template| !template["spec"]["containers"].items().is_empty())
-}
 
 pub(crate) async fn dry_runs(api: &Api, listing: &Listing) -> Result<DryRuns> {
     let update = async |(key, object): (&ObjectKey, &Value)| {
@@ -65,9 +59,8 @@ pub(crate) async fn store_again(api: &Api, listing: &Listing) -> Result<()> {
 
 /// Returns the pod that a controller would create. The template of a Deployment or CronJob stands for its dependents.
 fn pod_of(object: &Value) -> Option<Value> {
-    let is_dependent =
-        object.controller_of().is_some_and(|owner| matches!(owner.kind, "Deployment" | "CronJob"));
-    let template = pod_template(object).filter(|_| !is_dependent && !object.namespace().is_empty())?;
+    let is_dependent = Workload::of(object).is_some_and(Workload::is_part_of_another);
+    let template = PodTemplate::of(object).filter(|_| !is_dependent && !object.namespace().is_empty())?.value;
     let mut pod = value!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {
@@ -89,8 +82,7 @@ fn pod_of(object: &Value) -> Option<Value> {
 fn pods_without_template(listing: &Listing) -> Vec<(&ObjectKey, &Value)> {
     let by_uid: BTreeMap<&str, &Value> =
         listing.objects.values().map(|object| (object.uid(), object)).collect_map();
-    let count =
-        |of: &Value| of["spec"]["initContainers"].items().len() + of["spec"]["containers"].items().len();
+    let count = |of: &Value| PodSpec::of_pod(of).all_containers().count();
 
     let mut by_controller = BTreeMap::new();
     for (key, pod) in
@@ -99,8 +91,8 @@ fn pods_without_template(listing: &Listing) -> Vec<(&ObjectKey, &Value)> {
         // A Node owns the mirrors of its static pods, which only a kubelet may create.
         let Some(owner) = pod.controller_of().filter(|owner| owner.kind != "Node") else { continue };
 
-        let template = by_uid.get(owner.uid).and_then(|owner| pod_template(owner));
-        if template.is_none_or(|template| count(template) < count(pod)) {
+        let template = by_uid.get(owner.uid).and_then(|owner| PodTemplate::of(owner));
+        if template.is_none_or(|template| count(template.value) < count(pod)) {
             by_controller.entry(owner.uid).or_insert((key, pod));
         }
     }

@@ -1,10 +1,9 @@
 //! Decides which objects of a copy are loaded, and changes them so that a local API server can store them safely.
 
 use crate::api::Kind;
-use crate::dry_run::pod_template;
 use object::{Key, ObjectExt, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
-use view::View;
+use view::{PodTemplate, View};
 
 pub(crate) const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 /// The labels by which a Job selects its pods. Their value is the UID of the Job.
@@ -124,9 +123,9 @@ pub(crate) fn placeholders(objects: &[Value]) -> Vec<Value> {
     for object in objects {
         let namespace = Some(object.namespace()).filter(|name| !name.is_empty()).unwrap_or("default");
         needed.insert(("Namespace", "", namespace));
-        if let Some(template) = pod_template(object) {
+        if let Some(template) = PodTemplate::of(object) {
             let accounts =
-                ["serviceAccountName", "serviceAccount"].map(|field| template["spec"][field].str());
+                ["serviceAccountName", "serviceAccount"].map(|field| template.spec().value[field].str());
             let account = accounts.into_iter().find(|name| !name.is_empty()).unwrap_or("default");
             needed.insert(("ServiceAccount", namespace, account));
         }

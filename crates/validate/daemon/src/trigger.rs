@@ -11,6 +11,7 @@ use object::JsonPath;
 use object::{ObjectExt, Selector, Time, Value, json, names, sha256, value};
 use regex::Regex;
 use std::time::Duration;
+use view::Workload;
 
 /// A kind and namespace to list and watch.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,8 +68,8 @@ const EVENTS: [EventType; 9] = [
         name: "rolled-out",
         words: "was rolled out",
         kinds: &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("apps/v1", "DaemonSet")],
-        of: |workload| updated_template(workload).filter(|_| is_ready(workload)),
-        of_old: Some(updated_template),
+        of: completed_rollout,
+        of_old: Some(past_rollout),
         counts_first: true,
     },
     EventType {
@@ -107,36 +108,27 @@ const EVENTS: [EventType; 9] = [
     CHANGED,
 ];
 
-/// Returns a workload's desired, current, updated and available replicas.
-fn pod_counts(workload: &Value) -> [i64; 4] {
-    let count = |field: &str| workload["status"][field].int();
-    if workload.kind() == "DaemonSet" {
-        return [
-            "desiredNumberScheduled",
-            "currentNumberScheduled",
-            "updatedNumberScheduled",
-            "numberAvailable",
-        ]
-        .map(count);
-    }
-    [
-        workload["spec"]["replicas"].int(),
-        count("replicas"),
-        count("updatedReplicas"),
-        count("availableReplicas"),
-    ]
+/// Returns what a workload has rolled out. Without pods, there is nothing to test yet.
+fn completed_rollout(object: &Value) -> Option<Value> {
+    let workload = Workload::of(object)?;
+    (workload.is_rolled_out() && workload.replicas().desired > 0).then(|| rollout_target(workload))
 }
 
-/// Returns a workload's pod template once all of its pods use it.
-fn updated_template(workload: &Value) -> Option<Value> {
-    let [_, all, updated, _] = pod_counts(workload);
-    (all == updated && workload["status"]["observedGeneration"].int() >= workload.generation())
-        .then(|| workload["spec"]["template"].clone())
+/// Returns what a workload has rolled out if no pod remains to be replaced, even if some are missing or not Ready.
+fn past_rollout(object: &Value) -> Option<Value> {
+    let workload = Workload::of(object)?;
+    let replicas = workload.replicas();
+
+    let is_replaced = workload.is_observed() && replicas.current - replicas.updated <= workload.partition();
+    (is_replaced || workload.is_rolled_out()).then(|| rollout_target(workload))
 }
 
-fn is_ready(workload: &Value) -> bool {
-    let [wanted, _, _, ready] = pod_counts(workload);
-    wanted > 0 && ready >= wanted
+/// Returns the pod template, and the partition if it holds pods back, because each stage of a rollout is an event.
+fn rollout_target(workload: Workload<'_>) -> Value {
+    let template = workload.template().value.clone();
+    let is_staged = workload.partition() > 0 && workload.has_two_revisions();
+
+    if is_staged { template.with(&["partition"], workload.partition()) } else { template }
 }
 
 fn without_status(object: &Value) -> Option<Value> {

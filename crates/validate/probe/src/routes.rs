@@ -178,5 +178,16 @@ fn plain_path(path: &str) -> &str {
     plain.filter(|plain| plain.starts_with('/')).unwrap_or("/")
 }
 
+/// Returns the Services that get the requests of a route.
+fn services(route: &view::Route<'_>) -> Vec<ObjectRef> {
+    let mut services: Vec<ObjectRef> = route
+        .services()
+        .map(|service| ObjectRef::new("v1", "Service", service.namespace, service.name))
+        .collect();
+    services.sort();
+    services.dedup();
+    services
+}
+
 #[cfg(test)]
 mod tests;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use object::{ObjectExt, Value};
 use report::{Finding, ObjectRef};
+use view::Route;
 
 use super::{CallGraph, Caller, Server};
 use crate::format::listed;
@@ -160,10 +161,19 @@ impl<'a> CallGraph<'a> {
                 }
             }
 
-            let ingresses = self.view.list("ingresses.networking.k8s.io").flat_map(ingress_routes);
-            let http_routes = self.view.list("httproutes.gateway.networking.k8s.io").flat_map(http_routes);
-            for (service, route) in ingresses.chain(http_routes) {
-                index.routes.entry(service).or_default().insert(route);
+            let ingresses = self.view.list("ingresses.networking.k8s.io");
+            let http_routes = self.view.list("httproutes.gateway.networking.k8s.io");
+            for route in ingresses.chain(http_routes).flat_map(Route::all_of) {
+                // A route with several backends does not depend on any one of them.
+                if route.backends.len() == 1
+                    && let Some(service) = route.services().next()
+                {
+                    index
+                        .routes
+                        .entry((service.namespace, service.name))
+                        .or_default()
+                        .insert(route_name(&route));
+                }
             }
 
             index
@@ -172,47 +182,14 @@ impl<'a> CallGraph<'a> {
 }
 
 /// Names a route as users know it: by host and path, or by its object if it has no host.
-fn route_name(object: &Value, host: Option<&str>, path: &str) -> String {
-    let path = if path == "/" { "" } else { path };
-    match host {
+fn route_name(route: &Route<'_>) -> String {
+    let object = route.object;
+    let path = route.path.filter(|path| *path != "/").unwrap_or_default();
+
+    match route.host {
+        None if route.rule.is_none() => format!("the default backend of {}", ObjectRef::of(object)),
         Some(host) => format!("{host}{path}"),
         None if path.is_empty() => ObjectRef::of(object).to_string(),
         None => format!("{path} of {}", ObjectRef::of(object)),
     }
-}
-
-fn ingress_routes(ingress: &Value) -> Vec<(ServiceName<'_>, String)> {
-    let namespace = ingress.namespace();
-    let spec = &ingress["spec"];
-    let mut routes = Vec::new();
-    if let Some(name) = spec["defaultBackend"]["service"]["name"].as_str() {
-        routes.push(((namespace, name), format!("the default backend of {}", ObjectRef::of(ingress))));
-    }
-    for rule in spec["rules"].items() {
-        for path in rule["http"]["paths"].items() {
-            let route = route_name(ingress, rule["host"].as_str(), path["path"].str());
-            routes.push(((namespace, path["backend"]["service"]["name"].str()), route));
-        }
-    }
-    routes
-}
-
-fn http_routes(route: &Value) -> Vec<(ServiceName<'_>, String)> {
-    let host = route["spec"]["hostnames"].items().first().and_then(Value::as_str);
-    let mut routes = Vec::new();
-    for rule in route["spec"]["rules"].items() {
-        let weighted: Vec<&Value> = rule["backendRefs"]
-            .items()
-            .iter()
-            .filter(|backend| backend["weight"].as_i64() != Some(0))
-            .collect();
-        if let [backend] = weighted[..]
-            && backend["kind"].as_str().is_none_or(|kind| kind == "Service")
-        {
-            let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
-            let path = rule["matches"].items().first().map_or("", |first| first["path"]["value"].str());
-            routes.push(((namespace, backend["name"].str()), route_name(route, host, path)));
-        }
-    }
-    routes
 }

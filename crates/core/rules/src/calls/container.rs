@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value};
-use view::View;
+use view::{PodSpec, Reference, ReferenceKind, View};
 
 use super::address::{Address, UNKNOWN};
 use super::resolve::Resolver;
@@ -27,7 +27,11 @@ pub struct Holder<'a> {
     pub name: &'a str,
 }
 
-impl Holder<'_> {
+impl<'a> Holder<'a> {
+    fn of(reference: &Reference<'a>) -> Self {
+        Self { is_secret: reference.kind == ReferenceKind::Secret, name: reference.name }
+    }
+
     pub fn resource(self) -> &'static str {
         if self.is_secret { "secrets" } else { "configmaps" }
     }
@@ -226,12 +230,19 @@ impl<'a> Reader<'a> {
         spec: &'a Value,
         container: &'a Value,
     ) -> Vec<(Holder<'a>, &'a str)> {
+        let references: Vec<_> = references(spec).collect();
         let mut files = Vec::new();
 
         for mount in container["volumeMounts"].items() {
-            let volume = spec["volumes"].items().iter().find(|volume| volume["name"] == mount["name"]);
+            let Some(volume) =
+                spec["volumes"].items().iter().position(|volume| volume["name"] == mount["name"])
+            else {
+                continue;
+            };
 
-            for (holder, items) in volume.map(volume_sources).unwrap_or_default() {
+            for reference in references.iter().filter(|reference| reference.volume() == Some(volume)) {
+                let holder = Holder::of(reference);
+                let items = reference.items();
                 let Some(object) = self.object(namespace, holder) else { continue };
 
                 let path = |key: &'a str| match items {
@@ -291,44 +302,16 @@ impl<'a> Environment<'a> {
 
 /// Returns the names of the ConfigMaps and Secrets in which the containers of a pod may be given addresses.
 pub fn holders(spec: &Value) -> BTreeSet<Holder<'_>> {
-    let containers = || spec["initContainers"].items().iter().chain(spec["containers"].items());
+    references(spec).map(|reference| Holder::of(&reference)).collect()
+}
 
-    let imports = containers().flat_map(|container| container["envFrom"].items());
-    let imported =
-        imports.filter_map(|source| holder(&source["configMapRef"]["name"], &source["secretRef"]["name"]));
-
-    let sources =
-        containers().flat_map(|container| container["env"].items()).map(|variable| &variable["valueFrom"]);
-    let by_key =
-        sources.filter_map(|from| holder(&from["configMapKeyRef"]["name"], &from["secretKeyRef"]["name"]));
-
-    let mounted = spec["volumes"].items().iter().flat_map(volume_sources).map(|(holder, _)| holder);
-    imported.chain(by_key).chain(mounted).collect()
+fn references(spec: &Value) -> impl Iterator<Item = Reference<'_>> {
+    PodSpec::new(spec).configuration().filter(|reference| !reference.is_token_volume)
 }
 
 fn holder<'a>(config_map: &'a Value, secret: &'a Value) -> Option<Holder<'a>> {
     let of_config_map = config_map.as_str().map(|name| Holder { is_secret: false, name });
     of_config_map.or(secret.as_str().map(|name| Holder { is_secret: true, name }))
-}
-
-/// Returns the objects in a volume, each with its `items`.
-fn volume_sources(volume: &Value) -> Vec<(Holder<'_>, &[Value])> {
-    // The API server adds this volume to every pod.
-    if volume["name"].str().starts_with("kube-api-access-") {
-        return Vec::new();
-    }
-
-    let sources = volume["projected"]["sources"].items().iter().chain([volume]);
-    sources
-        .filter_map(|source| {
-            let secret = &source["secret"];
-            let holder =
-                holder(&source["configMap"]["name"], secret.get("secretName").unwrap_or(&secret["name"]))?;
-            let reference = if holder.is_secret { secret } else { &source["configMap"] };
-
-            Some((holder, reference["items"].items()))
-        })
-        .collect()
 }
 
 fn keys(object: &Value) -> impl Iterator<Item = &str> {

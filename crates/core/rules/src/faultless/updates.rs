@@ -1,9 +1,10 @@
 //! Tracks what the final objects cannot show: which configuration each pod started with, and which fields were
 //! updated after the last change of a spec.
 
-use object::{ObjectExt, Text, Value};
+use object::{ObjectExt, OrderBy, Text, Value};
 use std::collections::BTreeMap;
 use store::{Event, EventKind, Snapshot};
+use view::PodSpec;
 
 /// The kind, namespace and name of a ConfigMap or Secret.
 type Source = (&'static str, Text, Text);
@@ -71,25 +72,11 @@ impl Updates {
 
 /// Returns the ConfigMaps and Secrets that a pod mounts or reads variables from, including optional ones.
 fn sources(pod: &Value) -> Vec<Source> {
-    let spec = &pod["spec"];
-    let containers = || spec["initContainers"].items().iter().chain(spec["containers"].items());
-    let volumes = spec["volumes"].items();
-    let places = volumes
+    let mut references: Vec<_> = PodSpec::of_pod(pod).configuration().collect();
+    references.order_by_key(|reference| reference.place);
+
+    references
         .iter()
-        .chain(volumes.iter().flat_map(|it| it["projected"]["sources"].items()))
-        .chain(containers().flat_map(|it| it["envFrom"].items()))
-        .chain(containers().flat_map(|it| it["env"].items()).map(|it| &it["valueFrom"]));
-    let fields = [
-        ("ConfigMap", ["configMap", "configMapRef", "configMapKeyRef"]),
-        ("Secret", ["secret", "secretRef", "secretKeyRef"]),
-    ];
-    let mut found = Vec::new();
-    for place in places {
-        for (kind, fields) in fields {
-            let references = fields.into_iter().filter_map(|field| place.get(field));
-            let names = references.filter_map(|it| it.get("secretName").unwrap_or(&it["name"]).as_text());
-            found.extend(names.map(|name| (kind, Text::from(pod.namespace()), name.clone())));
-        }
-    }
-    found
+        .map(|reference| (reference.kind.name(), pod.namespace().into(), reference.name.into()))
+        .collect()
 }

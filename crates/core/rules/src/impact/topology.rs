@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
 use report::{Finding, ObjectRef};
-use view::View;
+use view::{Replicas, View};
 
 use crate::indexes::ViewIndexes;
 use crate::workload;
@@ -57,11 +57,8 @@ impl<'a, 'i> Topology<'a, 'i> {
         if matches!(owner.kind.as_str(), "Job" | "CronJob") {
             return Readiness::Batch;
         }
-        let resource = workload::resource_of(&owner.kind);
-        let found = resource.and_then(|resource| self.view.get(resource, &owner.namespace, &owner.name));
-        // Another API group may have a kind of the same name, and a manifest has no status.
-        let found =
-            found.filter(|found| found.api_version() == owner.api_version && !found["status"].is_null());
+        // A manifest has no status.
+        let found = workload::get(self.view, owner).filter(|found| !found["status"].is_null());
         let Some(found) = found else {
             let ready_pods = || self.view.list("pods").filter(|pod| is_serving(pod));
             let all = || ready_pods().map(|pod| workload::of_pod(self.view, pod)).collect();
@@ -69,16 +66,9 @@ impl<'a, 'i> Topology<'a, 'i> {
                 has_ready_pod: self.with_ready_pods.get_or_init(all).contains(owner),
             };
         };
-        let status = &found["status"];
-        if owner.kind == "DaemonSet" {
-            Readiness::Reported {
-                ready: status["numberReady"].int(),
-                desired: status["desiredNumberScheduled"].int(),
-            }
-        } else {
-            let desired = found["spec"]["replicas"].as_i64().unwrap_or(1);
-            Readiness::Reported { ready: status["readyReplicas"].int(), desired }
-        }
+
+        let Replicas { ready, desired, .. } = Replicas::of(found);
+        Readiness::Reported { ready, desired }
     }
 
     /// Returns the Services that select a workload and have no ready endpoints.

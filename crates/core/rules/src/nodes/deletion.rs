@@ -2,6 +2,7 @@
 
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, Finding, count_of};
+use view::stays_on_node;
 
 use super::taint_of;
 use crate::age::Age;
@@ -48,9 +49,7 @@ pub(super) fn of(node: &Value) -> Option<Deletion> {
 
 /// Returns the pods that a drain of the node still has to evict.
 pub(super) fn remaining_pods<'a>(context: &CheckContext<'a>, node: &'a Value) -> Vec<&'a Value> {
-    let stays =
-        |pod: &Value| pod.controller_of().is_some_and(|owner| matches!(owner.kind, "DaemonSet" | "Node"));
-    context.view().pods_on_node(node.name()).filter(|pod| !pod.is_finished() && !stays(pod)).collect()
+    context.view().pods_on_node(node.name()).filter(|pod| !pod.is_finished() && !stays_on_node(pod)).collect()
 }
 
 pub(super) fn stuck<'a>(

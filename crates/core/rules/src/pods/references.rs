@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, Outcome};
-use view::Lookup;
+use view::{Lookup, PodSpec, Reference, ReferenceKind};
 
 use super::START_GRACE;
 use super::symptom::Symptom;
@@ -12,25 +12,6 @@ use crate::codes;
 use crate::container;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
-
-/// A required ConfigMap or Secret.
-struct Reference<'a> {
-    is_secret: bool,
-    name: &'a str,
-    /// Empty if the pod needs the whole object.
-    keys: Vec<&'a str>,
-    pointer: String,
-}
-
-impl Reference<'_> {
-    fn kind(&self) -> &'static str {
-        if self.is_secret { "Secret" } else { "ConfigMap" }
-    }
-
-    fn resource(&self) -> &'static str {
-        if self.is_secret { "secrets" } else { "configmaps" }
-    }
-}
 
 /// Checks a pod's references. A new pod gets a grace period, because the object may be applied just after it.
 pub(super) fn judge<'a>(
@@ -45,15 +26,16 @@ pub(super) fn judge<'a>(
     for reference in references(pod) {
         let consequence =
             || format!("could not check the ConfigMaps and Secrets that Pod {} uses", pod.full_name());
-        let absent = match context.get(reference.resource(), pod.namespace(), reference.name, consequence) {
-            Lookup::Unknown => continue,
-            Lookup::Found(object) if view::is_metadata_only(object) => continue,
-            Lookup::Absent => Vec::new(),
-            Lookup::Found(object) => match absent_keys(object, &reference.keys) {
-                keys if keys.is_empty() => continue,
-                keys => keys,
-            },
-        };
+        let absent =
+            match context.get(reference.kind.resource(), pod.namespace(), reference.name, consequence) {
+                Lookup::Unknown => continue,
+                Lookup::Found(object) if view::is_metadata_only(object) => continue,
+                Lookup::Absent => Vec::new(),
+                Lookup::Found(object) => match absent_keys(object, &reference.keys()) {
+                    keys if keys.is_empty() => continue,
+                    keys => keys,
+                },
+            };
         let symptom = symptom(pod, owner, &reference, &absent);
         if !symptoms.iter().any(|known| known.subject == symptom.subject) {
             symptoms.push(symptom);
@@ -64,14 +46,14 @@ pub(super) fn judge<'a>(
 
 /// Returns the names of the ConfigMaps in which a pod needs certain keys. To check those, their data must be read.
 pub fn config_maps_used_by_key(pod: &Value) -> Vec<&str> {
-    let by_key =
-        references(pod).into_iter().filter(|reference| !reference.is_secret && !reference.keys.is_empty());
+    let by_key = references(pod)
+        .filter(|reference| reference.kind == ReferenceKind::ConfigMap && !reference.keys().is_empty());
     by_key.map(|reference| reference.name).collect()
 }
 
 /// Returns the resource and the name of each ConfigMap and Secret that a pod needs.
 pub(crate) fn required_objects(pod: &Value) -> BTreeSet<(&'static str, &str)> {
-    references(pod).iter().map(|reference| (reference.resource(), reference.name)).collect()
+    references(pod).map(|reference| (reference.kind.resource(), reference.name)).collect()
 }
 
 fn absent_keys<'k>(object: &Value, keys: &[&'k str]) -> Vec<&'k str> {
@@ -89,11 +71,11 @@ fn symptom<'a>(
     absent_keys: &[&str],
 ) -> Symptom<'a> {
     let pointer = absent_keys.first().map_or(String::new(), |key| format!("/data/{key}"));
-    let object = ObjectRef::new("v1", reference.kind(), pod.namespace(), reference.name);
+    let object = ObjectRef::new("v1", reference.kind.name(), pod.namespace(), reference.name);
     let is_running = container::containers(pod).iter().all(container::Container::is_running);
 
     let named = format!("{} {:?}", object.kind, reference.name);
-    let title = match (absent_keys, reference.keys.as_slice()) {
+    let title = match (absent_keys, reference.keys().as_slice()) {
         ([], []) => format!("{named} not found"),
         ([], keys) => format!("{named} not found (the pod reads its {})", quoted_names("key", keys)),
         (keys, _) => format!("{} not found in {named}", quoted_names("key", keys)),
@@ -112,16 +94,16 @@ fn symptom<'a>(
     let (create, inspect) = match absent_keys {
         [] => (
             format!("create {named} in the pod's namespace"),
-            format!("kubectl -n {} get {}", redact::shell_word(pod.namespace()), reference.resource()),
+            format!("kubectl -n {} get {}", redact::shell_word(pod.namespace()), reference.kind.resource()),
         ),
         keys => (format!("add {} to {named}", quoted_names("key", keys)), kubectl("describe", &object)),
     };
 
     let mut symptom = Symptom::new(pod, codes::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
         .detail(detail)
-        .subject(format!("{} {}", reference.kind(), reference.name))
+        .subject(format!("{} {}", reference.kind.name(), reference.name))
         .because(why)
-        .evidence(Evidence::new(reference.pointer.clone(), reference.name))
+        .evidence(Evidence::new(reference.pointer(), reference.name))
         .evidence(Evidence::new(pointer, "absent").expected("present").on(object));
     for container in container::containers(pod) {
         let reason = container.waiting_reason();
@@ -133,62 +115,9 @@ fn symptom<'a>(
     symptom.remedy(format!("{create}, or set optional: true on the reference")).remedy(inspect)
 }
 
-fn references(pod: &Value) -> Vec<Reference<'_>> {
-    let mut found = Vec::new();
-    for list in ["initContainers", "containers"] {
-        for (index, container) in pod["spec"][list].items().iter().enumerate() {
-            of_container(container, &format!("/spec/{list}/{index}"), &mut found);
-        }
-    }
-    for (index, volume) in pod["spec"]["volumes"].items().iter().enumerate() {
-        // The API server adds the token volume, and the controller manager creates its sources. Before 1.24
-        // the volume was named after a Secret.
-        let name = volume["name"].str();
-        let is_old_token = name.contains("-token-") && volume["secret"]["secretName"] == name;
-        if !name.starts_with("kube-api-access-") && !is_old_token {
-            of_volume(volume, &format!("/spec/volumes/{index}"), &mut found);
-        }
-    }
-    found
-}
-
-fn of_container<'a>(container: &'a Value, place: &str, found: &mut Vec<Reference<'a>>) {
-    for (index, variable) in container["env"].items().iter().enumerate() {
-        for (field, is_secret) in [("configMapKeyRef", false), ("secretKeyRef", true)] {
-            let reference = &variable["valueFrom"][field];
-            if !reference.is_null() && !reference["optional"].bool() {
-                found.push(Reference {
-                    is_secret,
-                    name: reference["name"].str(),
-                    keys: vec![reference["key"].str()],
-                    pointer: format!("{place}/env/{index}/valueFrom/{field}/name"),
-                });
-            }
-        }
-    }
-    for (index, source) in container["envFrom"].items().iter().enumerate() {
-        for (field, is_secret) in [("configMapRef", false), ("secretRef", true)] {
-            add(&source[field], "name", is_secret, format!("{place}/envFrom/{index}/{field}"), found);
-        }
-    }
-}
-
-fn of_volume<'a>(volume: &'a Value, place: &str, found: &mut Vec<Reference<'a>>) {
-    add(&volume["configMap"], "name", false, format!("{place}/configMap"), found);
-    add(&volume["secret"], "secretName", true, format!("{place}/secret"), found);
-    for (index, source) in volume["projected"]["sources"].items().iter().enumerate() {
-        for (field, is_secret) in [("configMap", false), ("secret", true)] {
-            let pointer = format!("{place}/projected/sources/{index}/{field}");
-            add(&source[field], "name", is_secret, pointer, found);
-        }
-    }
-}
-
-/// Adds a volume or environment source, with the keys of its `items`.
-fn add<'a>(source: &'a Value, name: &str, is_secret: bool, pointer: String, found: &mut Vec<Reference<'a>>) {
-    if source.is_null() || source["optional"].bool() {
-        return;
-    }
-    let keys = source["items"].items().iter().map(|item| item["key"].str()).collect();
-    found.push(Reference { is_secret, name: source[name].str(), keys, pointer: format!("{pointer}/{name}") });
+/// Returns the required ConfigMaps and Secrets. Kubernetes itself creates those of the token volume.
+fn references(pod: &Value) -> impl Iterator<Item = Reference<'_>> {
+    PodSpec::of_pod(pod)
+        .configuration()
+        .filter(|reference| !reference.is_optional() && !reference.is_token_volume)
 }

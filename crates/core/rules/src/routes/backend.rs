@@ -1,9 +1,8 @@
-//! The routes of an Ingress and their backends.
+//! The backends of an Ingress.
 
-use object::{GroupResource, ObjectExt, Value, value};
+use object::{GroupResource, ObjectExt};
 use report::{Evidence, ObjectRef, Outcome};
-use view::Lookup;
-use view::Plurals;
+use view::{BackendPort, BackendTarget, Lookup, Plurals, Route};
 
 use super::service::Services;
 use super::{AffectedRoute, RouteProblem, RouteProblems};
@@ -16,98 +15,51 @@ const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 /// `alb.ingress.kubernetes.io/actions.NAME` instead of a Service.
 const ANNOTATED: &str = "use-annotation";
 
-/// A host and path, or the default backend.
-pub(super) struct Route<'a> {
-    ingress: &'a Value,
-    name: String,
-    backend: &'a Value,
-    pointer: String,
-}
-
-/// Returns a route for each path of an Ingress, and one for the default backend.
-pub(super) fn routes(ingress: &Value) -> Vec<Route<'_>> {
-    let mut routes = Vec::new();
-    // v1beta1 calls the default backend `backend`.
-    for field in ["defaultBackend", "backend"] {
-        let default = &ingress["spec"][field];
-        if !default.is_null() {
-            let name = "default backend".to_owned();
-            let pointer = format!("/spec/{field}");
-            routes.push(Route { ingress, name, backend: default, pointer });
-        }
-    }
-    for (at, rule) in ingress["spec"]["rules"].items().iter().enumerate() {
-        let host = rule["host"].as_str().unwrap_or("*");
-        for (index, path) in rule["http"]["paths"].items().iter().enumerate() {
-            routes.push(Route {
-                ingress,
-                name: format!("{host}{}", path["path"].as_str().unwrap_or("/")),
-                backend: &path["backend"],
-                pointer: format!("/spec/rules/{at}/http/paths/{index}/backend"),
-            });
-        }
-    }
-    routes
-}
-
 /// Checks the backend of a route.
 pub(super) fn judge<'a>(
     context: &mut CheckContext<'a>,
-    route: Route<'a>,
-    services: &mut Services,
+    route: &Route<'a>,
+    services: &mut Services<'a>,
     problems: &mut RouteProblems<'a>,
 ) {
-    let namespace = route.ingress.namespace();
-    let (problem, evidence) = if route.backend["resource"].is_null() {
-        let (name, port, field) = service_of(route.backend);
-        if port["name"] == ANNOTATED {
-            let ingress = route.ingress.full_name();
-            context.note_on(
-                route.ingress,
-                format!(
-                    "Ingress {ingress}: backend {name:?} is a load balancer action defined in an \
-                     annotation, so it needs no Service"
-                ),
-            );
-            return;
-        }
-        let port_text = port["name"].as_str().map_or_else(|| port["number"].int().to_string(), str::to_owned);
-        let evidence = Evidence::new(format!("{}/{field}", route.pointer), format!("{name}:{port_text}"));
-        (services.judge(context, namespace, name, &port), evidence)
-    } else {
-        let resource = &route.backend["resource"];
-        let pointer = format!("{}/resource", route.pointer);
-        let observed = format!("{} {}", resource["kind"].str(), resource["name"].str());
-        (resource_backend(context, namespace, resource), Evidence::new(pointer, observed))
-    };
-    if let Some(problem) = problem {
-        problems.add(problem, AffectedRoute { ingress: route.ingress, route: route.name, evidence });
-    }
-}
+    let ingress = route.object;
+    let backend = &route.backends[0];
+    let name = backend.name;
 
-/// Returns a backend's Service, port and JSON pointer, for v1 and v1beta1.
-fn service_of(backend: &Value) -> (&str, Value, &'static str) {
-    let old = &backend["servicePort"];
-    match backend["serviceName"].as_str() {
-        Some(name) => {
-            let by_name = old.as_str().filter(|text| text.parse::<i64>().is_err());
-            let number = old.as_i64().or_else(|| old.as_str()?.parse().ok()).unwrap_or_default();
-            let port = by_name.map_or_else(|| value!({"number": number}), |name| value!({"name": name}));
-            (name, port, "serviceName")
+    let (problem, observed) = match backend.target {
+        BackendTarget::Service(BackendPort::Name(ANNOTATED)) => {
+            let note = format!(
+                "Ingress {}: backend {name:?} is a load balancer action defined in an annotation, so it \
+                 needs no Service",
+                ingress.full_name()
+            );
+            return context.note_on(ingress, note);
         }
-        None => (backend["service"]["name"].str(), backend["service"]["port"].clone(), "service"),
-    }
+        BackendTarget::Service(port) => {
+            (services.judge(context, backend.namespace, name, port), format!("{name}:{port}"))
+        }
+        BackendTarget::Resource { group, kind } => {
+            (resource_backend(context, group, kind, backend.namespace, name), format!("{kind} {name}"))
+        }
+    };
+    let Some(problem) = problem else { return };
+
+    let route = match route.rule {
+        Some(_) => format!("{}{}", route.host.unwrap_or("*"), route.path.unwrap_or("/")),
+        None => "default backend".to_owned(),
+    };
+    let evidence = Evidence::new(&backend.pointer, observed);
+    problems.add(problem, AffectedRoute { ingress, route, evidence });
 }
 
 /// Checks that a resource backend, such as a bucket, exists.
 fn resource_backend(
     context: &mut CheckContext<'_>,
+    group: &str,
+    kind: &str,
     namespace: &str,
-    backend: &Value,
+    name: &str,
 ) -> Option<RouteProblem> {
-    let group = backend["apiGroup"].str();
-    let kind = backend["kind"].str();
-    let name = backend["name"].str();
     let resource = resource_of(context, group, kind);
     let consequence = || format!("cannot check that backend {kind} {namespace}/{name} exists");
     let text = resource.to_string();

@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use view::Route;
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -191,8 +192,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let mut services = service::Services::default();
     for ingress in &ingresses {
         class::judge(context, ingress, &mut problems);
-        for route in backend::routes(ingress) {
-            backend::judge(context, route, &mut services, &mut problems);
+        for route in Route::all_of(ingress) {
+            backend::judge(context, &route, &mut services, &mut problems);
         }
     }
     address::judge(context, &ingresses, &mut problems);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Time, Value};
 use report::{Evidence, ObjectRef, Outcome, count_of};
-use view::Lookup;
+use view::{BackendPort, Lookup};
 
 use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
@@ -16,26 +16,23 @@ use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 /// A cache of results, because many routes share a Service.
 #[derive(Default)]
-pub(super) struct Services {
-    judged: BTreeMap<(String, String, String), Option<RouteProblem>>,
+pub(super) struct Services<'a> {
+    judged: BTreeMap<(&'a str, &'a str, BackendPort<'a>), Option<RouteProblem>>,
 }
 
-impl Services {
+impl<'a> Services<'a> {
     /// Checks a Service and one port, given by number or name.
     pub(super) fn judge(
         &mut self,
         context: &mut CheckContext<'_>,
-        namespace: &str,
-        name: &str,
-        port: &Value,
+        namespace: &'a str,
+        name: &'a str,
+        port: BackendPort<'a>,
     ) -> Option<RouteProblem> {
-        let key = (namespace.to_owned(), name.to_owned(), object::json::to_string(port));
-        if let Some(known) = self.judged.get(&key) {
-            return known.clone();
-        }
-        let problem = judge(context, namespace, name, port);
-        self.judged.insert(key, problem.clone());
-        problem
+        self.judged
+            .entry((namespace, name, port))
+            .or_insert_with(|| judge(context, namespace, name, port))
+            .clone()
     }
 }
 
@@ -43,7 +40,7 @@ fn judge(
     context: &mut CheckContext<'_>,
     namespace: &str,
     name: &str,
-    wanted: &Value,
+    wanted: BackendPort<'_>,
 ) -> Option<RouteProblem> {
     let consequence = || format!("cannot check that Service {namespace}/{name} exists");
     let service = match context.get("services", namespace, name, consequence) {
@@ -55,11 +52,7 @@ fn judge(
         return external(context, service, wanted);
     }
     let ports = service["spec"]["ports"].items();
-    let fits = |port: &&Value| match wanted["name"].as_str() {
-        Some(name) => port["name"] == name,
-        None => port["port"].int() == wanted["number"].int(),
-    };
-    match ports.iter().find(fits) {
+    match ports.iter().find(|port| wanted.matches(port)) {
         Some(port) => behind_port(context, service, port),
         None => Some(port_missing(service, wanted, ports)),
     }
@@ -89,10 +82,13 @@ fn missing(namespace: &str, name: &str) -> RouteProblem {
 }
 
 /// An ExternalName Service needs no endpoints. It needs ports only to resolve a port name.
-fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> Option<RouteProblem> {
+fn external(
+    context: &mut CheckContext<'_>,
+    service: &Value,
+    wanted: BackendPort<'_>,
+) -> Option<RouteProblem> {
     let ports = service["spec"]["ports"].items();
-    let name = wanted["name"].as_str();
-    if name.is_some_and(|name| !ports.iter().any(|port| port["name"] == name)) {
+    if matches!(wanted, BackendPort::Name(_)) && !ports.iter().any(|port| wanted.matches(port)) {
         return Some(port_missing(service, wanted, ports));
     }
     let target = service["spec"]["externalName"].str();
@@ -136,11 +132,12 @@ fn external_target_missing(service: &Value, target: &str, name: &str, namespace:
         .behind(object)
 }
 
-fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProblem {
+fn port_missing(service: &Value, wanted: BackendPort<'_>, ports: &[Value]) -> RouteProblem {
     let object = ObjectRef::of(service);
-    let port_name = wanted["name"]
-        .as_str()
-        .map_or_else(|| wanted["number"].int().to_string(), |name| format!("named {name}"));
+    let port_name = match wanted {
+        BackendPort::Name(name) => format!("named {name}"),
+        BackendPort::Number(number) => number.to_string(),
+    };
     let has: Vec<String> = ports
         .iter()
         .map(|port| match port["name"].str() {

@@ -9,6 +9,7 @@ use cel::{
 };
 use object::{Map, ObjectExt, Selector, Time, Value};
 use report::Evidence;
+use view::{PodSpec, PodTemplate};
 
 use super::cluster::{Cluster, EVENT, WORKLOADS};
 use super::expression::{BUILT_IN_VARIABLES, Expression};
@@ -362,12 +363,8 @@ fn part<'a>(of: Option<&'a Map>, key: &str) -> &'a Value {
 /// Returns the init containers and the containers of a pod, or of a workload's template.
 fn containers(of: Option<&Map>) -> Vec<&Value> {
     let spec = part(of, "spec");
-    let specs = [spec, &spec["template"]["spec"], &spec["jobTemplate"]["spec"]["template"]["spec"]];
-
-    specs
-        .into_iter()
-        .flat_map(|spec| spec["initContainers"].items().iter().chain(spec["containers"].items()))
-        .collect()
+    let specs = [PodSpec::new(spec), PodTemplate::in_spec(spec).spec()];
+    specs.into_iter().flat_map(PodSpec::all_containers).collect()
 }
 
 /// Converts an object, or a map of strings that an expression has built.

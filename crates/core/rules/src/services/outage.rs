@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, ObjectRef, Outcome, count_of};
+use view::Replicas;
 use view::managers::writers;
 
 use super::GRACE;
@@ -47,8 +48,7 @@ pub(super) fn judge_workload(
     let status = &workload["status"];
 
     // An input that has only some of the pods must not look like an outage.
-    let has_no_pods =
-        !status.is_empty() && status["replicas"].int() + status["currentNumberScheduled"].int() == 0;
+    let has_no_pods = !status.is_empty() && Replicas::of(workload).current == 0;
     let needs_pods =
         template.wants == DesiredState::Pods && workload.kind() != "Job" && !workload.is_deleting();
     if !has_no_pods || !needs_pods || context.age(workload).is_within(context.duration(&GRACE)) {

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef};
+use view::PodSpec;
 
 use crate::codes;
-use crate::container::{image_name, long_running, primary};
+use crate::container::{image_name, primary};
 use crate::context::CheckContext;
 use crate::format::{labels, listed};
 use crate::workload;
@@ -72,7 +73,7 @@ fn target_number(port: &Value) -> Option<i64> {
 }
 
 fn declared(pod: &Value) -> impl Iterator<Item = &Value> {
-    long_running(pod).flat_map(|container| container["ports"].items())
+    PodSpec::of_pod(pod).long_running_containers().flat_map(|container| container["ports"].items())
 }
 
 fn is_target(declared: &Value, port: &Value) -> bool {
@@ -116,7 +117,8 @@ fn mentions(pod: &Value, port: i64) -> bool {
 
         texts.any(|text| is_in(text) && is_own(text)) || probes.iter().any(|probe| is_in(&container[*probe]))
     };
-    long_running(pod).any(of_container) || pod.annotation("prometheus.io/port") == Some(&number)
+    PodSpec::of_pod(pod).long_running_containers().any(of_container)
+        || pod.annotation("prometheus.io/port") == Some(&number)
 }
 
 /// Reports a `targetPort` that no pod declares, if the pods declare another port to which nothing leads.

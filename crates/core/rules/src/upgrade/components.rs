@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, Value, yaml};
 use report::Evidence;
 use schema::{feature_gate, is_feature_gate};
+use view::is_static_pod;
 
+use super::Upgrade;
 use super::command_lines::{CommandLine, command_lines};
-use super::{Upgrade, is_static};
 use crate::codes;
 use crate::context::CheckContext;
 use crate::nodes::{BEHIND_MAX, minor};
@@ -26,8 +27,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     let view = context.view();
     // A component has one pod per control plane node, and gets one finding.
     let mut seen = BTreeSet::new();
-    let is_of_component =
-        |line: &CommandLine<'_>| line.is_certain && (line.object.kind() != "Pod" || is_static(line.object));
+    let is_of_component = |line: &CommandLine<'_>| {
+        line.is_certain && (line.object.kind() != "Pod" || is_static_pod(line.object))
+    };
     for line in command_lines(view).into_iter().filter(is_of_component) {
         let lists = line.arguments.iter().filter_map(|word| word.strip_prefix("--feature-gates="));
         let gates = lists.flat_map(|list| list.split(',')).filter_map(|gate| gate.split_once('='));

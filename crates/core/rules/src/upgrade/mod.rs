@@ -32,7 +32,6 @@ pub use replacement::is_label_set_with_kubectl;
 pub use schema::ClusterVersion;
 pub use versions::{InvalidVersion, parse_upgrade_version};
 
-use object::{ObjectExt, Value};
 use report::{Code, Note, NoteKind};
 use schema::KubernetesVersion;
 use view::View;
@@ -222,8 +221,4 @@ fn no_removed_apis(context: &CheckContext<'_>, to: ClusterVersion) -> String {
         "no removed APIs found: none of the checked objects and Helm releases uses an API version \
          that {to} removes{except}"
     )
-}
-
-fn is_static(pod: &Value) -> bool {
-    pod.annotation("kubernetes.io/config.mirror").is_some()
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use object::{ObjectExt, Selector, Value};
 use report::{Evidence, ObjectRef, Outcome};
 use schema::metrics_gone;
-use view::View;
+use view::{PodSpec, View, is_static_pod};
 
-use super::{Upgrade, is_static};
+use super::Upgrade;
 use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{kubectl, listed, quoted_names};
@@ -68,29 +68,17 @@ fn permissions(context: &mut CheckContext<'_>) {
 }
 
 fn static_pods(context: &mut CheckContext<'_>) {
-    for pod in context.view().list("pods").filter(|pod| is_static(pod)) {
-        let spec = &pod["spec"];
-        let sources = |volume: &Value| volume["projected"]["sources"].items().to_vec();
-        let volumes = spec["volumes"]
-            .items()
-            .iter()
-            .flat_map(|volume| sources(volume).into_iter().chain([volume.clone()]));
-        let containers = ["initContainers", "containers"].into_iter().flat_map(|list| spec[list].items());
-        let variables = containers.flat_map(|container| {
-            let values = container["env"].items().iter().map(|variable| variable["valueFrom"].clone());
-            container["envFrom"].items().iter().cloned().chain(values).collect::<Vec<_>>()
-        });
-        const REFERENCES: [&str; 6] =
-            ["configMap", "configMapKeyRef", "configMapRef", "secret", "secretKeyRef", "secretRef"];
-        let refers = |of: &Value| REFERENCES.into_iter().find(|field| !of[*field].is_null());
-        let Some(reference) = volumes.chain(variables).find_map(|of| refers(&of)) else { continue };
+    for pod in context.view().list("pods").filter(|pod| is_static_pod(pod)) {
+        let references = PodSpec::of_pod(pod).configuration();
+        let Some(reference) = references.min_by_key(|reference| reference.place) else { continue };
+
         let title = format!(
             "static pod references a {}, which the kubelet rejects from Kubernetes 1.34",
-            if reference.starts_with("secret") { "Secret" } else { "ConfigMap" }
+            reference.kind.name()
         );
         let finding = context
             .finding(codes::UPGRADE_STATIC_POD_REFUSED, pod, title)
-            .evidence(Evidence::new("/spec", reference));
+            .evidence(Evidence::new("/spec", reference.field));
         context.report(finding);
     }
 }
@@ -208,7 +196,7 @@ pub fn must_admit(view: &View, webhook: &Value, pod: &Value) -> bool {
         ),
         None => webhook["namespaceSelector"].is_empty(),
     };
-    let is_evicted = !is_static(pod) && pod.controller_of().is_none_or(|owner| owner.kind != "DaemonSet");
+    let is_evicted = !view::stays_on_node(pod);
     is_evicted
         && is_in_scope
         && selects("objectSelector", pod.labels())

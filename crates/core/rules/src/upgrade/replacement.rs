@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::{Finding, ObjectRef, Outcome};
-use view::View;
+use view::{View, stays_on_node};
 
-use super::is_static;
 use super::platforms::NodePlatforms;
 use crate::codes;
 use crate::context::CheckContext;
@@ -231,11 +230,9 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
 
     // By workload, and by whether the data is in PVCs.
     let mut lost: BTreeMap<(ObjectRef, bool), (BTreeSet<String>, Vec<ObjectRef>)> = BTreeMap::new();
-    let is_daemon =
-        |pod: &Value| is_static(pod) || pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
     let mut mounted = BTreeSet::new();
     for node in nodes {
-        for pod in view.pods_on_node(node.name()).filter(|pod| !pod.is_finished() && !is_daemon(pod)) {
+        for pod in view.pods_on_node(node.name()).filter(|pod| !pod.is_finished() && !stays_on_node(pod)) {
             for volume in pod["spec"]["volumes"].items() {
                 let claim = local_claim(view, pod, volume, node).map(|name| (name, true));
                 let Some((name, is_claim)) = claim.or_else(|| Some((host_data(pod, volume)?, false))) else {
@@ -285,7 +282,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
 
 /// Returns the name of a volume's PVC, if its data is on the node.
 fn local_claim<'a>(view: &View, pod: &Value, volume: &'a Value, node: &Value) -> Option<&'a str> {
-    let name = volume["persistentVolumeClaim"]["claimName"].as_str()?;
+    let name = view::claim_name(volume)?;
     let claim = view.get("persistentvolumeclaims", pod.namespace(), name)?;
     let volume = view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())?;
     let is_bound_to_node = host_names(node).any(|host| only_node(volume) == Some(host));

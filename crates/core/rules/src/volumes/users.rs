@@ -1,9 +1,10 @@
 //! The pods and workloads that use each PVC.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::ObjectRef;
+use view::PodSpec;
 
 use crate::context::CheckContext;
 use crate::workload::Template;
@@ -26,11 +27,8 @@ impl<'a> ClaimUsers<'a> {
         let earlier = context.previous().into_iter().flat_map(|previous| previous.list("pods"));
         let mut templates = BTreeMap::new();
         for template in context.indexes().all_templates() {
-            for volume in template.spec["volumes"].items() {
-                let name = volume["persistentVolumeClaim"]["claimName"].str();
-                if !name.is_empty() {
-                    templates.entry((template.workload.namespace(), name)).or_insert(template);
-                }
+            for name in PodSpec::new(template.spec).claims() {
+                templates.entry((template.workload.namespace(), name)).or_insert(template);
             }
         }
         Self {
@@ -86,8 +84,9 @@ impl<'a> ClaimUsers<'a> {
 fn by_claim<'a>(pods: impl IntoIterator<Item = &'a Value>) -> ByClaim<'a> {
     let mut users = ByClaim::new();
     for pod in pods {
-        for claim in claims_of(pod) {
-            users.entry(pod.namespace()).or_default().entry(claim).or_default().push(pod);
+        // A pod may have several volumes of one PVC.
+        for claim in view::mounted_claims(pod).collect::<BTreeSet<_>>() {
+            users.entry(pod.namespace()).or_default().entry(claim.into_owned()).or_default().push(pod);
         }
     }
     users
@@ -95,22 +94,6 @@ fn by_claim<'a>(pods: impl IntoIterator<Item = &'a Value>) -> ByClaim<'a> {
 
 fn find<'u, 'a>(map: &'u ByClaim<'a>, namespace: &str, name: &str) -> &'u [&'a Value] {
     map.get(namespace).and_then(|claims| claims.get(name)).map_or(&[], Vec::as_slice)
-}
-
-/// Returns a pod's PVCs, including those of ephemeral volumes, `<pod>-<volume>`.
-fn claims_of(pod: &Value) -> Vec<String> {
-    let mut claims = Vec::new();
-    for volume in pod["spec"]["volumes"].items() {
-        let name = volume["persistentVolumeClaim"]["claimName"].str();
-        if !name.is_empty() {
-            claims.push(name.to_owned());
-        } else if !volume["ephemeral"].is_null() {
-            claims.push(format!("{}-{}", pod.name(), volume["name"].str()));
-        }
-    }
-    claims.sort();
-    claims.dedup();
-    claims
 }
 
 /// Returns whether a pod is waiting for its containers to be created, as it does while a volume is missing.

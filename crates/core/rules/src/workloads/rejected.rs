@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, count_of};
+use view::Replicas;
 
 use crate::codes;
 use crate::context::CheckContext;
@@ -97,10 +98,8 @@ fn top(object: &Value) -> ObjectRef {
 fn lacks(object: &Value) -> i64 {
     let spec = &object["spec"];
     let status = &object["status"];
+    let replicas = Replicas::of(object);
     let (wanted, there) = match object.kind() {
-        "DaemonSet" => (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int()),
-        // A CronJob creates Jobs, not pods.
-        "CronJob" => (0, 0),
         "Job" if super::jobs::has_ended(object) || spec["suspend"].bool() => (0, 0),
         "Job" => {
             let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
@@ -109,7 +108,7 @@ fn lacks(object: &Value) -> i64 {
                 .map_or(parallelism, |all| all.saturating_sub(status["succeeded"].int()));
             (parallelism.min(left), status["active"].int())
         }
-        _ => (spec["replicas"].as_i64().unwrap_or(1), status["replicas"].int()),
+        _ => (replicas.desired, replicas.current),
     };
     wanted.saturating_sub(there).max(0)
 }

@@ -2,6 +2,7 @@
 
 use object::{ObjectExt, Value};
 use report::{Evidence, ObjectRef, count_of};
+use view::Replicas;
 
 use super::PROGRESS_GRACE;
 use crate::age::created_at;
@@ -31,7 +32,7 @@ fn is_observed(object: &Value) -> bool {
 fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let spec = &deployment["spec"];
     let status = &deployment["status"];
-    let wanted = spec["replicas"].as_i64().unwrap_or(1);
+    let Replicas { desired: wanted, updated, available, .. } = Replicas::of(deployment);
     if wanted == 0 || spec["paused"].bool() || status.is_empty() || !is_observed(deployment) {
         return;
     }
@@ -39,8 +40,6 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let progressing = deployment.condition("Progressing");
     if progressing["status"] == "False" && progressing["reason"] == "ProgressDeadlineExceeded" {
         let lasted = context.since(condition::since(deployment, "Progressing"));
-        let updated = status["updatedReplicas"].int();
-        let available = status["availableReplicas"].int();
         let title = format!(
             "rollout has been stalled (ProgressDeadlineExceeded) {}: {updated}/{wanted} replicas \
              updated, {available} available",
@@ -67,7 +66,6 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
         );
     }
 
-    let available = status["availableReplicas"].int();
     let title =
         format!("Deployment has had too few available replicas ({available}/{wanted}) {}", lasted.lasted());
     let finding = context
@@ -78,12 +76,11 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
 
 /// A StatefulSet's status has no timestamps, so it is reported only if it is unchanged and has no Ready pod.
 fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
-    let spec = &set["spec"];
     let status = &set["status"];
-    let wanted = spec["replicas"].as_i64().unwrap_or(1);
+    let Replicas { desired: wanted, current, ready, .. } = Replicas::of(set);
     let is_rolling = status["currentRevision"] != status["updateRevision"];
     let is_quiet = is_observed(set) && !is_rolling && !status.is_empty();
-    if wanted == 0 || status["readyReplicas"].int() > 0 || !is_quiet {
+    if wanted == 0 || ready > 0 || !is_quiet {
         return;
     }
     let youngest = context.view().list_in("pods", set.namespace());
@@ -93,7 +90,7 @@ fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
     if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
-    let current = status["replicas"].int();
+
     let title = format!(
         "StatefulSet has 0/{wanted} replicas ready ({} created)",
         count_of(current.unsigned_abs(), "pod")
@@ -130,8 +127,7 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
         context.report(finding);
     }
 
-    let wanted = status["desiredNumberScheduled"].int();
-    let scheduled = status["currentNumberScheduled"].int();
+    let Replicas { desired: wanted, current: scheduled, .. } = Replicas::of(set);
     // A node that has just joined has no pod yet.
     let newest = context.view().list("nodes").filter_map(created_at).max();
     let lasted = context.since(newest.max(created_at(set)));

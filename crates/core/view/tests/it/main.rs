@@ -1,4 +1,6 @@
 //! The integration tests of `view`.
 
+mod accessors;
 mod plurals;
+mod rollout;
 mod view;

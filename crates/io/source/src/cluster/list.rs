@@ -13,7 +13,7 @@ use kubeclient::{Client, JSON, Request, RequestError, escape, expect_list, path_
 use object::{GroupResource, GroupVersionResource, ObjectExt, OrderBy, Time, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
-use view::{METADATA_ONLY, Unread, UnreadCause};
+use view::{BackendTarget, METADATA_ONLY, Route, Unread, UnreadCause};
 
 /// The page size of list requests.
 pub const PAGE_OBJECTS: usize = 500;
@@ -538,10 +538,10 @@ pub(super) fn items(page: &Value, resource: &Resource) -> Vec<Value> {
 fn named<'d>(objects: &[Value], discovered: &'d Discovered) -> Vec<&'d Resource> {
     let mut kinds = BTreeSet::new();
     for ingress in objects.iter().filter(|object| object.kind() == "Ingress") {
-        let spec = &ingress["spec"];
-        let paths = spec["rules"].items().iter().flat_map(|rule| rule["http"]["paths"].items());
-        for backend in paths.map(|path| &path["backend"]).chain([&spec["defaultBackend"]]) {
-            kinds.insert((backend["resource"]["apiGroup"].str(), backend["resource"]["kind"].str()));
+        for backend in Route::all_of(ingress).into_iter().flat_map(|route| route.backends) {
+            if let BackendTarget::Resource { group, kind } = backend.target {
+                kinds.insert((group, kind));
+            }
         }
     }
     let is_named = |resource: &&Resource| kinds.contains(&(resource.group.as_str(), resource.kind.as_str()));

@@ -4,8 +4,8 @@ use super::split::{LOG_BEGINS, LOG_ENDS};
 use object::ObjectExt;
 use std::collections::BTreeMap;
 use std::io::{self, Read};
-use view::View;
 use view::logs::{BYTES_MAX, LogName, Logs, tail};
+use view::{PodSpec, View};
 
 /// The size limit for the ends of all logs together.
 const TOTAL_BYTES_MAX: usize = 256 << 20;
@@ -93,9 +93,7 @@ impl DumpLogs {
     pub(crate) fn of_pods(self, view: &View) -> Logs {
         let mut joined = BTreeMap::new();
         for pod in view.list("pods") {
-            for container in
-                ["initContainers", "containers"].iter().flat_map(|list| pod["spec"][*list].items())
-            {
+            for container in PodSpec::of_pod(pod).all_containers() {
                 let container = container["name"].str();
                 joined.insert(format!("{}-{container}", pod.name()), (pod, container));
             }

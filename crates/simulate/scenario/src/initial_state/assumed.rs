@@ -3,7 +3,7 @@
 use object::{CollectMap, ObjectExt, OrderBy, Value, value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
-use view::View;
+use view::{PodSpec, PodTemplate, View};
 
 /// The driver of assumed StorageClasses.
 pub(crate) const DRIVER: &str = "assumed.seaworthy.dev";
@@ -46,8 +46,7 @@ pub(super) fn references(input: &View, objects: &[Value], users: &[Value]) -> Ve
                 assumed.pod_spec(user.namespace(), spec);
                 assumed.replica_set_of(user);
             }
-            "CronJob" => assumed.pod_spec(user.namespace(), &spec["jobTemplate"]["spec"]["template"]["spec"]),
-            _ => assumed.pod_spec(user.namespace(), &spec["template"]["spec"]),
+            _ => assumed.pod_spec(user.namespace(), PodTemplate::in_spec(spec).spec().value),
         }
         for template in spec["volumeClaimTemplates"].items() {
             assumed.storage_class(&template["spec"], has_default_class);
@@ -77,9 +76,7 @@ impl Assumed<'_> {
             self.objects
                 .push(object("node.k8s.io/v1", "RuntimeClass", "", class).with(&["handler"], "assumed"));
         }
-        for name in
-            spec["volumes"].items().iter().map(|volume| volume["persistentVolumeClaim"]["claimName"].str())
-        {
+        for name in PodSpec::new(spec).claims() {
             if self.is_needed("persistentvolumeclaims", "PersistentVolumeClaim", namespace, name) {
                 let spec = value!({
                     "accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}},

@@ -5,6 +5,7 @@ use crate::fixes::edit::{Edit, Operation};
 use object::{ObjectExt, Pointer, Selector, Value};
 use report::{Finding, ObjectRef};
 use std::collections::BTreeSet;
+use view::PodSpec;
 
 /// The most candidates that a reason names.
 const NAMED_MAX: usize = 3;
@@ -147,9 +148,7 @@ impl<'a> Proposer<'a> {
 
 /// Returns the ports of a pod's containers and sidecars.
 fn declared(pod: &Value) -> impl Iterator<Item = &Value> {
-    let sidecars =
-        pod["spec"]["initContainers"].items().iter().filter(|init| init["restartPolicy"] == "Always");
-    pod["spec"]["containers"].items().iter().chain(sidecars).flat_map(|container| container["ports"].items())
+    PodSpec::of_pod(pod).long_running_containers().flat_map(|container| container["ports"].items())
 }
 
 fn target_port(at: usize) -> String {

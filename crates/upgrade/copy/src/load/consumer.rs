@@ -1,6 +1,7 @@
 //! Finds the pod or workload that uses a PVC.
 
 use object::{ObjectExt, Value, value};
+use view::PodSpec;
 
 /// The label of the temporary pods that copy and mask files. Its value is their task.
 pub(super) const TASK_LABEL: &str = "seaworthy.dev/copy-task";
@@ -25,7 +26,7 @@ impl Consumer {
     }
 
     fn of(object: &Value, claim: &str) -> Option<Self> {
-        let mut spec = pod_spec(object)?.clone();
+        let mut spec = PodSpec::of(object)?.value.clone();
 
         let templates = object["spec"]["volumeClaimTemplates"].items();
         let prefix = |template: &Value| format!("{}-{}-", template.name(), object.name());
@@ -38,10 +39,7 @@ impl Consumer {
             }
         }
 
-        let volume = spec["volumes"]
-            .items()
-            .iter()
-            .find(|volume| volume["persistentVolumeClaim"]["claimName"] == claim)?;
+        let volume = spec["volumes"].items().iter().find(|volume| view::claim_name(volume) == Some(claim))?;
         let volume = volume["name"].str().to_owned();
         Some(Self { object: object.clone(), spec, volume })
     }
@@ -79,12 +77,4 @@ impl Consumer {
 
         self.security("runAsUser").as_i64().or_else(|| status?["user"]["linux"]["uid"].as_i64())
     }
-}
-
-/// Returns the spec of a pod, or of the pods of a workload.
-pub(super) fn pod_spec(object: &Value) -> Option<&Value> {
-    let spec = &object["spec"];
-    let places = [spec, &spec["template"]["spec"], &spec["jobTemplate"]["spec"]["template"]["spec"]];
-
-    places.into_iter().find(|spec| !spec["containers"].items().is_empty())
 }

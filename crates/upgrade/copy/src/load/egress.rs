@@ -1,12 +1,11 @@
 //! The NetworkPolicies that keep the pods of a copy from calling addresses outside the cluster.
 
-use super::consumer::pod_spec;
 use super::objects::is_system_namespace;
 use super::{RETRY, ready};
 use kubeclient::{APPLY_PATCH, Client, Method, Request, RequestError, escape};
 use object::{ObjectExt, Selector, Value, value};
 use std::collections::BTreeSet;
-use view::View;
+use view::{PodSpec, View};
 
 /// The name of the policy in each namespace.
 pub(super) const POLICY: &str = "seaworthy-block-egress";
@@ -36,7 +35,7 @@ impl Blocked {
         let objects = copy.snapshot().iter().map(|(_, object)| object);
         let on_host = objects.filter(|object| {
             namespaces.contains(object.namespace())
-                && pod_spec(object).is_some_and(|spec| spec["hostNetwork"].bool())
+                && PodSpec::of(object).is_some_and(|spec| spec.value["hostNetwork"].bool())
         });
         let is_owned = |object: &Value| {
             object
@@ -108,7 +107,7 @@ fn is_standard(policy: &Value) -> bool {
 
 /// Returns the namespaces in which the copy has pods or workloads.
 fn namespaces(copy: &View) -> BTreeSet<&str> {
-    let with_pods = copy.snapshot().iter().filter(|(_, object)| pod_spec(object).is_some());
+    let with_pods = copy.snapshot().iter().filter(|(_, object)| PodSpec::of(object).is_some());
 
     with_pods
         .map(|(_, object)| object.namespace())

@@ -2,14 +2,13 @@
 
 use super::{POLL, Progress, collection_path, objects};
 use crate::codes;
-use crate::workloads::{CONTROLLERS, is_ready, ready_and_desired};
 use kubeclient::{Client, RequestError, escape};
 use object::{GroupResource, ObjectExt, Selector, Value};
 use report::{Finding, ObjectRef, Outcome};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
-use view::View;
+use view::{Replicas, View, Workload};
 
 /// How long to wait for a workload that was not ready in the copy either, and may only have been starting.
 const NOT_READY_IN_COPY_WAIT: Duration = Duration::from_secs(30);
@@ -35,11 +34,10 @@ pub(super) async fn wait(
     progress: Progress<'_>,
 ) -> Readiness {
     let is_workload = |(resource, object): &(&GroupResource, &Value)| {
-        let name = resource.to_string();
         // A built-in controller represents the objects that it owns. An operator's pods represent their
         // custom resource.
         let is_owned = object.controller_of().is_some_and(|owner| super::ADOPTERS.contains(&owner.kind));
-        (name == "pods" || CONTROLLERS.contains(&name.as_str()))
+        Workload::of(object).is_some_and(|workload| !workload.kind.is_batch())
             && !is_owned
             && !object.is_deleting()
             && objects::skipped(copy, resource, object).is_none()
@@ -133,15 +131,22 @@ fn find<'a>(lists: &'a Lists<'a>, resource: &'a GroupResource, object: &'a Value
     list["items"].items().iter().find(|item| item.name() == object.name())
 }
 
+fn is_ready(object: &Value) -> bool {
+    Workload::of(object).is_some_and(Workload::is_ready)
+}
+
 /// Returns whether a DaemonSet had pods, and matches no node of the target cluster.
 fn has_lost_all_nodes(was: &Value, now: &Value) -> bool {
-    was.kind() == "DaemonSet" && ready_and_desired(was).0 > 0 && ready_and_desired(now).1 == 0
+    was.kind() == "DaemonSet"
+        && Replicas::of(was).ready > 0
+        && Replicas::of(now).desired == 0
+        && is_ready(now)
 }
 
 /// Returns whether a workload that is not ready is also less ready than in the copy.
 fn is_worse(was: &Value, now: Option<&Value>) -> bool {
-    let ready = now.map_or(0, |now| ready_and_desired(now).0);
-    was["status"].is_empty() || is_ready(was) || ready < ready_and_desired(was).0
+    let ready = now.map_or(0, |now| Replicas::of(now).ready);
+    was["status"].is_empty() || is_ready(was) || ready < Replicas::of(was).ready
 }
 
 fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
@@ -153,11 +158,13 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         "Pod" => pod.name() == was.name(),
         _ => selector.as_ref().is_some_and(|selector| selector.matches(pod.labels())),
     };
-    let reason = pods.iter().filter(is_own).find(|pod| !is_ready(pod)).map(not_ready_reason);
-    let mut title = match now.map(|now| (now, ready_and_desired(now))) {
+    let reason = pods.iter().filter(is_own).find(|pod| !pod.is_ready()).map(not_ready_reason);
+    let mut title = match now.map(|now| (now, Replicas::of(now))) {
         None => "does not exist in the target cluster".to_owned(),
         Some((now, _)) if has_lost_all_nodes(was, now) => "matches no node of the target cluster".to_owned(),
-        Some((_, (ready, wanted))) => {
+        Some((_, Replicas { ready, desired, .. })) => {
+            // A new DaemonSet has not counted its nodes yet.
+            let wanted = desired.max(1);
             format!(
                 "{ready}/{wanted} pods are ready; {}",
                 reason.as_deref().unwrap_or("the other pods have not been created")

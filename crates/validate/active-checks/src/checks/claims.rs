@@ -119,13 +119,7 @@ fn mounted(
     let mut seen = Vec::new();
     for pod in pods.iter().filter(|pod| pod.phase() == "Running" && !pod.is_deleting()) {
         let namespace = pod.namespace();
-        let named = pod["spec"]["volumes"].items().iter().filter_map(|volume| {
-            let ephemeral = || {
-                (!volume["ephemeral"].is_null()).then(|| format!("{}-{}", pod.name(), volume["name"].str()))
-            };
-            volume["persistentVolumeClaim"]["claimName"].as_str().map(str::to_owned).or_else(ephemeral)
-        });
-        for name in named {
+        for name in view::mounted_claims(pod).map(String::from) {
             let Some(claim) = known.get(&(namespace, name.as_str())).filter(|claim| claim.phase() == "Bound")
             else {
                 continue;

@@ -6,6 +6,7 @@ use crate::pod::CanaryPod;
 use crate::resources::{DEPLOYMENTS, TestResources};
 use object::{Value, value};
 use report::ObjectRef;
+use view::{Workload, WorkloadKind};
 
 pub(super) static CHECK: Check = Check {
     name: "rollout",
@@ -41,11 +42,10 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             return results.fail(&error);
         }
 
-        let is_complete = |deployment: &Value| {
-            let status = &deployment["status"];
-            let is_observed = status["observedGeneration"] == deployment["metadata"]["generation"];
-            let counts = ["replicas", "updatedReplicas", "availableReplicas"];
-            is_observed && counts.iter().all(|name| status[*name].int() == desired)
+        // A Deployment counts as rolled out before it has scaled down.
+        let is_complete = |object: &Value| {
+            let deployment = Workload { object, kind: WorkloadKind::Deployment };
+            deployment.is_rolled_out() && deployment.replicas().current == desired
         };
         if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_complete).await {
             let conditions = last["status"]["conditions"].items().iter();

@@ -9,6 +9,7 @@ use object::{GoDuration, Key, ObjectExt, Requirement, Selector, Value};
 use regex::Regex;
 use std::rc::Rc;
 use std::time::Duration;
+use view::PodTemplate;
 
 /// The label by which `selector` names a kind.
 const KIND: &str = "testkube.io/resource-kind";
@@ -56,8 +57,7 @@ fn modified(object: &Value) -> Option<Value> {
 }
 
 fn of_containers(deployment: &Value, field: &str) -> Option<Value> {
-    let pod = &deployment["spec"]["template"]["spec"];
-    let containers = pod["initContainers"].items().iter().chain(pod["containers"].items());
+    let containers = PodTemplate::in_spec(&deployment["spec"]).spec().all_containers();
     Some(containers.filter_map(|of| Some((Key::new(of["name"].str()), of.get(field)?.clone()))).collect())
 }
 

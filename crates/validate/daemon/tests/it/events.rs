@@ -48,6 +48,33 @@ fn a_rollout_fires_on_completion_and_scaling_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn each_stage_of_a_partitioned_rollout_fires_once() {
+    let stateful_set = |image: &str, replicas: u32, partition: u32| {
+        let strategy = format!("updateStrategy: {{rollingUpdate: {{partition: {partition}}}}}, selector:");
+        deployment("db", image, replicas).replace("Deployment", "StatefulSet").replace("selector:", &strategy)
+    };
+
+    Setup::new().run(async |sim: Sim| {
+        let world = World::new(sim);
+        runs_after(&world, [stateful_set("app:1", 3, 0), stateful_set("app:2", 3, 2)]).await;
+        world.serve("tasks: [{name: t, run: [t], triggers: [{event: rolled-out}]}]").await;
+
+        let too_large = "name: app, resources: {requests: {cpu: '999'}},";
+        for (change, manifest, runs) in [
+            ("a stage from before the start", stateful_set("app:2", 3, 2), 0),
+            ("a new image above the partition", stateful_set("app:3", 3, 2), 1),
+            ("scaling", stateful_set("app:3", 4, 2), 0),
+            ("the last stage", stateful_set("app:3", 4, 0), 1),
+            ("a partition without a new template", stateful_set("app:3", 4, 2), 0),
+            ("a stuck stage", stateful_set("app:4", 4, 2).replace("name: app,", too_large), 0),
+        ] {
+            assert_eq!(runs_after(&world, [manifest]).await, [runs], "{change}");
+        }
+    });
+}
+
+#[test]
 fn pvc_certificate_and_field_events_fire_once() {
     quiet().run(async |sim: Sim| {
         let world = World::new(sim);

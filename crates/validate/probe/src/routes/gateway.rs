@@ -2,11 +2,10 @@
 //!
 //! The rules of attachment and matching are those of <https://gateway-api.sigs.k8s.io/reference/spec/>.
 
-use super::{Declared, GATEWAYS, RouteAddress, Routes};
+use super::{Declared, GATEWAYS, RouteAddress, Routes, services};
 use crate::target::http::PathMatch;
 use object::{ObjectExt, Value};
-use report::ObjectRef;
-use view::View;
+use view::{Route, View};
 
 /// A host name under which a Gateway serves a route.
 #[derive(PartialEq)]
@@ -40,17 +39,23 @@ impl Routes {
         // Two listeners can serve the same host on one port, if one of them has a wildcard.
         for (at, attachment) in attachments.iter().enumerate() {
             if !attachments[..at].contains(attachment) {
-                for rule in route["spec"]["rules"].items() {
-                    self.add_rule(route, rule, attachment, choice);
+                for rule in Route::all_of(route) {
+                    self.add_rule(&rule, attachment, choice);
                 }
             }
         }
     }
 
-    fn add_rule(&mut self, route: &Value, rule: &Value, at: &Attachment<'_>, choice: RouteAddress<'_>) {
+    fn add_rule(&mut self, rule: &Route<'_>, at: &Attachment<'_>, choice: RouteAddress<'_>) {
+        let route = rule.object;
+
         // A rule without matches is the prefix `/`.
         let default = [Value::Null];
-        let matches = Some(rule["matches"].items()).filter(|matches| !matches.is_empty()).unwrap_or(&default);
+        let matches = rule
+            .rule
+            .map(|rule| rule["matches"].items())
+            .filter(|matches| !matches.is_empty())
+            .unwrap_or(&default);
 
         for matched in matches {
             let path = matched["path"]["value"].as_str().unwrap_or("/");
@@ -67,7 +72,7 @@ impl Routes {
                 path,
                 path_match: if is_exact { PathMatch::Exact } else { PathMatch::Prefix },
                 address: at.address,
-                services: services(route, rule),
+                services: services(rule),
             };
             self.add(route, declared, choice);
         }
@@ -186,21 +191,4 @@ fn unmet_need(matched: &Value) -> Option<String> {
     } else {
         (matched["path"]["type"] == "RegularExpression").then(|| "a path that fits the pattern".to_owned())
     }
-}
-
-/// Returns the Services that get the requests of a rule.
-fn services(route: &Value, rule: &Value) -> Vec<ObjectRef> {
-    let is_used = |backend: &&Value| {
-        backend["kind"].as_str().is_none_or(|kind| kind == "Service") && backend["weight"].as_i64() != Some(0)
-    };
-    let service = |backend: &Value| {
-        let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
-        ObjectRef::new("v1", "Service", namespace, backend["name"].str())
-    };
-
-    let mut services: Vec<ObjectRef> =
-        rule["backendRefs"].items().iter().filter(is_used).map(service).collect();
-    services.sort();
-    services.dedup();
-    services
 }

@@ -1,9 +1,9 @@
 //! The routes of an Ingress.
 
-use super::{Declared, RouteAddress, Routes};
+use super::{Declared, RouteAddress, Routes, services};
 use crate::target::http::PathMatch;
-use object::{ObjectExt, Value};
-use report::ObjectRef;
+use object::Value;
+use view::Route;
 
 /// A canary of ingress-nginx has the host and path of another Ingress, which gets most of the requests.
 const CANARY: &str = "nginx.ingress.kubernetes.io/canary";
@@ -15,41 +15,46 @@ impl Routes {
         }
 
         let spec = &ingress["spec"];
-        let default_backend = &spec["defaultBackend"];
         let mut balancers = ingress["status"]["loadBalancer"]["ingress"].items().iter();
         let address =
             balancers.find_map(|balancer| balancer["ip"].as_str().or(balancer["hostname"].as_str()));
 
-        let mut add = |host: &Value, path: &Value, backend: &Value| {
-            let host = host.as_str().filter(|host| !host.is_empty());
-            let service = backend["service"]["name"].as_str();
-            let service = service.map(|name| ObjectRef::new("v1", "Service", ingress.namespace(), name));
-            let route = Declared {
+        for route in probed_routes(ingress) {
+            let host = route.host.filter(|host| !host.is_empty());
+            let declared = Declared {
                 is_encrypted: host.is_some_and(|host| has_certificate(spec, host)),
                 host,
                 port: None,
-                path: path["path"].str(),
-                path_match: if path["pathType"] == "Exact" { PathMatch::Exact } else { PathMatch::Prefix },
+                path: route.path.unwrap_or_default(),
+                path_match: if route.is_exact { PathMatch::Exact } else { PathMatch::Prefix },
                 address,
-                services: service.into_iter().collect(),
+                services: services(&route),
             };
-            self.add(ingress, route, choice);
-        };
-
-        for rule in spec["rules"].items() {
-            let paths = rule["http"]["paths"].items();
-            for path in paths {
-                add(&rule["host"], path, &path["backend"]);
-            }
-            if paths.is_empty() && !default_backend.is_null() {
-                add(&rule["host"], &Value::Null, default_backend);
-            }
-        }
-
-        if spec["rules"].items().is_empty() && !default_backend.is_null() {
-            add(&Value::Null, &Value::Null, default_backend);
+            self.add(ingress, declared, choice);
         }
     }
+}
+
+/// Returns the paths of an Ingress. The default backend is probed only where no path could get the request instead.
+fn probed_routes(ingress: &Value) -> Vec<Route<'_>> {
+    let routes = Route::all_of(ingress);
+    let rules = ingress["spec"]["rules"].items();
+    if rules.is_empty() {
+        return routes;
+    }
+
+    let (defaults, paths): (Vec<_>, Vec<_>) = routes.into_iter().partition(|route| route.rule.is_none());
+    let mut paths = paths.into_iter();
+    let mut probed = Vec::new();
+    for rule in rules {
+        match rule["http"]["paths"].items().len() {
+            0 => probed.extend(
+                defaults.first().map(|default| Route { host: rule["host"].as_str(), ..default.clone() }),
+            ),
+            count => probed.extend(paths.by_ref().take(count)),
+        }
+    }
+    probed
 }
 
 /// Returns whether `spec.tls` lists a host. As in a certificate, a wildcard stands for exactly one label.

@@ -7,6 +7,7 @@ use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanati
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
+use view::Replicas;
 
 #[derive(Default)]
 struct WriteCount {
@@ -28,10 +29,12 @@ pub(crate) struct WritesBounded {
 fn size(change: &Change<'_>, object: &Value) -> Option<i64> {
     let spec = &object["spec"];
     match () {
-        () if change.is_of("replicasets.apps") || change.is_of("statefulsets.apps") => {
-            Some(spec["replicas"].as_i64().unwrap_or(1))
+        () if ["daemonsets.apps", "replicasets.apps", "statefulsets.apps"]
+            .iter()
+            .any(|resource| change.is_of(resource)) =>
+        {
+            Some(Replicas::of(object).desired)
         }
-        () if change.is_of("daemonsets.apps") => Some(object["status"]["desiredNumberScheduled"].int()),
         () if change.is_of("jobs.batch") => {
             let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
             Some(spec["completions"].as_i64().unwrap_or(parallelism))

@@ -4,6 +4,7 @@ use crate::Scenario;
 use object::{ObjectExt, Value};
 use schema::{Resource, Schema};
 use steps::Action;
+use view::PodTemplate;
 
 /// Where an object comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,9 +73,8 @@ impl InputObject {
             return Some(&self.value);
         }
 
-        let spec = &self.value["spec"];
-        let workload = spec.get("jobTemplate").map_or(spec, |job| &job["spec"]);
-        workload.get("template").filter(|_| kind == "Pod" && self.resource.is_some())
+        let template = PodTemplate::in_spec(&self.value["spec"]).value;
+        (kind == "Pod" && self.resource.is_some() && !template.is_null()).then_some(template)
     }
 
     /// Returns its kind and name. The API server has not yet validated a name in a step.
