@@ -20,8 +20,9 @@ use std::time::Instant;
 use view::{Unknown, View};
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
-const COLLECTIVE: [Code; 4] = [
+const COLLECTIVE: [Code; 5] = [
     rehearse::codes::UPGRADE_SERVICE_SILENT,
+    rehearse::codes::UPGRADE_WORKLOAD_DOWN,
     rehearse::codes::UPGRADE_DATA_LOST,
     report::codes::LOSS_NOT_SURVIVED,
     trial::codes::LOSS_CAUSES_OUTAGE,
@@ -428,6 +429,9 @@ impl Pipeline {
         draft.notes.extend(notes);
         draft.notes.extend(cluster.waivers.unmatched(&draft.chapters));
         draft.gaps.extend(self.selection.exclusions(view, &hidden));
+        if draft.runbook.is_some() {
+            draft.gaps.extend(rehearse::unaccepted_data_loss(&draft.chapters));
+        }
         Ok(hidden)
     }
 }

@@ -38,6 +38,7 @@ report::define_codes! {
         causes: &[
             "A Deployment has the strategy `Recreate`, or its `maxUnavailable` covers all replicas.",
             "A StatefulSet has one replica, or a DaemonSet runs on one node.",
+            "Most members of a StatefulSet are not Ready at the same time, so it loses its majority.",
             "The change deletes the pods of the Service, or changes its selector. If the Service does not recover, this is a failure.",
             "The Helm release no longer has the Service. If a workload still calls it, or it is the cluster DNS, this is a failure.",
         ],

@@ -60,6 +60,7 @@ mod format;
 mod formula;
 mod gateways;
 pub mod glob;
+pub mod harm;
 mod impact;
 mod indexes;
 mod later_runs;

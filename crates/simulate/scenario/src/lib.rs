@@ -39,10 +39,10 @@ pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
-    FaultReport, FeedbackLoop, Figure, Finding, FindingKind, Latency, LoadSummary, OutageTracker, Problem,
-    ProblemKind, ProgramExit, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy,
-    ServiceOutage, SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome,
-    has_kind, is_activity, run, run_on, set_up,
+    FaultReport, FeedbackLoop, Figure, Finding, FindingKind, Latency, LoadSummary, Problem, ProblemKind,
+    ProgramExit, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy, SimulatedUser,
+    SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome, has_kind, is_activity, run, run_on,
+    set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

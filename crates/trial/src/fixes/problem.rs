@@ -5,11 +5,12 @@ use report::{Chapter, Code, Finding, FindingRef, ObjectRef, Outcome, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One finding with such a code covers several workloads or Services, or names a node that changes when pods move.
-const COLLECTIVE: [Code; 4] = [
+const COLLECTIVE: [Code; 5] = [
     codes::LOSS_CAUSES_OUTAGE,
     report::codes::LOSS_NOT_SURVIVED,
     rehearse::codes::UPGRADE_DATA_LOST,
     rehearse::codes::UPGRADE_SERVICE_SILENT,
+    rehearse::codes::UPGRADE_WORKLOAD_DOWN,
 ];
 
 /// A finding, or the part of a collective finding that is about one object.

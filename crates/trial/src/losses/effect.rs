@@ -1,8 +1,10 @@
 //! What a loss does to one workload, and why.
 
 use super::loss::{Kind, Loss};
-use super::workloads::{Workload, WorkloadId, claims};
+use super::workloads::{Workload, WorkloadId};
+use rules::harm::Harm;
 use std::time::Duration;
+use view::PodSpec;
 
 /// What keeps a lost pod from being replaced.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,11 +52,11 @@ pub(super) struct Effect {
 
 impl Effect {
     pub(super) fn goes_down(&self, workload: &Workload<'_>) -> bool {
-        self.remaining < workload.needed
+        Harm::of(self.remaining, workload.needed).is_some()
     }
 
     pub(super) fn stays_down(&self, workload: &Workload<'_>) -> bool {
-        self.in_the_end < workload.needed && self.unverified.is_none()
+        Harm::of(self.in_the_end, workload.needed).is_some() && self.unverified.is_none()
     }
 
     /// Returns whether the workload serves with fewer pods although nothing in its spec asks for that. Replicas that are tied
@@ -75,7 +77,7 @@ impl Obstacle {
     /// Returns the cause as a clause about the workload.
     pub(super) fn describe(&self, loss: &Loss<'_>, workload: WorkloadId) -> String {
         let pod = loss.pods.get(&workload).map(|pods| pods[0]);
-        let claims = report::abbreviate(pod.into_iter().flat_map(claims), 2);
+        let claims = report::abbreviate(pod.into_iter().flat_map(|pod| PodSpec::of_pod(pod).claims()), 2);
         let until = "until the Node is deleted or tainted node.kubernetes.io/out-of-service";
 
         match self {

@@ -11,6 +11,7 @@ use object::{OrderBy, Value};
 use report::duration::minutes_and_seconds;
 use report::{Evidence, Finding, Impact, Observation, ObservationKind, Outcome, abbreviate, plural};
 use rules::calls::CallGraph;
+use rules::harm::{Harm, host_data};
 use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,13 +22,13 @@ const DESCRIBED_MAX: usize = 4;
 
 /// What one loss does to one workload.
 #[derive(Clone, Copy)]
-pub(super) struct Harm<'a> {
+pub(super) struct Damage<'a> {
     pub(super) result: &'a LossResult<'a>,
     pub(super) effect: &'a Effect,
     pub(super) workload: &'a Workload<'a>,
 }
 
-impl Harm<'_> {
+impl Damage<'_> {
     pub(super) fn is_lasting(&self) -> bool {
         self.effect.stays_down(self.workload) || self.effect.stays_short(self.workload)
     }
@@ -38,10 +39,10 @@ impl Harm<'_> {
         let left = if self.is_lasting() { effect.in_the_end } else { effect.remaining };
         let count = format!("{left} of {}", plural(workload.pods.len(), "pod"));
 
-        match left {
-            0 => "is down".to_owned(),
-            _ if left < workload.needed => format!("loses its majority ({count})"),
-            _ => format!("keeps only {count}"),
+        match Harm::of(left, workload.needed) {
+            Some(Harm::Down) => "is down".to_owned(),
+            Some(Harm::BelowMajority) => format!("loses its majority ({count})"),
+            None => format!("keeps only {count}"),
         }
     }
 
@@ -79,7 +80,9 @@ impl Harm<'_> {
             let spread = about(result.loss.eviction_spread());
             cause += &format!("; its nodes are tainted one by one in any order, which takes {spread}");
         }
-        if let Some(path) = data_on_host(workload.pods[0]) {
+
+        let pod = workload.pods[0];
+        if let Some(path) = pod["spec"]["volumes"].items().iter().find_map(|volume| host_data(pod, volume)) {
             cause += &format!("; the new pod lacks the files in the hostPath {path}");
         }
         cause
@@ -87,13 +90,13 @@ impl Harm<'_> {
 }
 
 /// Returns what takes a workload down or leaves it short, without repeating for a zone what one of its nodes does alone.
-pub(super) fn harms<'a>(cluster: &'a Cluster<'a>, results: &'a [LossResult<'a>]) -> Vec<Vec<Harm<'a>>> {
+pub(super) fn harms<'a>(cluster: &'a Cluster<'a>, results: &'a [LossResult<'a>]) -> Vec<Vec<Damage<'a>>> {
     let mut by_one_node = BTreeSet::new();
 
     let of_result = |result: &'a LossResult<'a>| {
         let mut harms = Vec::new();
         for effect in &result.effects {
-            let harm = Harm { result, effect, workload: &cluster.workloads.all[effect.workload] };
+            let harm = Damage { result, effect, workload: &cluster.workloads.all[effect.workload] };
             let is_down = effect.goes_down(harm.workload);
             // A zone needs more spare room than a node.
             let is_same_anywhere = is_down || effect.obstacle != Some(Obstacle::Capacity);
@@ -127,7 +130,7 @@ impl<'a> Findings<'a> {
     pub(super) fn of(
         cluster: &'a Cluster<'a>,
         results: &[LossResult<'_>],
-        harms: &[Vec<Harm<'_>>],
+        harms: &[Vec<Damage<'_>>],
     ) -> Vec<Finding> {
         let builder = Self { cluster, graph: OnceCell::new() };
 
@@ -136,13 +139,13 @@ impl<'a> Findings<'a> {
         findings
     }
 
-    fn lasting(&self, results: &[LossResult<'_>], harms: &[Vec<Harm<'_>>]) -> Vec<Finding> {
+    fn lasting(&self, results: &[LossResult<'_>], harms: &[Vec<Damage<'_>>]) -> Vec<Finding> {
         let mut findings = Vec::new();
-        let mut short_of_room: BTreeMap<Kind, Vec<Vec<Harm<'_>>>> = BTreeMap::new();
+        let mut short_of_room: BTreeMap<Kind, Vec<Vec<Damage<'_>>>> = BTreeMap::new();
 
         for (result, harms) in results.iter().zip(harms) {
-            let lasting: Vec<Harm<'_>> = harms.iter().copied().filter(Harm::is_lasting).collect();
-            let is_short = |harm: &Harm<'_>| {
+            let lasting: Vec<Damage<'_>> = harms.iter().copied().filter(Damage::is_lasting).collect();
+            let is_short = |harm: &Damage<'_>| {
                 harm.effect.stays_short(harm.workload) && harm.effect.obstacle == Some(Obstacle::Capacity)
             };
 
@@ -191,7 +194,7 @@ impl<'a> Findings<'a> {
         findings.into_iter().map(separate).collect()
     }
 
-    fn not_survived(&self, result: &LossResult<'_>, harms: &[Harm<'_>]) -> Finding {
+    fn not_survived(&self, result: &LossResult<'_>, harms: &[Damage<'_>]) -> Finding {
         let loss = &result.loss;
         let mut finding =
             Finding::new(report::codes::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), "")
@@ -240,20 +243,21 @@ impl<'a> Findings<'a> {
         finding
     }
 
-    fn outages(&self, harms: &[Vec<Harm<'_>>]) -> Vec<Finding> {
+    fn outages(&self, harms: &[Vec<Damage<'_>>]) -> Vec<Finding> {
         // Nodes come before zones, so this keeps the smaller failure.
-        let mut by_workload: BTreeMap<WorkloadId, &Harm<'_>> = BTreeMap::new();
+        let mut by_workload: BTreeMap<WorkloadId, &Damage<'_>> = BTreeMap::new();
         for harm in harms.iter().flatten().filter(|harm| !harm.is_lasting()) {
             by_workload.entry(harm.effect.workload).or_insert(harm);
         }
 
         // One replica that nothing calls is usually a controller, and can be away for some minutes.
-        let is_minor = |harm: &&Harm<'_>| {
+        let is_minor = |harm: &&Damage<'_>| {
             harm.workload.pods.len() == 1
                 && harm.workload.role.is_none()
                 && !harm.workload.has_clients(self.cluster.view)
         };
-        let (minor, others): (Vec<&Harm<'_>>, Vec<&Harm<'_>>) = by_workload.into_values().partition(is_minor);
+        let (minor, others): (Vec<&Damage<'_>>, Vec<&Damage<'_>>) =
+            by_workload.into_values().partition(is_minor);
 
         let mut findings: Vec<Finding> = others.into_iter().map(|harm| self.outage(harm)).collect();
         findings.extend(minor.first().map(|first| {
@@ -269,7 +273,7 @@ impl<'a> Findings<'a> {
         findings
     }
 
-    fn outage(&self, harm: &Harm<'_>) -> Finding {
+    fn outage(&self, harm: &Damage<'_>) -> Finding {
         let name = &harm.workload.name;
         let loss = &harm.result.loss;
         let state = harm.state();
@@ -293,8 +297,9 @@ impl<'a> Findings<'a> {
     }
 
     /// Returns what depends on a workload that is down, and adds the paths of its callers to the finding.
-    fn consequence(&self, finding: &mut Finding, harm: &Harm<'_>) -> Option<String> {
-        let Workload { name, role, .. } = harm.workload;
+    fn consequence(&self, finding: &mut Finding, harm: &Damage<'_>) -> Option<String> {
+        let name = &harm.workload.name;
+        let role = &harm.workload.role;
         if let Some(role) =
             role.as_ref().filter(|role| **role != Role::Dns || self.is_all_dns_down(harm.result))
         {
@@ -319,7 +324,7 @@ impl<'a> Findings<'a> {
     }
 }
 
-fn evidence(harm: &Harm<'_>) -> Evidence {
+fn evidence(harm: &Damage<'_>) -> Evidence {
     let basis = match harm.result.basis {
         Basis::Simulated => "simulated",
         Basis::Like(_) => "an equivalent loss was simulated",
@@ -354,18 +359,4 @@ pub(super) fn about(duration: Duration) -> String {
         seconds @ 0..95 => format!("about {} seconds", ((seconds + 5) / 10 * 10).max(10)),
         seconds => format!("about {} minutes", (seconds + 30) / 60),
     }
-}
-
-/// Returns a directory of the node in which a pod may keep data.
-fn data_on_host(pod: &Value) -> Option<&str> {
-    let mounts = || pod["spec"]["containers"].items().iter().flat_map(|it| it["volumeMounts"].items());
-
-    pod["spec"]["volumes"].items().iter().find_map(|volume| {
-        let path = volume["hostPath"]["path"].as_str()?;
-        let is_system = ["/run", "/var/run", "/var/log", "/etc", "/sys", "/proc", "/dev"]
-            .iter()
-            .any(|it| path.starts_with(it));
-        let is_written = mounts().any(|mount| mount["name"] == volume["name"] && !mount["readOnly"].bool());
-        (is_written && !is_system).then_some(path)
-    })
 }

@@ -8,10 +8,11 @@ use super::effect::{Effect, Obstacle};
 use super::loss::{Kind, Loss, is_in_cloud};
 use super::roles::Role;
 use super::screening::{Prediction, has_exclusive_attachment};
-use super::workloads::{WorkloadId, claims};
+use super::workloads::WorkloadId;
 use object::ObjectExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use view::PodSpec;
 
 /// What decides the recovery of a workload, apart from its timers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,7 +67,7 @@ fn pattern(cluster: &Cluster<'_>, loss: &Loss<'_>, prediction: &Prediction, effe
         is_tight: prediction.is_tight,
         owner: pod.controller_of().map(|owner| owner.kind.to_owned()).unwrap_or_default(),
         has_quota: workload.has_quota(cluster.view),
-        has_claims: claims(pod).next().is_some(),
+        has_claims: PodSpec::of_pod(pod).claims().next().is_some(),
         is_attached: has_exclusive_attachment(cluster.view, pod),
         is_judged: effect.unverified.is_none(),
         obstacle: effect.obstacle.clone(),

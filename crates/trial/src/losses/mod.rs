@@ -19,7 +19,7 @@ mod workloads;
 pub use search::LossSelection;
 
 use control_plane::ControlPlane;
-use findings::{Findings, Harm};
+use findings::{Damage, Findings};
 use loss::{Kind, Loss};
 use object::{ObjectExt, Value};
 use rehearse::Bystanders;
@@ -189,7 +189,7 @@ fn report_results(chapter: &mut Chapter, cluster: &Cluster<'_>, results: &[LossR
     // A kind of loss passes only if it takes nothing down, even if its finding is reported for a single node.
     for kind in [Kind::Node, Kind::Zone, Kind::Webhook] {
         let of_kind = || results.iter().zip(&harms).filter(|(result, _)| result.loss.kind == kind);
-        let is_harmful = |(result, harms): (&LossResult<'_>, &Vec<Harm<'_>>)| {
+        let is_harmful = |(result, harms): (&LossResult<'_>, &Vec<Damage<'_>>)| {
             let goes_down = result.effects.iter().any(|it| it.goes_down(&cluster.workloads.all[it.workload]));
             result.control_plane.is_some() || !harms.is_empty() || goes_down && kind != Kind::Webhook
         };

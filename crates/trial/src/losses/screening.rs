@@ -4,15 +4,16 @@ use super::Cluster;
 use super::effect::{Effect, Obstacle};
 use super::loss::{Kind, Loss, NODE_DELETED, is_in_cloud, taint_delay};
 use super::roles;
-use super::workloads::{WorkloadId, belongs_to_node, claims};
+use super::workloads::WorkloadId;
 use controlplane::constants::{FORCE_DETACH, NODE_MONITOR_GRACE, POD_GC_QUARANTINE};
 use controlplane::scheduler::{DryRun, cannot_judge, tolerates};
 use object::{CollectMap, ObjectExt, OrderBy, Value, value};
+use rules::harm::belongs_to_node;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use view::View;
 use view::placement::matches_selector;
+use view::{PodSpec, View};
 
 /// A pod that waits longer than this on an unreachable node counts as never evicted.
 const TOLERATION_MAX: Duration = Duration::from_hours(2);
@@ -107,7 +108,7 @@ impl<'a> Screening<'a> {
                 }
 
                 // Its other pods would meet the same nodes, unless each has its own volume.
-                if obstacle.is_some() && claims(pod).next().is_none() {
+                if obstacle.is_some() && PodSpec::of_pod(pod).claims().next().is_none() {
                     break;
                 }
             }
@@ -252,8 +253,9 @@ impl<'a> Screening<'a> {
     /// The copy's placeholder for a volume can be mounted anywhere, but the real one may be tied to its node.
     fn unknown_volume(&self, pod: &Value) -> Option<String> {
         let Cluster { state, view, .. } = self.cluster;
-        let mut claims =
-            claims(pod).filter_map(|name| view.get("persistentvolumeclaims", pod.namespace(), name));
+        let mut claims = PodSpec::of_pod(pod)
+            .claims()
+            .filter_map(|name| view.get("persistentvolumeclaims", pod.namespace(), name));
 
         let is_assumed =
             claims.any(|claim| state.is_assumed("PersistentVolume", "", claim["spec"]["volumeName"].str()));
@@ -365,7 +367,7 @@ pub(super) fn has_exclusive_attachment(view: &View, pod: &Value) -> bool {
 
 /// Returns the PVs of a pod's PVCs.
 fn volumes<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
-    claims(pod).filter_map(|name| {
+    PodSpec::of_pod(pod).claims().filter_map(|name| {
         let claim = view.get("persistentvolumeclaims", pod.namespace(), name)?;
         view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())
     })

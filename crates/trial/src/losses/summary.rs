@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use super::effect::{Effect, Obstacle};
-use super::findings::{Harm, about};
+use super::findings::{Damage, about};
 use super::loss::Kind;
 use super::search::{Basis, LossResult};
 use object::{CollectMap, OrderBy};
@@ -14,12 +14,12 @@ const ROWS_MAX: usize = 50;
 const NAMED_MAX: usize = 3;
 
 /// Counts the single points of failure, and names the worst.
-pub(super) fn headline(results: &[LossResult<'_>], harms: &[Vec<Harm<'_>>]) -> String {
+pub(super) fn headline(results: &[LossResult<'_>], harms: &[Vec<Damage<'_>>]) -> String {
     let mut lasting = Vec::new();
     let mut brief = Vec::new();
     for (result, harms) in results.iter().zip(harms) {
         let name = format!("{} {}", result.loss.kind.noun(), result.loss.name);
-        if result.control_plane.is_some() || harms.iter().any(Harm::is_lasting) {
+        if result.control_plane.is_some() || harms.iter().any(Damage::is_lasting) {
             lasting.push(name);
         } else if !harms.is_empty() {
             brief.push(name);
@@ -65,7 +65,7 @@ fn count<'a>(results: impl Iterator<Item = &'a LossResult<'a>>) -> String {
 }
 
 /// Lists what goes down, for how long and why, beginning with what never recovers.
-pub(super) fn single_points(results: &[LossResult<'_>], harms: &[Vec<Harm<'_>>]) -> Table {
+pub(super) fn single_points(results: &[LossResult<'_>], harms: &[Vec<Damage<'_>>]) -> Table {
     let mut rows: Vec<[String; 4]> = Vec::new();
     for LossResult { loss, control_plane, .. } in results {
         if let Some(reason) = control_plane {
@@ -78,7 +78,7 @@ pub(super) fn single_points(results: &[LossResult<'_>], harms: &[Vec<Harm<'_>>])
         }
     }
 
-    let mut harms: Vec<&Harm<'_>> = harms.iter().flatten().collect();
+    let mut harms: Vec<&Damage<'_>> = harms.iter().flatten().collect();
     harms
         .order_by_key(|harm| (!harm.effect.stays_down(harm.workload), !harm.effect.goes_down(harm.workload)));
     let total = rows.len() + harms.len();

@@ -1,6 +1,5 @@
 //! Applies a plan to a copy of the cluster, in one run for each phase.
 
-use super::downtime::{Downtimes, Outage};
 use super::plan::Plan;
 use super::requests::{self, CRD, Item};
 use super::results::{Doubt, Results};
@@ -9,6 +8,7 @@ use apiserver::Request;
 use object::ObjectExt;
 use rehearse::WorkloadTimes;
 use report::ObjectRef;
+use rules::harm::{Observer, Outage};
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,9 @@ pub(super) struct Simulation<'a> {
     state: InitialState,
     /// The steps with which the next run starts.
     pending: Vec<PlannedStep<'a>>,
-    downtimes: Downtimes,
+    observer: Observer,
+    /// Whether a run had more commits than its history keeps.
+    has_missed_commits: bool,
     reached: BTreeSet<ObjectRef>,
     unplaced: BTreeMap<ObjectRef, String>,
     stuck_hook: Option<(ObjectRef, &'static str)>,
@@ -95,7 +97,8 @@ impl<'a> Simulation<'a> {
             times,
             seed,
             before: state.clone(),
-            downtimes: Downtimes::default(),
+            observer: Observer::begin(state.stored()),
+            has_missed_commits: false,
             state,
             pending: Vec::new(),
             reached: BTreeSet::new(),
@@ -120,7 +123,7 @@ impl<'a> Simulation<'a> {
             reject(&failures, results);
         }
 
-        if !self.downtimes.is_complete() {
+        if self.has_missed_commits {
             let reason = "too many pods restart to measure all downtime";
             results.gaps.push(report::Gap::new(report::GapKind::NotVerified, "downtime", reason));
         }
@@ -132,11 +135,15 @@ impl<'a> Simulation<'a> {
         let control =
             simulation::run_idle(&self.before, self.state.now().since(self.before.now()), self.seed)?;
 
+        // Without the end of the history, an open outage may well have ended.
+        let mut outages = self.observer.outages(self.state.now().since(self.before.now()));
+        outages.retain(|outage| outage.recovers || !self.has_missed_commits);
+
         Ok(Comparison {
             before: self.before.view(),
             control: control.view(),
             after: self.state.view(),
-            outages: self.downtimes.finish(self.state.now()),
+            outages,
             changed: self.state,
             unchanged: control,
             reached: self.reached,
@@ -267,7 +274,12 @@ impl<'a> Simulation<'a> {
         let record = RecordOptions { after_steps: Some(rest), history: true, ..RecordOptions::default() };
         let run = simulation::run_scenario(&self.state, scenario, &Settings::default(), self.seed, &record)?;
         if let Some(history) = &run.history {
-            self.downtimes.follow(&self.state.view(), history);
+            self.has_missed_commits |= !history.is_whole();
+
+            let began = history.epoch.since(self.before.now());
+            for (_, commit) in history.commits() {
+                self.observer.note_commit(&commit.events, &commit.after, began + commit.at.elapsed());
+            }
         }
         self.state = self.state.after(&run);
         self.note_unverified_pods();

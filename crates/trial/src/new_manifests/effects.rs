@@ -1,7 +1,6 @@
 //! What a change does to a cluster: the objects that it creates, changes and deletes, the restarts and the downtime.
 
 use super::apply::Comparison;
-use super::downtime::Outage;
 use super::plan::Plan;
 use super::requests::{Item, essence};
 use super::results::{Doubt, Results};
@@ -9,9 +8,10 @@ use super::rollouts::Rollout;
 use super::{helm, limitations};
 use crate::codes;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
-use rehearse::{DurationRange, ServiceDowntime, WorkloadTimes};
+use rehearse::{Downtime, DurationRange, WorkloadTimes};
 use report::duration::rounded_up;
 use report::{Chapter, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
+use rules::harm::{Harm, Outage};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
@@ -156,9 +156,6 @@ pub(super) fn describe(
         let text = match &workload {
             Some(workload) if comparison.unplaced.contains_key(workload) => "not verified".to_owned(),
             Some(workload) if cannot_start(workload, results) => "no recovery".to_owned(),
-            _ if !outage.recovers && outage.object.kind != "Service" && is_stopped(&outage.object, plan) => {
-                continue;
-            }
             _ => {
                 let range = outage.recovers.then(|| range(outage, workload.as_ref(), times));
                 longest = longest.max(range.unwrap_or_default().longest);
@@ -166,7 +163,8 @@ pub(super) fn describe(
                 range.map_or_else(|| "no recovery".to_owned(), |range| range.to_string())
             }
         };
-        rows.entry(outage.object.clone()).or_insert_with(|| Row::new(Effect::Unchanged)).downtime = text;
+        rows.entry(outage.subject.object.clone()).or_insert_with(|| Row::new(Effect::Unchanged)).downtime =
+            text;
     }
 
     for effect in [Effect::Created, Effect::Changed, Effect::Pruned] {
@@ -293,7 +291,7 @@ fn is_stopped(workload: &ObjectRef, plan: &Plan<'_>) -> bool {
 /// Widens a simulated outage by the time that real pods may need beyond the simulated ones.
 fn range(outage: &Outage, workload: Option<&ObjectRef>, times: &WorkloadTimes<'_>) -> DurationRange {
     let pod = outage.last_pod.as_ref().unwrap_or(&Value::Null);
-    let restart = times.restart(workload.unwrap_or(&outage.object), pod);
+    let restart = times.restart(workload.unwrap_or(&outage.subject.object), pod);
     let longest = outage.duration + restart.longest.saturating_sub(restart.shortest);
 
     DurationRange {
@@ -309,20 +307,20 @@ fn report_outage(
     plan: &Plan<'_>,
     results: &mut Results,
 ) {
-    let service = &outage.object;
+    let object = &outage.subject.object;
     let is_explained =
         |object: &ObjectRef| results.explained.contains(object) || results.is_unverified(object);
-    if service.kind != "Service"
-        || range.is_none() && (is_explained(service) || workload.is_some_and(is_explained))
-    {
+    if range.is_none() && (is_explained(object) || workload.is_some_and(is_explained)) {
         return;
     }
 
-    results.downtimes.push(ServiceDowntime {
-        service: service.clone(),
-        duration: range.unwrap_or_default(),
-        recovers: range.is_some(),
-    });
+    // The table shows that a workload is down, but not that one with Ready pods has lost its majority.
+    if !outage.subject.is_service() {
+        results.findings.extend((outage.harm == Harm::BelowMajority).then(|| lost_majority(object, range)));
+        return;
+    }
+
+    results.downtimes.push(Downtime::of(outage, range.unwrap_or_default()));
 
     let (outcome, title, remedy) = match (range, workload) {
         (Some(range), _) => (
@@ -342,10 +340,22 @@ fn report_outage(
         ),
     };
 
-    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, service.clone(), title)
+    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, object.clone(), title)
         .because("requests to a Service fail while it has no Ready pod");
     finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
     results.findings.push(finding.remedy(remedy));
+}
+
+fn lost_majority(workload: &ObjectRef, range: Option<DurationRange>) -> Finding {
+    let (outcome, title) = match range {
+        Some(range) => (Outcome::Warn, format!("would lose its majority for {range}")),
+        None => (Outcome::Fail, "would lose its majority, and not recover".to_owned()),
+    };
+
+    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, workload.clone(), title)
+        .because("members that vote cannot elect a leader or accept writes without a majority");
+    finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
+    finding.remedy("restart one member at a time, and only while all others are Ready")
 }
 
 /// Lists downtime first, then the workloads whose pods change. The unchanged objects share a row.

@@ -6,7 +6,6 @@ mod apply;
 mod calls;
 mod changed_input;
 mod crds;
-mod downtime;
 mod effects;
 mod findings;
 mod helm;
@@ -32,7 +31,7 @@ pub use rollback::KINDS_WITH_DATA;
 use apply::{Comparison, Simulation};
 use object::{Time, Value};
 use plan::Plan;
-use rehearse::{ServiceDowntime, WorkloadTimes};
+use rehearse::{Downtime, WorkloadTimes};
 use report::{Chapter, Outcome, plural};
 use results::Results;
 use rules::Parameters;
@@ -74,7 +73,7 @@ pub fn try_change(view: &View, change: &Change, parameters: &Parameters, seed: u
 /// The result of a change.
 struct Tested {
     chapter: Chapter,
-    downtimes: Vec<ServiceDowntime>,
+    downtimes: Vec<Downtime>,
     /// `None` if nothing was simulated.
     comparison: Option<Comparison>,
     /// The input as it would be afterwards.

@@ -1,7 +1,7 @@
 //! What the test of a change has found, and what it could not verify.
 
 use crate::codes;
-use rehearse::ServiceDowntime;
+use rehearse::Downtime;
 use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome, Table};
 use scenario::simulation::abbreviate;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ pub(super) struct Results {
     /// What the checks say about an object, if that is not reported as a finding.
     pub(super) causes: BTreeMap<ObjectRef, String>,
     pub(super) gaps: Vec<Gap>,
-    pub(super) downtimes: Vec<ServiceDowntime>,
+    pub(super) downtimes: Vec<Downtime>,
 }
 
 /// How much it matters that something was not verified.

@@ -33,7 +33,7 @@ fn in_cloud(node: Value) -> Value {
 }
 
 /// Returns a workload whose pods request one CPU each, and have the fields of `spec`.
-fn workload(kind: &str, name: &str, replicas: i64, spec: Value) -> Value {
+pub(crate) fn workload(kind: &str, name: &str, replicas: i64, spec: Value) -> Value {
     let container = value!({"name": "app", "image": name, "resources": {"requests": {"cpu": "1"}}});
     let template = value!({"metadata": {"labels": {"app": name}}, "spec": spec.with(&["containers"], value!([container]))});
 
@@ -55,7 +55,7 @@ pub(crate) fn service(name: &str) -> Value {
 }
 
 /// Returns the spec of a pod that starts where a node label has a value, but can move.
-fn preferring(key: &str, value: &str) -> Value {
+pub(crate) fn preferring(key: &str, value: &str) -> Value {
     let preference = value!({"matchExpressions": [{"key": key, "operator": "In", "values": [value]}]});
     let terms = value!([{"weight": 100, "preference": preference}]);
     value!({"affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}})
@@ -99,7 +99,7 @@ pub(crate) fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
     InitialState::of(&view, KubernetesVersion::V1_36)
 }
 
-fn lose(state: &InitialState, selection: LossSelection) -> Chapter {
+pub(crate) fn lose(state: &InitialState, selection: LossSelection) -> Chapter {
     let mut chapter = Chapter::new("withstand", "Resilience");
     test_losses(
         &mut chapter,
@@ -369,13 +369,19 @@ fn a_full_quota_only_delays_the_replacement() {
 
 #[test]
 #[ignore = "slow"]
-fn single_replicas_without_clients_share_one_minor_finding() {
-    let workloads = ["cart", "mailer", "backup-operator"].map(|name| deployment(name, 1, Value::map()));
-    let chapter = check(&[&nodes(&["a1", "a2"]), &workloads, &[service("cart"), service("backup-operator")]]);
+fn single_replicas_without_clients_share_one_minor_finding_whatever_their_names() {
+    let workloads =
+        ["tour-operator", "sales-metrics", "mailer", "backup"].map(|name| deployment(name, 1, Value::map()));
+    let metrics = service("backup").with(&["metadata", "name"], "backup-metrics-service");
+    let services = [service("tour-operator"), service("sales-metrics"), metrics];
+    let chapter = check(&[&nodes(&["a1", "a2"]), &workloads, &services]);
 
     let findings =
         chapter.findings.iter().map(|it| (it.object.name.as_str(), it.affected.len(), it.impact.is_some()));
-    assert_eq!(findings.collect::<Vec<_>>(), [("cart", 1, true), ("backup-operator", 2, false)]);
+    assert_eq!(
+        findings.collect::<Vec<_>>(),
+        [("sales-metrics", 1, true), ("tour-operator", 1, true), ("backup", 2, false)]
+    );
 }
 
 #[test]

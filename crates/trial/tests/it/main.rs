@@ -2,6 +2,7 @@
 
 mod demo;
 mod fixes;
+mod harm;
 mod losses;
 mod new_manifests;
 mod sampling;

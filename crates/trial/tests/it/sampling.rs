@@ -35,7 +35,7 @@ fn generate(seed: u64, processors: u64) -> Vec<Value> {
     objects
 }
 
-fn budget(name: &str, app: &str, unavailable: i64) -> Value {
+pub(crate) fn budget(name: &str, app: &str, unavailable: i64) -> Value {
     value!({
         "apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": name, "namespace": "shop"},
         "spec": {"maxUnavailable": unavailable, "selector": {"matchLabels": {"app": app}}},
@@ -58,8 +58,9 @@ fn running(objects: Vec<Value>, change: impl Fn(&Value) -> Option<Value>) -> Vie
 fn findings(chapters: &[Chapter]) -> BTreeSet<String> {
     let describe = |finding: &Finding| -> Vec<String> {
         let own = [finding.owner.clone().unwrap_or(finding.object.clone())];
-        let is_list =
-            finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT || finding.code.starts_with("LOSS_");
+        let is_list = finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT
+            || finding.code == rehearse::codes::UPGRADE_WORKLOAD_DOWN
+            || finding.code.starts_with("LOSS_");
         let objects = if is_list && !finding.affected.is_empty() { &finding.affected[..] } else { &own };
         objects.iter().map(|object| format!("{} {} {object}", finding.outcome, finding.code)).collect()
     };
@@ -125,6 +126,7 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
             vec![budget(name, name, 1), budget(&format!("{name}-b"), name, 1)]
         }),
         slow,
+        (0..6).map(|number| deployment(&format!("worker-{number}"), 1, Value::map())).collect(),
         [&with_volume("local", HOST, "b4")[..], &[service("local")]].concat(),
     ];
 
@@ -135,6 +137,7 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
             "fail UPGRADE_DRAIN_BLOCKED Deployment shop/twice-1",
             "fail UPGRADE_DRAIN_BLOCKED Deployment shop/slow-1",
             "warn UPGRADE_SERVICE_SILENT Service shop/local",
+            "warn UPGRADE_WORKLOAD_DOWN Deployment shop/worker-3",
         ];
         let note = check(&view, &expected);
         assert!(note.contains("It left out"), "seed {seed}: {note}");

@@ -73,6 +73,21 @@ report::define_codes! {
         ],
     }
 
+    UPGRADE_WORKLOAD_DOWN {
+        outcome: Fail,
+        meaning: "a workload has no Ready pod, or loses its majority, during or after a cluster upgrade",
+        example: "StatefulSet shop/ledger: no majority of Ready pods during the upgrade: shop/ledger for 12 s",
+        causes: &[
+            "The workload has one replica, or no PDB keeps a drain from evicting all its replicas at once.",
+            "A drain evicts most members of a StatefulSet, or of an operator's pods with PVCs. Three or more such pods are assumed to vote.",
+            "The evicted pods cannot start again. Only this case is a failure.",
+        ],
+        advice: &[
+            "Add a PDB with `maxUnavailable: 1`, and spread the replicas over nodes with `topologySpreadConstraints`.",
+            "If the workload may pause for that long, or its members do not vote, waive the finding.",
+        ],
+    }
+
     UPGRADE_TEST_FAILED {
         outcome: Fail,
         meaning: "a smoke test passed before the upgrade and fails after it",

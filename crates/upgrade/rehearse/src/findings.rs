@@ -1,20 +1,17 @@
 //! Builds the findings of simulated and live upgrades.
 
 use crate::codes;
+use crate::outages::is_reported;
 use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
-use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
-use object::{ObjectExt, OrderBy, Selector, Value};
+use crate::{PlanStep, Release};
+use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
-use rules::calls::CallGraph;
+use rules::harm::Outage;
 use rules::property::{Subject, Violation};
-use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
-use std::cell::LazyCell;
+use scenario::{FindingKind, LostField, Run, Unreadable};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use view::{Plurals, View};
 
-/// The maximum number of Services in a title. The finding lists all as affected.
-const NAMED_MAX: usize = 4;
 /// The maximum number of lines of command output in a finding.
 const LINES_MAX: usize = 20;
 
@@ -26,7 +23,7 @@ impl ControlBaseline {
         let broken = [UNDISTURBED].into_iter().chain(INVARIANTS).flat_map(|property| {
             violations(run, property).into_iter().map(move |of| format!("{property} {}", of.object))
         });
-        let silent = run.outages.iter().map(|outage| service(outage).to_string());
+        let silent = run.outages.iter().map(|outage| outage.subject.object.to_string());
         let failed =
             run.result.findings.iter().map(|finding| format!("{:?} {}", finding.kind, finding.subject));
         Self(broken.chain(silent).chain(failed).collect())
@@ -49,15 +46,11 @@ impl ControlBaseline {
         failures(run).filter(is_new).collect()
     }
 
-    /// Returns the Service outages that the control run does not have.
-    pub(crate) fn new_outages(&self, outages: &[ServiceOutage]) -> Vec<ServiceOutage> {
-        let is_new = |of: &&ServiceOutage| !self.0.contains(&service(of).to_string());
+    /// Returns the outages to report: those that the control run does not have.
+    pub(crate) fn new_outages(&self, outages: &[Outage]) -> Vec<Outage> {
+        let is_new = |of: &&Outage| is_reported(of) && !self.0.contains(&of.subject.object.to_string());
         outages.iter().filter(is_new).cloned().collect()
     }
-}
-
-pub(crate) fn service(outage: &ServiceOutage) -> ObjectRef {
-    ObjectRef::new("v1", "Service", &outage.namespace, &outage.service)
 }
 
 /// Returns the component crashes of a run.
@@ -224,95 +217,6 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     Some(finding.affecting(volumes))
 }
 
-/// Returns whether a Service selects a Ready pod. A terminating pod is no ready endpoint, although it can still be Ready.
-pub(crate) fn has_ready_pod(view: &View, service: &ObjectRef) -> bool {
-    let found = view.get("services", &service.namespace, &service.name);
-    let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
-    let is_endpoint = |pod: &Value| pod.is_ready() && !pod.is_deleting();
-    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(is_endpoint))
-}
-
-/// Returns the longest measured outage of each Service, the longest first.
-pub(crate) fn measured_downtimes(
-    outages: &[ServiceOutage],
-    end: &View,
-) -> impl Iterator<Item = ServiceDowntime> + use<> {
-    let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
-    for outage in outages {
-        let known = longest.entry(service(outage)).or_default();
-        *known = outage.duration.max(*known);
-    }
-    let downtime = |(service, duration)| ServiceDowntime {
-        recovers: has_ready_pod(end, &service),
-        duration: DurationRange::exactly(duration),
-        service,
-    };
-    let mut downtimes: Vec<ServiceDowntime> = longest.into_iter().map(downtime).collect();
-    downtimes.order_by_key(|downtime| std::cmp::Reverse(downtime.duration.longest.as_secs() / 10));
-    downtimes.into_iter()
-}
-
-/// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that
-/// recovered, and one for those that did not.
-pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>, view: &View) -> Vec<Finding> {
-    let graph = LazyCell::new(|| CallGraph::of(view));
-    let (back, unavailable): (Vec<_>, Vec<_>) = downtimes.partition(|downtime| downtime.recovers);
-    let of = |silent: Vec<ServiceDowntime>, outcome: Outcome, impact: Impact, words: &str| {
-        let first = silent.first()?.service.clone();
-        let named = silent.iter().map(|ServiceDowntime { service, duration, recovers }| {
-            if *recovers { format!("{} for {duration}", service.full_name()) } else { service.full_name() }
-        });
-        let named = report::first_items(named, NAMED_MAX);
-        let mut finding = Finding::new(
-            codes::UPGRADE_SERVICE_SILENT,
-            outcome,
-            first,
-            format!("{words}: {}", named.join(", ")),
-        )
-        .about([outcome.as_str()])
-        .because("requests to a Service fail while it has no ready endpoints")
-        .affecting(silent.iter().map(|downtime| downtime.service.clone()))
-        .remedy(match outcome {
-            Outcome::Fail => {
-                "check that evicted pods can start on another node (capacity, volumes, webhooks)"
-            }
-            _ => "run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1",
-        });
-        finding.impact = Some(impact);
-
-        if let Some(dns) = finding.affected.iter().find(|service| rules::is_cluster_dns(service)) {
-            finding.consequences.push(format!("while {} is down, no pod can resolve names", dns.full_name()));
-            finding.impact = Some(Impact::Outage);
-        }
-
-        add_callers(&mut finding, &silent, &graph);
-        Some(finding)
-    };
-    let back = of(back, Outcome::Warn, Impact::AtRisk, "no ready endpoints during the upgrade");
-    back.into_iter()
-        .chain(of(
-            unavailable,
-            Outcome::Fail,
-            Impact::Outage,
-            "no ready endpoints during the upgrade, and no recovery after it",
-        ))
-        .collect()
-}
-
-/// Adds the workloads and routes that each outage affects, for as many Services as a title names.
-fn add_callers(finding: &mut Finding, downtimes: &[ServiceDowntime], graph: &CallGraph<'_>) {
-    let with_callers = downtimes.iter().filter_map(|downtime| {
-        let affected = graph.affected_by_services(std::slice::from_ref(&downtime.service));
-        Some((downtime, affected.names(&downtime.service.namespace)?, affected))
-    });
-
-    for (ServiceDowntime { service, duration, recovers }, names, affected) in with_callers.take(NAMED_MAX) {
-        let state = if *recovers { format!("is down for {duration}") } else { "stays down".to_owned() };
-        finding.consequences.push(format!("{} {state}, which affects {names}", service.full_name()));
-        affected.add_paths(finding, &[]);
-    }
-}
-
 /// Returns the findings for objects and fields that the new version cannot read. `upgrade-readiness` reports
 /// the same for known removals.
 pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
@@ -390,30 +294,4 @@ pub(crate) fn undo_failed(addon: &PlanStep, step: &str, message: &str) -> Findin
     Finding::new(codes::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
         .because("after a rollback, the new add-ons would keep running on the old Kubernetes version")
         .remedy("correct the `back` steps of the addOns step in the plan, then rehearse again")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use object::{Time, value};
-
-    #[test]
-    fn a_service_with_only_a_terminating_pod_has_not_recovered() {
-        let service = value!({
-            "apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "shop", "name": "web"},
-            "spec": {"selector": {"app": "web"}},
-        });
-        let running = value!({
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "shop", "name": "web-0", "labels": {"app": "web"}},
-            "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
-        });
-        let terminating = running.clone().with(&["metadata", "deletionTimestamp"], "2026-01-31T09:30:00Z");
-
-        let recovered = [running, terminating].map(|pod| {
-            let view = View::from_objects([service.clone(), pod], Time::from_unix_seconds(0));
-            has_ready_pod(&view, &ObjectRef::of(&service))
-        });
-
-        assert_eq!(recovered, [true, false]);
-    }
 }

@@ -1,7 +1,8 @@
-//! How long the steps of an upgrade take, and which Services are down during each step.
+//! How long the steps of an upgrade take, and which Services and workloads are down during each step.
 
 use object::OrderBy;
 use report::{Chapter, Figure, ObjectRef, Table, duration};
+use rules::harm::{Harm, Outage, Subject};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -28,16 +29,34 @@ pub struct StepForecast {
     pub is_blocked: bool,
     /// Whether the step drains nodes.
     pub is_drain: bool,
-    pub downtimes: Vec<ServiceDowntime>,
+    pub downtimes: Vec<Downtime>,
 }
 
-/// The time for which a Service has no ready endpoints.
+/// The time for which a Service or workload has too few Ready pods.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ServiceDowntime {
-    pub service: ObjectRef,
+pub struct Downtime {
+    pub subject: Subject,
+    pub harm: Harm,
     pub duration: DurationRange,
-    /// False if the Service is still down after the upgrade.
+    /// False if the harm lasts after the upgrade.
     pub recovers: bool,
+}
+
+impl Downtime {
+    pub fn of(outage: &Outage, duration: DurationRange) -> Self {
+        Self { subject: outage.subject.clone(), harm: outage.harm, duration, recovers: outage.recovers }
+    }
+
+    /// Returns an outage with the duration that was observed.
+    pub(crate) fn measured(outage: &Outage) -> Self {
+        Self::of(outage, DurationRange::exactly(outage.duration))
+    }
+
+    /// Takes the worse harm and the longer duration of two downtimes.
+    pub(crate) fn worsen(&mut self, other: &Self) {
+        self.harm = self.harm.max(other.harm);
+        self.duration = self.duration.later(other.duration);
+    }
 }
 
 /// The shortest and the longest expected duration.
@@ -59,9 +78,11 @@ impl Forecast {
             step.duration = step.duration.covering(other.duration);
             step.is_blocked |= other.is_blocked;
             for downtime in other.downtimes {
-                match step.downtimes.iter_mut().find(|known| known.service == downtime.service) {
+                match step.downtimes.iter_mut().find(|known| known.subject.object == downtime.subject.object)
+                {
                     Some(known) => {
                         known.duration = known.duration.covering(downtime.duration);
+                        known.harm = known.harm.max(downtime.harm);
                         known.recovers &= downtime.recovers;
                     }
                     None => step.downtimes.push(downtime),
@@ -76,13 +97,13 @@ fn window(steps: &[StepForecast]) -> DurationRange {
     steps.iter().fold(DurationRange::default(), |sum, step| sum + step.duration)
 }
 
-/// Returns the downtime of each Service over several steps, the longest first, with the names of those steps.
-pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(ServiceDowntime, Vec<&str>)> {
-    let mut totals: BTreeMap<&ObjectRef, (ServiceDowntime, Vec<&str>, Duration)> = BTreeMap::new();
+/// Returns the downtime of each Service and workload over several steps, the longest first, with the names of those steps.
+pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(Downtime, Vec<&str>)> {
+    let mut totals: BTreeMap<&ObjectRef, (Downtime, Vec<&str>, Duration)> = BTreeMap::new();
     for (step, downtime) in steps.iter().flat_map(|step| step.downtimes.iter().map(move |of| (step, of))) {
-        let none = || ServiceDowntime { duration: DurationRange::default(), ..downtime.clone() };
+        let none = || Downtime { duration: DurationRange::default(), ..downtime.clone() };
         let (total, names, drained) =
-            totals.entry(&downtime.service).or_insert_with(|| (none(), Vec::new(), Duration::ZERO));
+            totals.entry(&downtime.subject.object).or_insert_with(|| (none(), Vec::new(), Duration::ZERO));
         let mut duration = downtime.duration;
         if step.is_drain {
             // Only one eviction is certain: the scheduler may move the pod to a node that is already upgraded.
@@ -90,6 +111,7 @@ pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(ServiceDowntime, V
             *drained += duration.shortest;
         }
         total.duration = total.duration + duration;
+        total.harm = total.harm.max(downtime.harm);
         total.recovers &= downtime.recovers;
         names.push(&step.name);
     }
@@ -101,15 +123,22 @@ pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(ServiceDowntime, V
     totals
 }
 
+/// Like [`total_downtimes`], for the tables that list Services. The downtimes of workloads are in their findings.
+pub(crate) fn service_downtimes(steps: &[StepForecast]) -> Vec<(Downtime, Vec<&str>)> {
+    let mut totals = total_downtimes(steps);
+    totals.retain(|(total, _)| total.subject.is_service());
+    totals
+}
+
 /// Adds the downtimes and the length of some steps to their chapter.
 pub(crate) fn describe(chapter: &mut Chapter, steps: &[StepForecast]) {
-    let totals = total_downtimes(steps);
+    let totals = service_downtimes(steps);
     let mut table = Table::new("Expected downtime", ["Service", "at least", "at most", "steps"]);
-    for (ServiceDowntime { service, duration, recovers }, steps) in totals.iter().take(ROWS_MAX) {
+    for (Downtime { subject, duration, recovers, .. }, steps) in totals.iter().take(ROWS_MAX) {
         let (shortest, longest) =
             if *recovers { duration.bounds() } else { ("no recovery".into(), "no recovery".into()) };
         let steps = scenario::simulation::abbreviate(steps.iter());
-        table.row([service.full_name(), shortest, longest, steps]);
+        table.row([subject.object.full_name(), shortest, longest, steps]);
     }
     if totals.len() > ROWS_MAX {
         table.row([format!("and {} more", totals.len() - ROWS_MAX)]);

@@ -19,6 +19,7 @@ mod forecast;
 mod format;
 mod live;
 mod lossy;
+mod outages;
 mod plan;
 mod plan_file;
 mod platform;
@@ -30,12 +31,12 @@ mod waves;
 
 pub use addons::{breaking_changes, in_rollback, unchecked_add_ons};
 pub use basis::{could_find, set_basis};
-pub use forecast::{DurationRange, Forecast, ServiceDowntime, StepForecast};
+pub use forecast::{Downtime, DurationRange, Forecast, StepForecast};
 pub use live::{
     Connection, Direction, LiveClient, Observers, Prober, Review, StateError, StateStore, UpgradeError,
     UpgradeResult, UpgradeState, restore_cordons, upgrade,
 };
-pub use lossy::{LossyEviction, lossy_eviction_notice};
+pub use lossy::{LossyEviction, lossy_eviction_notice, unaccepted_data_loss};
 pub use plan::{AddOnChange, ClusterPart, Plan, PlanError, PlanStep};
 pub use platform::PLATFORM_PARAMETER;
 pub use pod_times::WorkloadTimes;

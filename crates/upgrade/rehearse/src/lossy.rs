@@ -7,7 +7,7 @@ mod tests;
 use crate::{ClusterPart, Direction, Plan, PlanStep};
 use empty_dir::{Contents, EmptyDir};
 use object::{ObjectExt, OrderBy, Value};
-use report::{Chapter, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
+use report::{Chapter, Evidence, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_per_node_pod;
@@ -230,6 +230,24 @@ fn job_without_retry(view: &View, pod: &Value) -> Option<ObjectRef> {
     });
     let retries = job["spec"]["backoffLimit"].as_i64()?.saturating_sub(job["status"]["failed"].int());
     (retries <= 0 && !ignores_evictions).then(|| ObjectRef::of(job))
+}
+
+/// Returns a gap for each open warning about data on replaced nodes. Only the user knows whether that data is a cache, and says
+/// so with a waiver.
+pub fn unaccepted_data_loss(chapters: &[Chapter]) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+
+    for finding in chapters.iter().flat_map(Chapter::unranked_findings) {
+        if finding.code == rules::codes::UPGRADE_LOCAL_DATA_LOST
+            && finding.outcome == Outcome::Warn
+            && finding.counts()
+        {
+            let subject = format!("whether {} needs the data on its nodes", finding.object);
+            let reason = "a new node does not have it; move it, or waive UPGRADE_LOCAL_DATA_LOST";
+            gaps.push(Gap::new(GapKind::NotVerified, subject, reason).preventing_go());
+        }
+    }
+    gaps
 }
 
 /// Returns the notice that lists the evictions. It is empty if there are none.

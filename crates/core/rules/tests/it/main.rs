@@ -8,6 +8,7 @@ mod diagnosis;
 mod false_alarms;
 mod fixtures;
 mod harbor;
+mod harm;
 mod known_facts;
 mod logs;
 mod network_policies;

@@ -106,7 +106,7 @@ impl PreparedRun {
 
         let state = self.cluster.world.snapshot();
         let steps = self.step_results();
-        let outages = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.take().finish(at));
+        let outages = self.outage_tracker.as_ref().map_or(Vec::new(), |tracker| tracker.borrow().outages(at));
         let waits = run_rules::waits(world, at);
         let history = self.history.as_ref().map(|history| history.borrow_mut().take());
         let timers = if self.reads_timers { world.program_timers(now) } else { Vec::new() };

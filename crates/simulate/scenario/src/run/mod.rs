@@ -13,7 +13,6 @@ mod health;
 mod idle;
 mod inject;
 mod load;
-mod outages;
 mod result;
 mod run_rules;
 mod running_copy;
@@ -27,7 +26,6 @@ pub use figures::TimeSeries;
 pub use health::{Problem, ProblemKind};
 pub use idle::{SkipIdle, is_activity};
 pub use load::{FeedbackLoop, LoadSummary, RequestSummary};
-pub use outages::ServiceOutage;
 pub use result::{
     FaultReport, Figure, Finding, FindingKind, Latency, ProgramExit, RunResult, Writes, describe_outcome,
 };
@@ -48,8 +46,8 @@ use health::Health;
 use idle::IdleDetector;
 use inject::Injector;
 use object::Time;
-pub use outages::OutageTracker;
 use rules::faultless::{Difference, Tally};
+use rules::harm::{Observer, Outage};
 use rules::property::{Commit, Fact, Monitor};
 use sim::{Control, Instant, TraceLevel};
 use std::cell::{Cell, RefCell};
@@ -72,7 +70,7 @@ pub struct RecordOptions {
     pub trace: TraceLevel,
     /// The number of most recent trace entries to keep.
     pub trace_entries_max: usize,
-    /// Record Service outages.
+    /// Record the outages of Services and workloads.
     pub outages: bool,
     /// End the run this long after its last step, if that is before its scheduled end. Time in which the controllers
     /// work through a backlog does not count.
@@ -118,8 +116,8 @@ pub struct Run {
     pub state: store::Snapshot,
     /// In the order of the scenario.
     pub steps: Vec<StepResult>,
-    /// Service outages, if they were recorded.
-    pub outages: Vec<ServiceOutage>,
+    /// The outages, if they were recorded.
+    pub outages: Vec<Outage>,
     /// The wait times in each kind of queue.
     pub waits: Vec<TimeSeries>,
     /// What the capacity model measured, by subject.
@@ -225,7 +223,7 @@ struct PreparedRun {
     epoch: Time,
     monitor: Rc<RefCell<Monitor>>,
     figures: Rc<RefCell<Figures>>,
-    outage_tracker: Option<Rc<RefCell<OutageTracker>>>,
+    outage_tracker: Option<Rc<RefCell<Observer>>>,
     tally: Option<Rc<RefCell<Tally>>>,
     earlier: controller_rules::EarlierStates,
     reads_timers: bool,
@@ -298,9 +296,11 @@ impl PreparedRun {
         let commits = Rc::new(Cell::new(0));
         observe(&cluster, &monitor, &figures, &commits);
         let outage_tracker = record.outages.then(|| {
-            let outage_tracker = Rc::new(RefCell::new(OutageTracker::begin(&state)));
+            let outage_tracker = Rc::new(RefCell::new(Observer::begin(&state)));
             let observer = outage_tracker.clone();
-            cluster.world.observe(Box::new(move |commit| observer.borrow_mut().observe(commit)));
+            cluster.world.observe(Box::new(move |commit| {
+                observer.borrow_mut().note_commit(&commit.events, &commit.after, commit.at.elapsed())
+            }));
             outage_tracker
         });
         let history = record.history.then(|| History::follow(&cluster.world, epoch));
@@ -333,7 +333,7 @@ impl PreparedRun {
                 history.borrow_mut().push(at, crate::HistoryEntry::Restore(state.clone()));
             }
             if let Some(outage_tracker) = &tracker_for_restore {
-                *outage_tracker.borrow_mut() = OutageTracker::begin(&state);
+                *outage_tracker.borrow_mut() = Observer::begin(&state);
             }
         });
         let injector = Injector::schedule(&control, &cluster.world, faults, on_restore);

@@ -2,11 +2,12 @@
 
 use super::config::has_kind;
 use super::workload::Faults;
-use super::{OutageTracker, PreparedRun, RecordOptions, Run, start_users};
+use super::{PreparedRun, RecordOptions, Run, start_users};
 use crate::format::{Scenario, ScenarioBuilder, Settings};
 use crate::initial_state::InitialState;
 use crate::key::Key;
 use crate::simulation::SimulationError;
+use rules::harm::Observer;
 use rules::property::Monitor;
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
@@ -43,7 +44,7 @@ impl RunningCopy {
         self.state = self.state.clone().with_kubelets(nodes.iter().map(|node| (node, &version)));
     }
 
-    /// Runs a scenario and records Service outages. With `after_steps`, the scenario ends this long after its last step, if
+    /// Runs a scenario and records its outages. With `after_steps`, the scenario ends this long after its last step, if
     /// that is before its scheduled end.
     pub fn run(
         &mut self,
@@ -95,7 +96,7 @@ impl PreparedRun {
         monitor.begin_anew(began, &view);
         self.monitor.replace(monitor);
         if let Some(outage_tracker) = &self.outage_tracker {
-            outage_tracker.replace(OutageTracker::begin(view.snapshot()));
+            outage_tracker.replace(Observer::begin(view.snapshot()));
         }
         Self { scenario, began, log, after_steps, ..self }
     }

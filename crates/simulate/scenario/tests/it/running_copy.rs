@@ -45,9 +45,15 @@ fn each_scenario_has_its_own_times_and_outages() {
     let began = copy.state().now();
     let runs = [scale(&mut copy, &[0, 1]), scale(&mut copy, &[2])];
     let outages = |run: &Run| {
-        run.outages.iter().map(|of| (of.service.clone(), of.duration.as_secs() / 10)).collect::<Vec<_>>()
+        run.outages
+            .iter()
+            .map(|of| (of.subject.object.to_string(), of.duration.as_secs() / 10))
+            .collect::<Vec<_>>()
     };
-    assert_eq!(outages(&runs[0]), [("web".to_owned(), 3)]);
+    assert_eq!(
+        outages(&runs[0]),
+        [("Service default/web".to_owned(), 3), ("Deployment default/web".to_owned(), 3)]
+    );
     assert_eq!(outages(&runs[1]), []);
     assert_eq!(runs[1].steps[0].at.map(|at| at.as_secs()), Some(10));
     assert_eq!(runs[1].result.virtual_time, Duration::from_secs(80));

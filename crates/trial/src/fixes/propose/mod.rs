@@ -87,6 +87,7 @@ impl<'a> Proposer<'a> {
                 [workload] => self.survive_drains(workload),
                 _ => Ok(Vec::new()),
             },
+            Some(rehearse::codes::UPGRADE_WORKLOAD_DOWN) if !is_failure => self.survive_drains(object),
             Some(codes::LOSS_CAUSES_OUTAGE) => self.survive_losses(object),
             Some(report::codes::LOSS_NOT_SURVIVED) => Ok(vec![self.exempt_from_webhooks(object)]),
             Some(rules::codes::WEBHOOK_DOWN) => Ok(vec![self.exempt_own_pods(object)]),

@@ -1,8 +1,8 @@
-//! Detects outages during a step: Services without a ready pod, and an unavailable API server.
+//! Detects outages during a step: those of Services and workloads, and of the API server.
 
 use futures_util::future::{Either, select};
 use object::{CollectMap, GroupVersionResource, ObjectExt, Text, Value};
-use scenario::{OutageTracker, ServiceOutage};
+use rules::harm::{Observer, Outage};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::pin::pin;
@@ -19,15 +19,15 @@ const INTERVAL_PER_POD: Duration = Duration::from_millis(10);
 
 /// Polls the pods of a cluster.
 pub(super) struct AvailabilityMonitor {
-    tracker: OutageTracker,
+    observer: Observer,
     pods: BTreeMap<Text, Value>,
     unavailable_since: Option<Duration>,
     unavailable: Duration,
 }
 
 pub(super) struct Outages {
-    /// The periods in which a Service had no ready pod.
-    pub(super) services: Vec<ServiceOutage>,
+    /// The outages of Services and workloads.
+    pub(super) of_pods: Vec<Outage>,
     /// The longest outage of the API server, if there was one.
     pub(super) unavailable: Option<Duration>,
 }
@@ -35,8 +35,8 @@ pub(super) struct Outages {
 impl AvailabilityMonitor {
     pub(super) fn begin(view: &View) -> Self {
         let pods = view.list("pods").map(|pod| (pod.uid().into(), pod.clone())).collect();
-        let tracker = OutageTracker::begin(view.snapshot());
-        Self { tracker, pods, unavailable_since: None, unavailable: Duration::ZERO }
+        let observer = Observer::begin(view.snapshot());
+        Self { observer, pods, unavailable_since: None, unavailable: Duration::ZERO }
     }
 
     /// Polls the pods until `work` completes.
@@ -77,11 +77,15 @@ impl AvailabilityMonitor {
         let listed = list["items"].items().iter().filter(|pod| !pod.is_deleting());
         let listed = listed.map(|pod| (pod.uid().into(), pod.clone()));
         let listed: BTreeMap<Text, Value> = listed.collect_map();
-        for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
-            self.tracker.note(Some(gone), None, now);
+
+        // The order of changes between two lists is unknown. Ready pods come first, so that a replacement is no outage.
+        for is_ready in [true, false] {
+            for (uid, pod) in listed.iter().filter(|(_, pod)| pod.is_ready() == is_ready) {
+                self.observer.note_pod(self.pods.get(uid), Some(pod), now);
+            }
         }
-        for (uid, pod) in &listed {
-            self.tracker.note(self.pods.get(uid), Some(pod), now);
+        for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
+            self.observer.note_pod(Some(gone), None, now);
         }
         self.pods = listed;
     }
@@ -92,7 +96,7 @@ impl AvailabilityMonitor {
             .unavailable_since
             .map_or(self.unavailable, |since| self.unavailable.max(now.saturating_sub(since)));
         Outages {
-            services: self.tracker.finish(now),
+            of_pods: self.observer.outages(now),
             unavailable: (unavailable > EVERY).then_some(unavailable),
         }
     }

@@ -20,7 +20,7 @@ pub use tests::{Connection, Prober};
 
 use crate::codes;
 use crate::simulated::upgrade::step_name;
-use crate::{Plan, findings, format};
+use crate::{Plan, format};
 use availability::AvailabilityMonitor;
 use canary::Canary;
 use logs::KnownLogErrors;
@@ -145,13 +145,13 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
     let saved = store.saved.filter(|saved| saved.is_continued_by(&start, full_plan, is_first_run));
     let is_continued = saved.is_some();
 
-    // Services that have an outage even without an upgrade are not reported later.
+    // Services and workloads that have an outage even without an upgrade are not reported later.
     progress("running the tests before the first step");
     let mut runner = TestRunner { cluster, prober, plan, version: plan.from.api(), step: 0 };
     let marker = start.now().rfc3339();
     let mut monitor = AvailabilityMonitor::begin(&start);
     let tests = monitor.during(cluster, TestResults::begin(&runner, saved.as_ref(), &marker)).await;
-    let outages = monitor.end(cluster).services.iter().map(findings::service).collect();
+    let outages = monitor.end(cluster).of_pods.into_iter().map(|outage| outage.subject.object).collect();
 
     let now = cluster.snapshot().await.unwrap_or_else(|_| start.clone());
     let KnownLogErrors(log_errors) = KnownLogErrors::begin(cluster, plan, &now).await?;
@@ -231,7 +231,7 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
         }
 
         // The findings about outages cover all steps so far.
-        chapter.findings.retain(|finding| finding.code != codes::UPGRADE_SERVICE_SILENT);
+        chapter.findings.retain(|finding| crate::outages::CODES.iter().all(|code| finding.code != *code));
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|error| format!("{name}: {error}")));
         table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), summary.join("; ")]);

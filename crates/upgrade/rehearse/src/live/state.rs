@@ -7,14 +7,13 @@ use super::canary::healthy_workloads;
 use super::deleted::lasting_objects;
 use super::node::NodeHistory;
 use crate::smoke_tests::SmokeTestResult;
-use crate::{Direction, Plan, PlanError, PlanStep, SmokeTest, findings};
+use crate::{Direction, Downtime, Plan, PlanError, PlanStep, SmokeTest, outages};
 use object::ObjectExt;
 use report::{Finding, Gap, GapKind, ObjectRef};
-use scenario::ServiceOutage;
+use rules::harm::{self, Availability, Recovery, RunningWorkload};
 use scenario::simulation::{KnownFailures, RuleComparison};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use view::View;
 
 const FORMAT: u32 = 1;
@@ -44,8 +43,11 @@ pub struct UpgradeState {
     rule_violations: BTreeSet<(String, ObjectRef)>,
     /// The Services that had a ready pod throughout.
     serving: BTreeSet<ObjectRef>,
-    /// The Services that had an outage without the upgrade.
-    pub(super) known_outages: BTreeSet<ObjectRef>,
+    /// The workloads that were up throughout.
+    #[serde(default)]
+    running: Vec<harm::Subject>,
+    /// The Services and workloads that had an outage without the upgrade.
+    known_outages: BTreeSet<ObjectRef>,
     pub(super) log_errors: BTreeSet<String>,
     /// Whether each test passed.
     tests: BTreeMap<String, bool>,
@@ -123,9 +125,18 @@ impl UpgradeState {
         let services = latest.list("services").filter(|service| !service["spec"]["selector"].is_empty());
         let services = services.map(|it| ObjectRef::new("v1", "Service", it.namespace(), it.name()));
         let is_serving = |service: &ObjectRef| {
-            !outages.contains(service) && views.iter().all(|view| findings::has_ready_pod(view, service))
+            !outages.contains(service) && views.iter().all(|view| harm::has_ready_pod(view, service))
         };
         let serving = services.filter(is_serving).collect();
+
+        let mut at_first = Availability::of(earliest);
+        let mut running: Vec<_> =
+            RunningWorkload::all(latest).iter().filter_map(|it| it.subject(latest)).collect();
+        running.retain(|workload| {
+            outages::must_stay_up(workload)
+                && !outages.contains(&workload.object)
+                && at_first.recovery(workload) == Recovery::Up
+        });
 
         let passed = tests.iter().map(|result| matches!(result, SmokeTestResult::Passed));
         Self {
@@ -136,6 +147,7 @@ impl UpgradeState {
             failures,
             rule_violations: RuleComparison::new(&plan.parameters, views.clone()).into_known(),
             serving,
+            running,
             known_outages: outages,
             log_errors,
             tests: plan.tests.iter().map(|test| test.name.clone()).zip(passed).collect(),
@@ -163,18 +175,21 @@ impl UpgradeState {
         found
     }
 
-    /// Returns an outage for each Service that has lost all its ready pods. The checks may still be in their grace period.
-    pub(super) fn lasting_outages(&self, now: &View) -> Vec<ServiceOutage> {
-        let is_down = |service: &&ObjectRef| {
-            now.get("services", &service.namespace, &service.name).is_some()
-                && !findings::has_ready_pod(now, service)
-        };
-        let outage = |service: &ObjectRef| ServiceOutage {
-            namespace: service.namespace.clone(),
-            service: service.name.clone(),
-            duration: Duration::ZERO,
-        };
-        self.serving.iter().filter(is_down).map(outage).collect()
+    /// Returns whether an outage can be blamed on the upgrade.
+    pub(super) fn was_up(&self, subject: &harm::Subject) -> bool {
+        if subject.is_service() {
+            !self.known_outages.contains(&subject.object)
+        } else {
+            self.running.iter().any(|running| running.object == subject.object)
+        }
+    }
+
+    /// Returns the Services and workloads that are no longer up. The checks may still be in their grace period.
+    pub(super) fn lasting_outages(&self, now: &View) -> Vec<Downtime> {
+        let exists = |service: &&ObjectRef| now.get("services", &service.namespace, &service.name).is_some();
+        let services = self.serving.iter().filter(exists).cloned().map(harm::Subject::service);
+
+        outages::lasting(services.chain(self.running.iter().cloned()), now)
     }
 
     pub(super) fn has_passed(&self, test: &SmokeTest) -> bool {

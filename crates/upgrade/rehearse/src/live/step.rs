@@ -12,11 +12,10 @@ use super::{
 use crate::addons::restarted_workloads;
 use crate::blocked_drains::BlockedDrains;
 use crate::codes;
-use crate::{ClusterPart, Plan, PlanStep, findings, format};
+use crate::{ClusterPart, Downtime, Plan, PlanStep, findings, format, outages};
 use futures_util::future::join_all;
 use object::{CollectMap, ObjectExt, Value};
 use report::{Chapter, Finding, Outcome, duration};
-use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +62,7 @@ pub(super) struct LiveUpgrade<'a, C, P> {
     /// Whether that baseline is older than `start`.
     pub(super) is_continued: bool,
     /// The outages of all steps so far.
-    pub(super) outages: Vec<ServiceOutage>,
+    pub(super) outages: Vec<Downtime>,
     pub(super) logs: KnownLogErrors,
     /// The violations of the user's rules that are not new.
     pub(super) rules: RuleComparison<'a>,
@@ -90,7 +89,7 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
             }
         }
         if !unread.is_empty() || self.stops_for(&found) {
-            found.extend(findings::silent(findings::measured_downtimes(&self.outages, &self.now), &self.now));
+            found.extend(outages::findings(outages::longest(&self.outages, &self.now), &found, &self.now));
             return StepObservation {
                 summary: vec!["not started".to_owned()],
                 is_done: false,
@@ -134,10 +133,13 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
             found.extend(inaccessible::findings(cluster, &self.now, &after, step.to).await);
         }
 
-        let mut outages = observed.services;
-        outages.retain(|outage| !self.state.known_outages.contains(&findings::service(outage)));
-        let longest = outages.iter().map(|outage| outage.duration).max();
-        self.outages.extend(outages);
+        let new = observed
+            .of_pods
+            .iter()
+            .filter(|outage| outages::is_reported(outage) && self.state.was_up(&outage.subject));
+        let downtimes: Vec<Downtime> = new.map(Downtime::measured).collect();
+        let outage = format::outage(&downtimes);
+        self.outages.extend(downtimes);
 
         // A problem from before the upgrade may have outlasted its grace period since.
         let [one, other] = &self.start;
@@ -179,11 +181,11 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
             Err(error) => unread.push(error.to_string()),
         }
 
+        let harmed = outages::findings(outages::longest(&all_outages, &after), &found, &after);
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
-        found.extend(findings::silent(findings::measured_downtimes(&all_outages, &after), &after));
+        found.extend(harmed);
         self.now = after;
 
-        let outage = longest.map(format::outage);
         let unavailable = observed.unavailable.map(|unavailable| {
             format!("the API server was unavailable for {}", duration::rounded_up(unavailable))
         });

@@ -9,7 +9,7 @@ mod values;
 pub(crate) use commands::{Emulation, emulation_of};
 
 use crate::codes;
-use crate::forecast::total_downtimes;
+use crate::forecast::service_downtimes;
 use crate::platform::after_blocked_drain;
 use crate::{DurationRange, Forecast, LossyEviction, Minor, Plan, PlanError, PlanStep};
 use commands::{COMMANDS, PlatformCommands};
@@ -282,8 +282,8 @@ fn add_forecast(step: &mut Step, stage: &Stage<'_>) {
     step.duration = Some(pair(
         stage.forecasts.iter().fold(DurationRange::default(), |sum, forecast| sum + forecast.duration),
     ));
-    step.downtimes.extend(total_downtimes(&stage.forecasts).into_iter().map(|(downtime, _)| Downtime {
-        service: downtime.service.full_name(),
+    step.downtimes.extend(service_downtimes(&stage.forecasts).into_iter().map(|(downtime, _)| Downtime {
+        service: downtime.subject.object.full_name(),
         duration: pair(downtime.duration),
         recovers: downtime.recovers,
     }));

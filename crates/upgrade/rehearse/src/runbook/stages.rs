@@ -5,7 +5,7 @@
 
 use super::commands::{COMMANDS, PlatformCommands};
 use crate::waves::waves;
-use crate::{ClusterPart, DurationRange, Forecast, Plan, PlanStep, Release, ServiceDowntime, StepForecast};
+use crate::{ClusterPart, Downtime, DurationRange, Forecast, Plan, PlanStep, Release, StepForecast};
 use object::{ObjectExt, Selector, Value};
 use rules::NodePlatforms;
 use std::collections::BTreeSet;
@@ -158,8 +158,8 @@ impl<'a> Cluster<'a> {
     /// Returns the part of a wave's forecast that falls to some of its nodes.
     fn share(&self, forecast: &StepForecast, nodes: &[&Value], wave: &[String]) -> StepForecast {
         let is_own = |name: &str| nodes.iter().any(|node| node.name() == name);
-        let is_caused_here = |downtime: &&ServiceDowntime| {
-            let service = &downtime.service;
+        let is_caused_here = |downtime: &&Downtime| {
+            let service = &downtime.subject.object;
             let Some(found) = self.view.get("services", &service.namespace, &service.name) else {
                 return true;
             };

@@ -5,14 +5,13 @@
 
 use super::minor_upgrade::SimulatedStep;
 use super::runner::{Runner, drain_of};
-use super::sample::Outage;
-use crate::findings::service;
+use super::sample::OmittedOutage;
 use crate::pod_times::{PodTimes, UNMEASURED_START};
-use crate::{ClusterPart, DurationRange, ServiceDowntime, StepForecast};
-use object::{CollectMap, ObjectExt, Selector, Value};
+use crate::{ClusterPart, Downtime, DurationRange, StepForecast};
+use object::{CollectMap, ObjectExt, Value};
 use report::{ObjectRef, duration, plural};
+use rules::harm::{Availability, Harm, Outage};
 use rules::{NodeUpgrade, Platform};
-use scenario::ServiceOutage;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -31,7 +30,7 @@ struct ReplacedPods<'a> {
 
 impl Runner<'_> {
     /// Estimates a step. `outages` are those that the control run does not have.
-    pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[ServiceOutage]) -> StepForecast {
+    pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[Outage]) -> StepForecast {
         let before = done.began_on.state.view();
         let after = done.ended_on.state.view();
 
@@ -61,29 +60,31 @@ impl Runner<'_> {
 
         let backlog = self.backlog(nodes);
         let omitted = self.omitted_downtimes(nodes).into_iter();
-        let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> =
-            omitted.map(|downtime| (downtime.service.clone(), downtime)).collect_map();
-        for outage in outages {
-            let selector = before.get("services", &outage.namespace, &outage.service);
-            let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));
-            let pods = before.pods_matching(&outage.namespace, &selector);
-            let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
+        let mut downtimes: BTreeMap<ObjectRef, Downtime> =
+            omitted.map(|downtime| (downtime.subject.object.clone(), downtime)).collect_map();
 
+        let mut at_start = Availability::of(&before);
+        let mut at_end = Availability::of(&after);
+        for outage in outages {
+            let pods = at_start.pods(&outage.subject).into_iter();
+            let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
             let mut duration = DurationRange::exactly(outage.duration.max(Duration::from_secs(1)))
                 + extra.fold(DurationRange::default(), DurationRange::later)
                 + backlog;
-            let mut now =
-                after.pods_matching(&outage.namespace, &selector).filter(|pod| pod.is_ready()).peekable();
-            let recovers = now.peek().is_some();
+
             // A pod that is back on its node had to wait for the upgrade of that node.
-            if recovers && now.all(|pod| nodes.iter().any(|node| node == pod.node_name())) {
+            let mut ready = at_end.pods(&outage.subject);
+            ready.retain(|pod| pod.is_ready());
+            let elsewhere =
+                ready.iter().filter(|pod| nodes.iter().all(|node| node != pod.node_name())).count();
+            if ready.len() >= outage.subject.needed && elsewhere < outage.subject.needed {
                 duration = duration + node_time;
             }
 
-            let downtime = ServiceDowntime { service: service(outage), duration, recovers };
+            let downtime = Downtime::of(outage, duration);
             downtimes
-                .entry(service(outage))
-                .and_modify(|known| known.duration = known.duration.later(duration))
+                .entry(outage.subject.object.clone())
+                .and_modify(|known| known.worsen(&downtime))
                 .or_insert(downtime);
         }
 
@@ -98,18 +99,18 @@ impl Runner<'_> {
         }
     }
 
-    /// Returns the downtimes that the drain of some nodes causes among the Services that are left out of the copy.
-    pub(super) fn omitted_downtimes(&self, nodes: &[String]) -> Vec<ServiceDowntime> {
+    /// Returns the downtimes that the drain of some nodes causes in what is left out of the copy.
+    pub(super) fn omitted_downtimes(&self, nodes: &[String]) -> Vec<Downtime> {
         let Some(sample) = self.sample else { return Vec::new() };
         let backlog = self.backlog(nodes);
 
-        let downtime = |Outage { service, pod, times }| {
+        let downtime = |OmittedOutage { subject, pod, times }| {
             let pods = self.replaced(sample.whole, std::iter::once(pod)).into_values().next()?;
             let start = DurationRange::exactly(pods.times.start.shortest.max(Duration::from_secs(1)));
 
             let mut duration = start + pods.extra_downtime() + backlog;
             duration.longest *= times;
-            Some(ServiceDowntime { service, duration, recovers: true })
+            Some(Downtime { subject, harm: Harm::Down, duration, recovers: true })
         };
         sample.outages(nodes).into_iter().filter_map(downtime).collect()
     }

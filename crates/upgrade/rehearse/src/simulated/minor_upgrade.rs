@@ -5,9 +5,10 @@ use crate::blocked_drains::BlockedDrains;
 use crate::findings::{self, ControlBaseline};
 use crate::platform::after_blocked_drain;
 use crate::smoke_tests::{self, SmokeTestResult};
-use crate::{ClusterPart, PlanStep, StepForecast, addons, forecast, format};
+use crate::{ClusterPart, Downtime, PlanStep, StepForecast, addons, forecast, format, outages};
 use object::value;
 use report::Finding;
+use rules::harm::Availability;
 use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run};
 use std::time::Duration;
@@ -170,16 +171,15 @@ impl<'a> MinorUpgrade<'a> {
         };
 
         let outages = baseline.new_outages(&run.outages);
-        let mut longest = outages.iter().map(|outage| outage.duration).max();
         if let Some(sample) = self.runner.sample {
             sample.check_step(run, step.nodes());
-            let omitted = self.runner.omitted_downtimes(step.nodes());
-            longest = longest.max(omitted.iter().map(|downtime| downtime.duration.shortest).max());
         }
-
         self.forecasts.push(self.runner.estimate(done, &outages));
-        match longest {
-            Some(longest) => format!("{seen}; {}", format::outage(longest)),
+
+        let mut downtimes = self.runner.omitted_downtimes(step.nodes());
+        downtimes.extend(outages.iter().map(Downtime::measured));
+        match format::outage(&downtimes) {
+            Some(outage) => format!("{seen}; {outage}"),
             None => seen,
         }
     }
@@ -217,24 +217,25 @@ impl<'a> MinorUpgrade<'a> {
     pub(super) fn finish(mut self, control: &ControlRun) -> (Vec<Finding>, Vec<StepForecast>) {
         let new = self.new_failures(control, &self.copy);
         let end = self.copy.state.view();
-        let whole = self.runner.sample.map(|sample| sample.whole);
+        let sample = self.runner.sample;
 
-        for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
-            let service = &downtime.service;
-            let is_omitted =
-                whole.is_some() && end.get("services", &service.namespace, &service.name).is_none();
-            downtime.recovers = is_omitted || findings::has_ready_pod(&end, service);
+        let mut availability = Availability::of(&end);
+        let omitted = sample.map(|sample| sample.omitted_subjects()).unwrap_or_default();
+        for step in &mut self.forecasts {
+            step.downtimes.retain_mut(|downtime| {
+                omitted.contains(&downtime.subject.object) || outages::settle(downtime, &mut availability)
+            });
         }
-        let silent = findings::silent(
-            forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total),
-            whole.unwrap_or(&end),
-        );
+
+        let totals = forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total);
+        let harmed = outages::findings(totals.collect(), &new, sample.map_or(&end, |sample| sample.whole));
+
         let consequence = after_blocked_drain(&self.runner.platforms.main().facts);
         let findings = self
             .findings
             .into_iter()
             .chain(self.blocked.findings().map(|finding| finding.because(&consequence)))
-            .chain(silent)
+            .chain(harmed)
             .chain(new);
         (findings.collect(), self.forecasts)
     }

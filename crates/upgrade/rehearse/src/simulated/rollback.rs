@@ -7,8 +7,8 @@ use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, drain_of, took,
 use crate::{PlanStep, Release};
 use object::{Value, value};
 use report::{Finding, Table, duration, plural};
+use rules::harm::Outage;
 use rules::property::Violation;
-use scenario::ServiceOutage;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
 
@@ -104,12 +104,12 @@ impl Runner<'_> {
     }
 
     /// Upgrades `nodes`, then restores etcd from a snapshot taken before the upgrade. Returns the resulting
-    /// copy and the Service outages.
+    /// copy and the outages.
     pub(crate) fn restore_etcd(
         &self,
         before: &ClusterCopy,
         nodes: &[String],
-    ) -> Result<(ClusterCopy, Vec<ServiceOutage>), SimulationError> {
+    ) -> Result<(ClusterCopy, Vec<Outage>), SimulationError> {
         let timeout = duration_text(self.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let drain = value!({"node": node.as_str(), "timeout": timeout.as_str()});

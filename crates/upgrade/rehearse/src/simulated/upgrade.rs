@@ -15,7 +15,7 @@ use crate::{
 use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Code, Figure, Gap, GapKind, Outcome, Table, duration};
 use rules::Platform;
-use scenario::ServiceOutage;
+use rules::harm::Outage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
@@ -52,8 +52,8 @@ pub(crate) struct Rehearsal<'a> {
 struct SideRuns {
     control: Result<ControlRun, SimulationError>,
     rollbacks: Result<Vec<RollbackResult>, SimulationError>,
-    /// The copy after an etcd restore and its Service outages, if nodes were upgraded.
-    restore: Option<Result<(ClusterCopy, Vec<ServiceOutage>), SimulationError>>,
+    /// The copy after an etcd restore and its outages, if nodes were upgraded.
+    restore: Option<Result<(ClusterCopy, Vec<Outage>), SimulationError>>,
 }
 
 impl<'a> Rehearsal<'a> {
@@ -444,13 +444,14 @@ fn report_restore(
     minor: &MinorUpgrade<'_>,
     control: &ControlRun,
     after: &ClusterCopy,
-    outages: &[ServiceOutage],
+    outages: &[Outage],
 ) {
     let outages = control.baseline.new_outages(outages);
-    let longest = outages.iter().max_by_key(|outage| outage.duration).map(|outage| {
+    let of_services = outages.iter().filter(|outage| outage.subject.is_service());
+    let longest = of_services.max_by_key(|outage| outage.duration).map(|outage| {
         format!(
             "{} had no ready endpoints for {}",
-            findings::service(outage),
+            outage.subject.object,
             duration::rounded_up(outage.duration)
         )
     });

@@ -6,12 +6,13 @@ use crate::blocked_drains::desired_healthy;
 use crate::pod_times::WorkloadTimes;
 use object::Value;
 use report::ObjectRef;
+use rules::harm::Subject;
 use std::time::Duration;
 use view::externally_managed::on_cordon;
 
 /// What the controllers, the kubelets and the retry of a refused eviction add to the replacement of a pod.
 const OVERHEAD: Duration = Duration::from_secs(10);
-/// Without a PDB, pods in fewer waves than this can end up in one wave by chance, and then take their Service down.
+/// Without a PDB, pods in fewer waves than this can end up in one wave by chance, and then all be evicted at once.
 const SAFE_WAVES_MIN: usize = 4;
 /// The most evictions of one pod that a downtime allows for. Its replacement may land on a node that is drained later.
 const EVICTIONS_MAX: usize = 3;
@@ -19,7 +20,7 @@ const EVICTIONS_MAX: usize = 3;
 /// A Deployment that blocks no drain.
 pub(super) struct Drained<'a> {
     pub(super) deployment: Deployment<'a>,
-    /// Whether one wave evicts all pods behind its Services at once.
+    /// Whether one wave evicts all its pods at once.
     pub(super) goes_down: bool,
     /// How often a pod of it may be evicted in one upgrade.
     pub(super) evictions: u32,
@@ -28,7 +29,7 @@ pub(super) struct Drained<'a> {
 }
 
 impl<'a> Drained<'a> {
-    /// Returns `None` if only a simulation shows whether its drains finish, or whether its Services stay up.
+    /// Returns `None` if only a simulation shows whether its drains finish, or whether it stays up.
     pub(super) fn of(
         deployment: Deployment<'a>,
         waves: &Waves<'_>,
@@ -61,7 +62,7 @@ impl<'a> Drained<'a> {
             time = time.max(own);
         }
 
-        let is_exposed = protected == 0 && !deployment.services.is_empty() && !counts.contains_key(&None);
+        let is_exposed = protected == 0 && !counts.contains_key(&None);
         let goes_down = is_exposed && counts.len() == 1;
 
         let has_hook = |container: &Value| !container["lifecycle"]["preStop"].is_null();
@@ -75,5 +76,16 @@ impl<'a> Drained<'a> {
         let first_wave = counts.keys().find_map(|wave| *wave);
         let evictions = first_wave.map_or(0, |wave| waves.left_from(wave).min(EVICTIONS_MAX)) as u32;
         (!is_uncertain).then_some(Self { deployment, goes_down, evictions, time })
+    }
+
+    /// Returns what is reported if it goes down: its Services, or else the Deployment itself.
+    pub(super) fn subjects(&self) -> Vec<Subject> {
+        let Deployment { object, pods, services, .. } = &self.deployment;
+        if services.is_empty() {
+            let object = ObjectRef::of(object);
+            return vec![Subject { object, needed: 1, is_single: pods.len() == 1, is_in_view: true }];
+        }
+
+        services.iter().map(|service| Subject::service(ObjectRef::of(service))).collect()
     }
 }

@@ -17,13 +17,14 @@ pub use bystanders::Bystanders;
 
 use super::runner::drain_of;
 use crate::Plan;
-use crate::codes;
 use crate::pod_times::WorkloadTimes;
 use crate::smoke_tests::choice;
+use crate::{codes, outages};
 use drain::Drained;
 use object::{ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, Outcome, plural};
 use room::Room;
+use rules::harm::Subject;
 use scenario::{InitialState, Run};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,16 +46,16 @@ pub(crate) struct Sample<'a> {
     by_node: BTreeMap<&'a str, Vec<(&'a Value, usize)>>,
     /// The Deployments that stand for others.
     representatives: BTreeSet<ObjectRef>,
-    /// The Services whose outage would also have hit what is left out.
+    /// The Services and Deployments whose outage would also have hit what is left out.
     must_stay_up: BTreeSet<ObjectRef>,
     drain_timeout: Duration,
     /// Why the result of the sample does not stand.
     refutations: Mutex<BTreeSet<String>>,
 }
 
-/// A Service that loses all its pods in one wave.
-pub(super) struct Outage<'a> {
-    pub(super) service: ObjectRef,
+/// A Service or Deployment that loses all its pods in one wave.
+pub(super) struct OmittedOutage<'a> {
+    pub(super) subject: Subject,
     /// One of those pods.
     pub(super) pod: &'a Value,
     /// How often that may happen, in this wave and later ones.
@@ -99,11 +100,11 @@ impl<'a> Sample<'a> {
         for mut members in classes.into_values().filter(|members| members.len() > 1) {
             // The one that is slowest to drain would be the first to block a drain.
             members.order_by_key(|member| (member.time, Reverse(member.deployment.pods.len())));
-            let Drained { deployment, goes_down, .. } = members.pop().expect("the class has members");
+            let kept = members.pop().expect("the class has members");
 
-            representatives.insert(ObjectRef::of(deployment.object));
-            if !goes_down {
-                must_stay_up.extend(deployment.services.into_iter().map(ObjectRef::of));
+            representatives.insert(ObjectRef::of(kept.deployment.object));
+            if !kept.goes_down {
+                must_stay_up.extend(kept.subjects().into_iter().map(|subject| subject.object));
             }
             omitted.append(&mut members);
         }
@@ -139,15 +140,25 @@ impl<'a> Sample<'a> {
         self.by_node.get(node).into_iter().flatten().map(|(pod, _)| *pod)
     }
 
-    /// Returns the outages that a drain of these nodes causes among the Services that are left out.
-    pub(super) fn outages(&self, nodes: &[String]) -> Vec<Outage<'a>> {
+    /// Returns the outages that a drain of these nodes causes in what is left out.
+    pub(super) fn outages(&self, nodes: &[String]) -> Vec<OmittedOutage<'a>> {
         let mut outages = Vec::new();
 
-        for Drained { deployment, evictions, .. } in self.deployments_on(nodes).filter(|it| it.goes_down) {
-            let outage = |service| Outage { service, pod: deployment.pods[0], times: *evictions };
-            outages.extend(deployment.services.iter().copied().map(ObjectRef::of).map(outage));
+        for drained in self.deployments_on(nodes).filter(|it| it.goes_down) {
+            let outage = |subject| OmittedOutage {
+                subject,
+                pod: drained.deployment.pods[0],
+                times: drained.evictions,
+            };
+            outages.extend(drained.subjects().into_iter().map(outage));
         }
         outages
+    }
+
+    /// Returns the Services and Deployments that have such an outage. They recover if their representatives do.
+    pub(super) fn omitted_subjects(&self) -> BTreeSet<ObjectRef> {
+        let down = self.omitted.iter().filter(|it| it.goes_down);
+        down.flat_map(Drained::subjects).map(|subject| subject.object).collect()
     }
 
     /// Returns how long the controllers need to replace the pods on these nodes that are left out.
@@ -168,7 +179,7 @@ impl<'a> Sample<'a> {
         positions.into_iter().map(|at| &self.omitted[at])
     }
 
-    /// Refutes the sample if a step took down a Service that had to stay up, or if a drain would have timed out with the backlog.
+    /// Refutes the sample if a step took down what had to stay up, or if a drain would have timed out with the backlog.
     pub(super) fn check_step(&self, run: &Run, nodes: &[String]) {
         let backlog = self.backlog(nodes);
         for node in nodes {
@@ -179,9 +190,9 @@ impl<'a> Sample<'a> {
             }
         }
 
-        let down = run.outages.iter().map(crate::findings::service);
-        for service in down.filter(|service| self.must_stay_up.contains(service)) {
-            self.refute(format!("{service} went down"));
+        let down = run.outages.iter().map(|outage| &outage.subject.object);
+        for object in down.filter(|object| self.must_stay_up.contains(object)) {
+            self.refute(format!("{object} went down"));
         }
     }
 
@@ -200,7 +211,7 @@ impl<'a> Sample<'a> {
                 finding.object.kind != "Node" && !self.representatives.contains(&finding.object);
 
             finding.code == codes::UPGRADE_DRAIN_BLOCKED && is_own_blockage
-                || finding.code == codes::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn
+                || outages::CODES.iter().any(|code| finding.code == *code) && finding.outcome == Outcome::Warn
                 || finding.code == codes::UPGRADE_TEST_INCONCLUSIVE
         };
         for finding in findings.filter(|finding| !is_expected(finding)) {

@@ -1,9 +1,9 @@
 //! What makes a plan or a cluster treat each Deployment in its own way, so that none can stand for another.
 
-use crate::findings::has_ready_pod;
 use crate::{Plan, PlanStep, SmokeTest, TestKind, smoke_tests};
 use object::{ObjectExt, Value};
 use report::ObjectRef;
+use rules::harm::has_ready_pod;
 use std::collections::BTreeSet;
 use view::View;
 

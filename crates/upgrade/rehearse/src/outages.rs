@@ -1,0 +1,183 @@
+//! The findings for Services and workloads that are harmed during a simulated or live upgrade.
+
+use crate::{Downtime, DurationRange, codes};
+use object::OrderBy;
+use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use rules::calls::CallGraph;
+use rules::harm::{Availability, Harm, Outage, Recovery, Subject};
+use std::cell::LazyCell;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use view::View;
+
+pub(crate) const CODES: [Code; 2] = [codes::UPGRADE_SERVICE_SILENT, codes::UPGRADE_WORKLOAD_DOWN];
+
+/// The maximum number of names in a title. The finding lists all as affected.
+const NAMED_MAX: usize = 4;
+
+/// The downtimes that share a finding.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    is_workload: bool,
+    is_lasting: bool,
+    harm: Harm,
+}
+
+/// The pods of a DaemonSet are meant to stop with their nodes, so only its Services count.
+pub(crate) fn must_stay_up(subject: &Subject) -> bool {
+    subject.object.kind != "DaemonSet"
+}
+
+pub(crate) fn is_reported(outage: &Outage) -> bool {
+    must_stay_up(&outage.subject) && !outage.is_shown_by_service
+}
+
+/// Returns the longest measured downtime of each Service and workload, the longest first.
+pub(crate) fn longest(measured: &[Downtime], end: &View) -> Vec<Downtime> {
+    let mut longest: BTreeMap<&ObjectRef, Downtime> = BTreeMap::new();
+    for downtime in measured {
+        longest.entry(&downtime.subject.object).or_insert_with(|| downtime.clone()).worsen(downtime);
+    }
+
+    let mut end = Availability::of(end);
+    let mut downtimes: Vec<Downtime> = longest.into_values().collect();
+    downtimes.retain_mut(|downtime| settle(downtime, &mut end));
+    downtimes.order_by_key(|downtime| Reverse(downtime.duration.longest.as_secs() / 10));
+    downtimes
+}
+
+/// Records whether a downtime is over in the `end`. Returns false if its workload was stopped on purpose.
+pub(crate) fn settle(downtime: &mut Downtime, end: &mut Availability<'_>) -> bool {
+    let recovery = end.recovery(&downtime.subject);
+
+    downtime.recovers = recovery == Recovery::Up;
+    if let Recovery::Lasting(harm) = recovery {
+        downtime.harm = harm;
+    }
+    recovery != Recovery::Stopped
+}
+
+/// Returns a downtime of unknown length for each of these Services and workloads that is harmed now.
+pub(crate) fn lasting(subjects: impl Iterator<Item = Subject>, now: &View) -> Vec<Downtime> {
+    let mut availability = Availability::of(now);
+    let mut downtimes = Vec::new();
+    for subject in subjects {
+        if let Recovery::Lasting(harm) = availability.recovery(&subject) {
+            downtimes.push(Downtime { subject, harm, duration: DurationRange::default(), recovers: false });
+        }
+    }
+
+    // One finding is enough for a Service and its workload.
+    let services = downtimes.iter().filter(|downtime| downtime.subject.is_service());
+    let pods = services.flat_map(|service| availability.pods(&service.subject));
+    let shown: BTreeSet<ObjectRef> = pods.map(|pod| rules::workload_of(now, pod)).collect();
+
+    downtimes.retain(|downtime| downtime.harm != Harm::Down || !shown.contains(&downtime.subject.object));
+    downtimes
+}
+
+/// Returns the findings for some downtimes. A workload that stays down is left out if a failure among `others` says why.
+pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View) -> Vec<Finding> {
+    // A blocked drain says nothing about the pods that were evicted.
+    let failures =
+        others.iter().filter(|it| it.outcome == Outcome::Fail && it.code != codes::UPGRADE_DRAIN_BLOCKED);
+    let explained: BTreeSet<ObjectRef> =
+        failures.flat_map(|failure| scenario::simulation::affected_objects(view, failure)).collect();
+
+    let mut groups: BTreeMap<Group, Vec<Downtime>> = BTreeMap::new();
+    for downtime in downtimes {
+        let group = Group {
+            is_workload: !downtime.subject.is_service(),
+            is_lasting: !downtime.recovers,
+            harm: downtime.harm,
+        };
+        if !(group.is_workload && group.is_lasting && explained.contains(&downtime.subject.object)) {
+            groups.entry(group).or_default().push(downtime);
+        }
+    }
+
+    let graph = LazyCell::new(|| CallGraph::of(view));
+    let mut findings = Vec::new();
+    for (group, downtimes) in groups {
+        let mut finding = group.finding(&downtimes);
+
+        // The Services of a workload that is down either have their own finding, or are still served by other pods.
+        if !group.is_workload || group.harm == Harm::BelowMajority {
+            add_callers(&mut finding, &downtimes, &graph);
+        }
+        findings.push(finding);
+    }
+    findings
+}
+
+impl Group {
+    fn finding(self, downtimes: &[Downtime]) -> Finding {
+        let outcome = if self.is_lasting { Outcome::Fail } else { Outcome::Warn };
+        let new = |code, state| {
+            Finding::new(code, outcome, downtimes[0].subject.object.clone(), self.title(state, downtimes))
+        };
+
+        let mut finding = match self.harm {
+            _ if !self.is_workload => new(codes::UPGRADE_SERVICE_SILENT, "no ready endpoints")
+                .about([outcome.as_str()])
+                .because("requests to a Service fail while it has no ready endpoints"),
+            Harm::Down => new(codes::UPGRADE_WORKLOAD_DOWN, "no Ready pod")
+                .about([outcome.as_str(), "down"])
+                .because("a workload does no work while it has no Ready pod"),
+            Harm::BelowMajority => new(codes::UPGRADE_WORKLOAD_DOWN, "no majority of Ready pods")
+                .about([outcome.as_str(), "majority"])
+                .because("members that vote cannot elect a leader or accept writes without a majority"),
+        };
+
+        // One replica whose absence no Service shows is usually a controller or a worker, and can be away for a while.
+        let is_minor = downtimes.iter().all(|downtime| downtime.subject.is_single);
+        finding.impact =
+            if self.is_lasting { Some(Impact::Outage) } else { (!is_minor).then_some(Impact::AtRisk) };
+
+        let objects = || downtimes.iter().map(|downtime| &downtime.subject.object);
+        if let Some(dns) = objects().find(|object| !self.is_workload && rules::is_cluster_dns(object)) {
+            finding.consequences.push(format!("while {} is down, no pod can resolve names", dns.full_name()));
+            finding.impact = Some(Impact::Outage);
+        }
+
+        finding.affecting(objects().cloned()).remedy(match self.harm {
+            _ if self.is_lasting => {
+                "check that evicted pods can start on another node (capacity, volumes, webhooks)"
+            }
+            Harm::Down => "run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1",
+            Harm::BelowMajority => "add a PDB with maxUnavailable: 1, and run each member on its own node",
+        })
+    }
+
+    fn title(self, state: &str, downtimes: &[Downtime]) -> String {
+        let named = downtimes.iter().map(|Downtime { subject, duration, .. }| {
+            let name = subject.object.full_name();
+            if self.is_lasting { name } else { format!("{name} for {duration}") }
+        });
+
+        let afterwards = if self.is_lasting { ", and no recovery after it" } else { "" };
+        format!(
+            "{state} during the upgrade{afterwards}: {}",
+            report::first_items(named, NAMED_MAX).join(", ")
+        )
+    }
+}
+
+/// Adds the workloads and routes that each downtime affects, for as many as a title names.
+fn add_callers(finding: &mut Finding, downtimes: &[Downtime], graph: &CallGraph<'_>) {
+    let with_callers = downtimes.iter().filter_map(|downtime| {
+        let object = &downtime.subject.object;
+        let affected = if downtime.subject.is_service() {
+            graph.affected_by_services(std::slice::from_ref(object))
+        } else {
+            graph.affected_by_workload(object)
+        };
+        Some((downtime, affected.names(&object.namespace)?, affected))
+    });
+
+    for (Downtime { subject, duration, recovers, .. }, names, affected) in with_callers.take(NAMED_MAX) {
+        let state = if *recovers { format!("is down for {duration}") } else { "stays down".to_owned() };
+        finding.consequences.push(format!("{} {state}, which affects {names}", subject.object.full_name()));
+        affected.add_paths(finding, &[]);
+    }
+}
