@@ -1,12 +1,14 @@
 //! Check results, and the chapters that group them.
 
+use std::collections::BTreeSet;
+
 use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
-use crate::{Chart, Figure, Finding, Gap, Note, Outcome, Table};
+use crate::{Chart, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,6 +88,9 @@ pub struct CheckResult {
     /// Things that look wrong but were considered harmless, each with its reason.
     #[serde(default)]
     pub notes: Vec<Note>,
+    /// The objects that have no finding but are not healthy. They are taken from the notes when a report is concluded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsettled: Vec<ObjectRef>,
     /// What it did not cover. The report collects these in its coverage record.
     #[serde(skip)]
     pub gaps: Vec<Gap>,
@@ -108,6 +113,7 @@ impl CheckResult {
             skipped: None,
             findings: Vec::new(),
             notes: Vec::new(),
+            unsettled: Vec::new(),
             gaps: Vec::new(),
         }
     }
@@ -149,6 +155,13 @@ impl CheckResult {
     pub fn with_notes(mut self, notes: impl IntoIterator<Item = impl Into<Note>>) -> Self {
         self.notes.extend(notes.into_iter().map(Into::into));
         self
+    }
+
+    /// Records the objects of the notes about unsettled problems, because a stored note has only its text.
+    pub(crate) fn record_unsettled(&mut self) {
+        let notes = self.notes.iter().filter(|note| note.kind == NoteKind::Unsettled);
+        let objects: BTreeSet<_> = notes.flat_map(|note| &note.subjects).chain(&self.unsettled).collect();
+        self.unsettled = objects.into_iter().cloned().collect();
     }
 
     #[must_use]

@@ -54,6 +54,7 @@ mod rank;
 mod redaction;
 mod rule;
 pub mod runbook;
+pub mod unreachable;
 mod verdict;
 pub mod write;
 

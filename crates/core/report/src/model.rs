@@ -255,6 +255,10 @@ impl Draft {
 
     /// Derives every outcome and the verdict, and returns the finished report, with every text redacted.
     pub fn conclude(mut self) -> Report {
+        for check in self.chapters.iter_mut().flat_map(|chapter| &mut chapter.checks) {
+            check.record_unsettled();
+        }
+
         self.chapters.iter_mut().for_each(Chapter::judge);
         let ranking = rank::sort(&mut self.chapters);
 

@@ -31,6 +31,8 @@ pub enum NoteKind {
     NoRemovedApis,
     /// How old the data on platforms and add-ons is.
     DataAge,
+    /// Its objects are not healthy, but the problem is too new to report, or is reported on another object.
+    Unsettled,
 }
 
 impl Note {
@@ -40,6 +42,10 @@ impl Note {
 
     pub fn about(subjects: impl IntoIterator<Item = ObjectRef>, text: String) -> Self {
         Self { text, kind: NoteKind::General, subjects: subjects.into_iter().collect() }
+    }
+
+    pub fn unsettled(object: ObjectRef, text: String) -> Self {
+        Self { text, kind: NoteKind::Unsettled, subjects: vec![object] }
     }
 }
 

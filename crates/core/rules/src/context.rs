@@ -308,6 +308,11 @@ impl<'a> CheckContext<'a> {
         self.note(Note::about([ObjectRef::of(object)], text));
     }
 
+    /// Records a problem that is too new to report. `serve` keeps the object's incident open.
+    pub(crate) fn note_unsettled(&mut self, object: &Value, text: String) {
+        self.note(Note::unsettled(ObjectRef::of(object), text));
+    }
+
     pub(crate) fn report(&mut self, finding: Finding) {
         self.findings.push(finding);
     }

@@ -25,7 +25,7 @@ pub enum SourceError {
     #[error(transparent)]
     Open(#[from] OpenError),
     /// The first request got no response.
-    #[error("cannot reach the API server {server} (context {context}): {source}{}", suffix(.credential_problem))]
+    #[error("{} (context {context}): {source}{}", report::unreachable::message(.server), suffix(.credential_problem))]
     Unreachable {
         server: String,
         context: String,

@@ -161,6 +161,8 @@ fn samples() -> Vec<Value> {
     let mut bug = report::Finding::new(crate::codes::BUG_FOUND, Outcome::Fail, scenario, "bug 1");
     bug.rank = Some(1);
     chapter.findings.push(bug);
+    let note = report::Note::unsettled(report::ObjectRef::new("v1", "Pod", "shop", "web"), String::new());
+    chapter.checks.push(report::CheckResult::new("pod-health", "compute", "").with_notes([note]));
     draft.chapters.push(chapter);
 
     draft.fixes = Some(fixes());

@@ -131,7 +131,7 @@ fn drop_explained_outages(results: &mut [CheckResult]) {
 
         for Finding { object, title, .. } in dropped {
             let text = format!("{object} {title} (another check reports the cause)");
-            result.notes.push(Note::about([object], text));
+            result.notes.push(Note::unsettled(object, text));
             result.judge();
         }
     }

@@ -90,7 +90,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, node: &Value) {
         };
         let lasted = context.since(condition::since(node, kind));
         if lasted.is_within(context.duration(&READY_GRACE)) {
-            context.note_on(
+            context.note_unsettled(
                 node,
                 format!("Node {}: {what} {}, which is within the grace period", node.name(), lasted.lasted()),
             );

@@ -205,7 +205,7 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, newest_renewal: Optio
     let is_recent = lasted.is_within(grace);
     let is_expected = context.age(node).is_within(grace) || deletion::of(node).is_some();
     if is_recent && (is_expected || !context.warns_at_once()) {
-        return context.note_on(
+        return context.note_unsettled(
             node,
             format!(
                 "Node {} has been NotReady {}, which is within the grace period",

@@ -96,7 +96,7 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     if waited.is_within(grace) {
         let name = pod.full_name();
         let what = place.named();
-        context.note_on(
+        context.note_unsettled(
             pod,
             format!(
                 "Pod {name}: {what} has been in {reason} {}, which is within the grace period",

@@ -194,7 +194,7 @@ fn crash_loop<'a>(
     };
     if !is_loop {
         if is_backing_off {
-            context.note_on(
+            context.note_unsettled(
                 pod,
                 format!(
                     "Pod {}: {} exited {} and is waiting to restart",

@@ -36,7 +36,7 @@ pub(super) fn judge<'a>(
     }
 
     if let Some(note) = expected_wait(context, pod, owner, waited, rollouts) {
-        context.note_on(pod, note);
+        context.note_unsettled(pod, note);
         return None;
     }
 

@@ -33,7 +33,7 @@ pub(super) fn judge_pods(context: &mut CheckContext<'_>, service: &Value, pods: 
     let affected = pods.iter().map(|pod| ObjectRef::of(pod)).collect();
     if is_planned || !report(context, service, down_since(pods), &reason, affected) {
         let name = service.full_name();
-        context.note_on(service, format!("Service {name} has no ready endpoints: {count} not Ready"));
+        context.note_unsettled(service, format!("Service {name} has no ready endpoints: {count} not Ready"));
     }
 }
 

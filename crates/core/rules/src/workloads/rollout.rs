@@ -56,7 +56,7 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     }
     let lasted = context.since(condition::since(deployment, "Available"));
     if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
-        return context.note_on(
+        return context.note_unsettled(
             deployment,
             format!(
                 "Deployment {} has had too few available replicas {}, which is within the grace period",

@@ -103,3 +103,14 @@ fn grace_periods_can_be_turned_off_or_made_quiet() {
     with_grace(Shop::new(), GracePeriods::Off).is_quiet();
     with_grace(node_down("@11:59"), GracePeriods::Quiet).is_quiet();
 }
+
+#[test]
+fn a_pod_within_its_grace_period_is_unsettled() {
+    let has_unsettled_pod = |shop: Shop| {
+        let mut notes = shop.results().into_iter().flat_map(|result| result.notes);
+        notes.any(|note| note.kind == report::NoteKind::Unsettled && note.subjects[0].kind == "Pod")
+    };
+
+    assert!(has_unsettled_pod(Shop::new().unready("@12:00", "state: {waiting: {reason: ImagePullBackOff}}")));
+    assert!(!has_unsettled_pod(Shop::new()));
+}

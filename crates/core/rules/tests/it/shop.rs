@@ -134,7 +134,7 @@ impl Shop {
         self
     }
 
-    fn results(&self) -> Vec<CheckResult> {
+    pub(crate) fn results(&self) -> Vec<CheckResult> {
         let view = View::from_objects(self.objects.clone(), Time::parse("2026-03-02T12:00:00Z").unwrap());
         let view = self.logs.iter().fold(view, |view, logs| view.with_logs(Arc::new(logs.clone())));
         assert!(view.problems().is_empty(), "{:?}", view.problems());

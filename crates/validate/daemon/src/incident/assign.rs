@@ -85,7 +85,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
         order: Vec::new(),
         seen: BTreeMap::new(),
         unchecked: rows.iter().filter(|row| row.last_run != run.id).filter_map(|row| row.incident).collect(),
-        unsettled: Unsettled::of_notes(report),
+        unsettled: Unsettled::of_report(report),
     };
 
     // The ranking has each cause before its symptoms, except for steps.

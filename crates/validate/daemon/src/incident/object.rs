@@ -10,16 +10,6 @@ use std::sync::LazyLock;
 /// How the name of an incident about an unreachable API server starts.
 pub(crate) const API_SERVER: &str = "API server ";
 
-/// A stored report has only the text of an error. This one is from `source`, and a workflow's step passes it on.
-static UNREACHABLE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"cannot reach the API server (\S+)").expect("it is a pattern"));
-
-/// A stored report has only the text of a note. These are the notes of `rules` about a problem that is too new to report.
-static TOO_NEW: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new("within the grace period|is waiting to restart|is Pending |^Service .* no ready endpoints")
-        .expect("it is a pattern")
-});
-
 /// The names that controllers give their pods. Generated parts have no vowels (`k8s.io/apimachinery/pkg/util/rand`).
 static POD_NAMES: LazyLock<[(&str, Regex); 3]> = LazyLock::new(|| {
     let random = "[2-9b-df-hj-np-tv-xz]";
@@ -41,8 +31,8 @@ pub(super) struct Key {
 impl Key {
     /// Returns the key of the object under which a finding is displayed.
     pub(super) fn of_row(task: &Task, row: &FindingRow) -> Self {
-        if let Some(found) = UNREACHABLE.captures(&row.title).filter(|_| row.outcome == "error") {
-            return Self { place: String::new(), object: format!("{API_SERVER}{}", &found[1]) };
+        if let Some(server) = report::unreachable::server_in(&row.title).filter(|_| row.outcome == "error") {
+            return Self { place: String::new(), object: format!("{API_SERVER}{server}") };
         }
 
         // Two servers whose addresses are secrets have the same masked name.
@@ -118,20 +108,17 @@ pub(super) struct Unsettled {
 
 impl Unsettled {
     /// Collects the objects that are within a grace period.
-    pub(super) fn of_notes(report: &Report) -> Self {
+    pub(super) fn of_report(report: &Report) -> Self {
         let mut unsettled = Self::default();
         for chapter in &report.chapters {
             let cluster =
                 chapter.cluster.as_ref().map(|name| format!(" in cluster {name}")).unwrap_or_default();
-            let notes = chapter.checks.iter().flat_map(|check| &check.notes);
 
-            for note in notes.filter(|note| TOO_NEW.is_match(&note.text)) {
-                let mut words = note.text.split(' ');
-                let kind = words.next().unwrap_or_default();
-                let name = words.next().unwrap_or_default().trim_end_matches(':');
-                unsettled.add(format!("{kind} {name}{cluster}"));
+            for object in chapter.checks.iter().flat_map(|check| &check.unsettled) {
+                unsettled.add(format!("{object}{cluster}"));
 
-                let dashes = name.match_indices('-').filter(|_| kind == "Pod");
+                let name = object.full_name();
+                let dashes = name.match_indices('-').filter(|_| object.kind == "Pod");
                 unsettled.owners.extend(dashes.map(|(at, _)| format!("{}{cluster}", &name[..at])));
             }
         }

@@ -52,8 +52,8 @@ fn found(findings: impl IntoIterator<Item = Finding>) -> Report {
 
 fn in_grace_period() -> Report {
     let mut check = CheckResult::new("pod-health", "compute", "");
-    let note = "container \"app\" has been in ImagePullBackOff for 40s, which is within the grace period";
-    check.notes.push(format!("Pod shop/{SECOND_POD}: {note}").into());
+    let pod = ObjectRef::new("v1", "Pod", "shop", SECOND_POD);
+    check.notes.push(report::Note::unsettled(pod, "any wording".to_owned()));
     report_of([check])
 }
 
