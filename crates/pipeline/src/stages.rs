@@ -17,7 +17,7 @@ use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Instant;
-use view::{Unknown, View};
+use view::View;
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
 const COLLECTIVE: [Code; 5] = [
@@ -187,8 +187,8 @@ pub struct Cluster<'a> {
 impl Cluster<'_> {
     /// Runs a job, and records the unread objects on which its results depend.
     fn run(&self, job: &dyn Job, draft: &mut Draft) -> Result<(), Failure> {
-        // What the earlier stages have looked at is not part of the result.
-        self.take_unknown();
+        // What the selection has looked at is not part of the result. The record of `views` is that of the confirmed checks.
+        self.loaded.view.take_unknown();
 
         // The admission, the scheduler and the controllers of a copy may read any object.
         if job.needs(&self.pipeline.config).copy {
@@ -196,12 +196,9 @@ impl Cluster<'_> {
         }
         job.run(self, draft)?;
 
-        unknown::record(&self.take_unknown(), self.loaded, draft);
+        let views = self.views.iter().chain([&self.loaded.view]);
+        unknown::record(&views.flat_map(View::take_unknown).collect(), self.loaded, draft);
         Ok(())
-    }
-
-    fn take_unknown(&self) -> BTreeSet<Unknown> {
-        self.views.iter().chain([&self.loaded.view]).flat_map(View::take_unknown).collect()
     }
 
     /// Applies the selection, the severities and the waivers to a chapter. Returns the hidden findings, and notes about
