@@ -6,9 +6,9 @@ use std::net::IpAddr;
 
 use object::{ObjectExt, OrderBy, Quantity, Value};
 use report::{Evidence, ObjectRef, count_of};
-use view::View;
 use view::node_autoscalers::NodeAutoscaler;
 use view::placement::{Amounts, NodeInfo, SchedulerCache, accepts, matches_node, requests};
+use view::{Replicas, View};
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -99,7 +99,7 @@ impl<'a> NodeCapacity<'a> {
         let mut movable = Amounts::default();
         for counted in &info.pods {
             let pod = counted.pod();
-            if pod.controller_of().is_some_and(|owner| !matches!(owner.kind, "DaemonSet" | "Node")) {
+            if pod.controller_of().is_some() && !view::stays_on_node(&pod) {
                 movable.add(&counted.requests.stated, 1);
             }
         }
@@ -200,11 +200,9 @@ fn rollouts(
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
     for deployment in context.view().list("deployments.apps") {
         let spec = &deployment["spec"];
-        let status = &deployment["status"];
-        let replicas = spec["replicas"].as_i64().unwrap_or(1);
-        // Other rules cover Deployments that are unhealthy or rolling out.
-        let counts = ["availableReplicas", "replicas", "updatedReplicas"];
-        let is_healthy = replicas > 0 && counts.iter().all(|count| status[*count].int() == replicas);
+        let Replicas { desired: replicas, current, updated, available, .. } = Replicas::of(deployment);
+        // Other rules cover Deployments that are unhealthy, scaling or rolling out.
+        let is_healthy = replicas > 0 && [current, updated, available] == [replicas; 3];
         if !is_healthy || !needs_room(spec, replicas) {
             continue;
         }

@@ -15,7 +15,7 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// Counts the pods that a drain of the node moves.
 fn movable(view: &View, node: &Value) -> usize {
-    let is_daemon = |pod: &&Value| pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
+    let is_daemon = |pod: &&Value| view::is_controlled_by(pod, "DaemonSet");
     view.pods_on_node(node.name()).filter(|pod| !is_daemon(pod)).count()
 }
 

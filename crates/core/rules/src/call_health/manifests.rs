@@ -2,6 +2,7 @@
 
 use object::{ObjectExt, Selector, Value};
 use report::ObjectRef;
+use view::PodSpec;
 
 use super::{Edge, Judgement};
 use crate::codes;
@@ -53,9 +54,7 @@ pub(super) fn judge(
         return edge.broken(context, codes::CALL_NO_ENDPOINTS, title, vec![step]);
     }
 
-    let containers = || {
-        specs.iter().flat_map(|spec| spec["containers"].items().iter().chain(spec["initContainers"].items()))
-    };
+    let containers = || specs.iter().flat_map(|spec| PodSpec::new(spec).all_containers());
     let is_unserved = |port: &&Value| {
         let target = &port["targetPort"];
         target.as_str().is_some()

@@ -119,8 +119,7 @@ fn is_by_kubernetes(pod: &Value, change: &Change<'_>) -> bool {
         }
         _ => false,
     };
-    let is_daemon_affinity = has_field(change, "nodeAffinity")
-        && pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
+    let is_daemon_affinity = has_field(change, "nodeAffinity") && view::is_controlled_by(pod, "DaemonSet");
 
     // The API server adds the pod's own labels for `matchLabelKeys`.
     let is_merged_label = has_field(change, "labelSelector") && change.old.is_none();

@@ -23,6 +23,7 @@ use std::cell::OnceCell;
 
 use object::{ObjectExt, Value};
 use report::{Code, ObjectRef, count_of};
+use view::Workload;
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -238,7 +239,7 @@ fn is_held_back(context: &CheckContext<'_>, pod: &Value) -> bool {
     let Some(set) = set else { return false };
     let revision = pod.label("controller-revision-hash").unwrap_or_default();
     let newest = set["status"]["updateRevision"].as_str().unwrap_or(revision);
-    let partition = set["spec"]["updateStrategy"]["rollingUpdate"]["partition"].int();
+    let partition = Workload::of(set).map_or(0, Workload::partition);
     let ordinal = pod.name().rsplit_once('-').and_then(|(_, ordinal)| ordinal.parse::<i64>().ok());
     revision != newest && ordinal.is_some_and(|ordinal| ordinal >= partition)
 }
@@ -259,5 +260,5 @@ fn is_suspended(context: &mut CheckContext<'_>, pod: &Value) -> bool {
 
 /// Returns whether a Job owns the pod, which then need not become Ready.
 fn is_of_job(pod: &Value) -> bool {
-    pod.controller_of().is_some_and(|owner| owner.kind == "Job")
+    view::is_controlled_by(pod, "Job")
 }

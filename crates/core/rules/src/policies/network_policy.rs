@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::net::IpAddr;
 
 use object::{ObjectExt, OrderBy, Value};
+use view::PodSpec;
 
 use super::cidr::is_in_block;
 use super::labels::{Endpoint, matches};
@@ -123,9 +124,7 @@ impl Connection<'_> {
         }
 
         // In both directions, a name is that of a port of the server, which may belong to a sidecar.
-        let sidecars = self.server_spec["initContainers"].items().iter();
-        let sidecars = sidecars.filter(|container| container["restartPolicy"] == "Always");
-        let containers = self.server_spec["containers"].items().iter().chain(sidecars);
+        let containers = PodSpec::new(self.server_spec).long_running_containers();
         let mut declared = containers.flat_map(|container| container["ports"].items());
 
         port.is_null()

@@ -252,7 +252,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
         view.list("persistentvolumeclaims").filter(|of| !mounted.contains(&(of.namespace(), of.name())))
     {
         let volume = view.get("persistentvolumes", "", claim["spec"]["volumeName"].str());
-        let is_ephemeral = claim.controller_of().is_some_and(|owner| owner.kind == "Pod");
+        let is_ephemeral = view::is_controlled_by(claim, "Pod");
         if let Some(volume) =
             volume.filter(|of| !is_ephemeral && only_node(of).is_some_and(|node| hosts.contains(node)))
         {

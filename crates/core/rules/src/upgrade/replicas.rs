@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::Finding;
-use view::View;
+use view::{PodSpec, View};
 
 /// The namespace and the name of a pod.
 type PodName<'a> = (&'a str, &'a str);
@@ -27,8 +27,8 @@ impl<'a> Replicas<'a> {
                 .map_or(("Pod", pod.name()), |owner| (owner.kind, owner.name));
 
             // The images tell apart the pods into which a webhook has injected different sidecars.
-            let containers = ["initContainers", "containers"].map(|list| pod["spec"][list].items());
-            let images: Vec<&str> = containers.into_iter().flatten().map(|of| of["image"].str()).collect();
+            let images: Vec<&str> =
+                PodSpec::of_pod(pod).all_containers().map(|of| of["image"].str()).collect();
 
             let state = (pod["status"]["phase"].str(), pod.is_deleting());
             let template = (name.0, owner, pod.label("controller-revision-hash"), state, images);

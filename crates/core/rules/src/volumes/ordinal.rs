@@ -1,7 +1,7 @@
 //! PVCs of StatefulSets: `<template>-<set>-<ordinal>` (`apps/statefulset/stateful_set_utils.go`).
 
 use object::{ObjectExt, Time, Value};
-use view::View;
+use view::{Replicas, View};
 
 /// The StatefulSet and ordinal of a PVC.
 pub(super) struct StatefulSetSlot<'a> {
@@ -11,7 +11,7 @@ pub(super) struct StatefulSetSlot<'a> {
 
 impl StatefulSetSlot<'_> {
     pub(super) fn replicas(&self) -> i64 {
-        self.set["spec"]["replicas"].as_i64().unwrap_or(1)
+        Replicas::of(self.set).desired
     }
 
     fn start(&self) -> i64 {

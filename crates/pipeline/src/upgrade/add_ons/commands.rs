@@ -7,6 +7,7 @@ use redact::shell_word;
 use rehearse::AddOnChange;
 use std::path::Path;
 use std::time::Duration;
+use view::Workload;
 
 /// The commands for one release. They wait for its workloads.
 pub(super) struct Helm<'a> {
@@ -94,8 +95,7 @@ pub(super) fn wait_for_rollouts<'a>(
     let rolls_out = |object: &&Value| {
         object.api_version() == "apps/v1"
             && matches!(object.kind(), "DaemonSet" | "Deployment" | "StatefulSet")
-            && object["spec"]["updateStrategy"]["type"] != "OnDelete"
-            && !object["spec"]["paused"].bool()
+            && !Workload::of(object).is_some_and(Workload::is_updated_manually)
     };
     objects
         .into_iter()

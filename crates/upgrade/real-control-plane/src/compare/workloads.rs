@@ -19,7 +19,7 @@ struct Workload<'a> {
 
 /// Returns whether an object changes with the time of day: a CronJob or one of its Jobs.
 pub(super) fn is_routine(object: &Value) -> bool {
-    object.kind() == "CronJob" || object.controller_of().is_some_and(|owner| owner.kind == "CronJob")
+    object.kind() == "CronJob" || view::is_controlled_by(object, "CronJob")
 }
 
 fn revision_number(revision: &Value) -> i64 {

@@ -18,10 +18,10 @@ pub(super) fn gaps(copy: &InitialState, plan: &Plan) -> Vec<Gap> {
 
     let mut by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for pod in drained.flat_map(|node| stored.on_node(node)) {
-        let is_replaced =
-            pod.controller_of().is_some_and(|owner| !matches!(owner.kind, "DaemonSet" | "Node"))
-                && !is_per_node_pod(pod)
-                && !pod.is_finished();
+        let is_replaced = pod.controller_of().is_some()
+            && !view::stays_on_node(pod)
+            && !is_per_node_pod(pod)
+            && !pod.is_finished();
         if let Some(reason) = cannot_judge_in(stored, pod).filter(|_| is_replaced) {
             by_reason.entry(reason).or_default().push(pod.full_name());
         }

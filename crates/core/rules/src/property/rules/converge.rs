@@ -6,7 +6,7 @@ use crate::property::pod_counts::PodCounts;
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
-use view::View;
+use view::{Replicas, View};
 
 /// The workload kinds and their resources.
 const WORKLOADS: &[(&str, &str)] = &[
@@ -57,7 +57,7 @@ impl ReplicasConverge {
     fn gaps(&self, workload: &Value, view: &View) -> Vec<CountMismatch> {
         let status = &workload["status"];
         let count = self.census.of(workload.uid());
-        let desired = workload["spec"]["replicas"].as_i64().unwrap_or(1);
+        let desired = Replicas::of(workload).desired;
 
         let observed = CountMismatch {
             what: "status.observedGeneration",
@@ -82,7 +82,6 @@ impl ReplicasConverge {
                 vec![observed, live, ready, field("status.replicas", "replicas", desired)]
             }
             "DaemonSet" => {
-                let desired = status["desiredNumberScheduled"].int();
                 let [live, ready] = pods(desired);
                 let scheduled = field("status.currentNumberScheduled", "currentNumberScheduled", desired);
                 vec![
@@ -105,26 +104,22 @@ impl ReplicasConverge {
     }
 
     fn deployment_gaps(&self, deployment: &Value, desired: i64, view: &View) -> Vec<CountMismatch> {
-        let status = &deployment["status"];
+        let replicas = Replicas::of(deployment);
         let sets = view.owned_by(deployment.uid()).filter(|(_, object)| object.kind() == "ReplicaSet");
-        let set_replicas: i64 = sets.map(|(_, set)| set["spec"]["replicas"].as_i64().unwrap_or(1)).sum();
+        let set_replicas: i64 = sets.map(|(_, set)| Replicas::of(set).desired).sum();
         let mut gaps = vec![
             CountMismatch { what: "replicas of its ReplicaSets", is: set_replicas, wanted: desired },
-            CountMismatch { what: "status.replicas", is: status["replicas"].int(), wanted: desired },
+            CountMismatch { what: "status.replicas", is: replicas.current, wanted: desired },
         ];
         if !deployment["spec"]["paused"].bool() {
             gaps.push(CountMismatch {
                 what: "status.updatedReplicas",
-                is: status["updatedReplicas"].int(),
+                is: replicas.updated,
                 wanted: desired,
             });
         }
         if self.ready {
-            gaps.push(CountMismatch {
-                what: "status.readyReplicas",
-                is: status["readyReplicas"].int(),
-                wanted: desired,
-            });
+            gaps.push(CountMismatch { what: "status.readyReplicas", is: replicas.ready, wanted: desired });
         }
         gaps
     }

@@ -138,7 +138,7 @@ fn wanted(
     }
 
     // The PVC of an ephemeral volume lives only as long as its pod.
-    let is_ephemeral = |claim: &Value| claim.controller_of().is_some_and(|owner| owner.kind == "Pod");
+    let is_ephemeral = |claim: &Value| view::is_controlled_by(claim, "Pod");
     let is_dumped = |name: &String| data.claims.iter().any(|dumped| dumped.name == *name);
     let names = claims.iter().filter(|claim| !is_ephemeral(claim)).map(|claim| claim.full_name());
 

@@ -283,7 +283,7 @@ fn workload_container(consumer: &Consumer) -> (Value, String) {
 fn mask_volumes(consumer: &Consumer, copied: &[Volume]) -> Value {
     let of_mask = |volume: &Value| {
         let name = volume["name"].str();
-        let claim = volume["persistentVolumeClaim"]["claimName"].str();
+        let claim = view::claim_name(volume).unwrap_or_default();
         let is_copied = |other: &Volume| {
             other.claim.namespace() == consumer.object.namespace() && other.claim.name() == claim
         };

@@ -5,10 +5,10 @@ use crate::smoke_tests::choice;
 use object::{CollectMap, ObjectExt, Selector, Value};
 use scenario::InitialState;
 use std::collections::{BTreeMap, BTreeSet};
-use view::View;
 use view::externally_managed::is_virtual_node;
 use view::node_autoscalers::NodeAutoscaler;
 use view::placement::Resources;
+use view::{PodSpec, View};
 
 /// The fields of a pod's spec that tie it to a node, or to something that is not simulated for every pod alike.
 const TYING_FIELDS: [&str; 5] =
@@ -160,7 +160,7 @@ fn is_tied(spec: &Value) -> bool {
     let is_attached = |volume: &Value| {
         ["csi", "ephemeral", "persistentVolumeClaim"].iter().any(|kind| !volume[*kind].is_null())
     };
-    let containers = spec["containers"].items().iter().chain(spec["initContainers"].items());
+    let containers = PodSpec::new(spec).all_containers();
 
     TYING_FIELDS.into_iter().any(is_set)
         || !matches!(spec["schedulerName"].str(), "" | "default-scheduler")
