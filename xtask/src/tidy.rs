@@ -3,6 +3,7 @@
 //! A rule is a function from a [`Repo`] to findings, so its test can pass in a few files from memory. To add
 //! a rule, write the function in one of the modules below and add a row to [`RULES`].
 
+mod accessors;
 mod code;
 mod docs;
 mod layers;
@@ -51,6 +52,7 @@ const RULES: &[Rule] = &[
     ("assertions", code::tests_assert),
     ("debug-assertions", code::assertions_are_enabled),
     ("sorts", code::sorts_are_shared),
+    ("accessors", accessors::fields_are_read_through_view),
     ("external-tests", code::external_tests_are_ignored),
     ("architecture", docs::architecture),
     ("links", docs::links),
