@@ -136,3 +136,25 @@ spec: {nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: k
     assert!(check("kops", 1).contains("UPGRADE_LOCAL_DATA_LOST"));
     assert!(!check("k3s", 0).contains("UPGRADE_LOCAL_DATA_LOST"));
 }
+
+#[test]
+#[ignore = "slow"]
+fn host_path_data_on_replaced_nodes_prevents_a_go_until_it_is_waived() {
+    let cli = cluster("v1.34.3", false);
+    let mut list = object::yaml::parse(&cli.read("cluster.yaml")).unwrap();
+    let items = list.slot(&["items"]).items_mut().unwrap();
+    let pod = items.iter_mut().find(|item| item["kind"] == "Pod").unwrap();
+
+    pod.push(&["spec", "volumes"], object::value!({"name": "uploads", "hostPath": {"path": "/srv/uploads"}}));
+    let container = &mut pod.slot(&["spec", "containers"]).items_mut().unwrap()[0];
+    container.push(&["volumeMounts"], object::value!({"name": "uploads", "mountPath": "/uploads"}));
+    cli.write("cluster.yaml", object::json::to_string(&list));
+
+    let has_gap = |flags: &str| {
+        run(&cli, &format!("rehearse --controllers model -o json {flags}"), 0)
+            .contains("needs the data on its nodes")
+    };
+    assert!(has_gap("--platform eks"));
+    assert!(!has_gap("--platform eks --waive UPGRADE_LOCAL_DATA_LOST=cache"));
+    assert!(!has_gap("--platform kubeadm"));
+}

@@ -249,8 +249,10 @@ fn excuses(edit: &Edit, problem: &Problem<'_>) -> bool {
     let Problem { finding, object } = *problem;
 
     // A Service that had no endpoints at all is better off with a short outage.
-    let is_short_outage = finding.code == codes::LOSS_CAUSES_OUTAGE
-        || finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT && finding.outcome == Outcome::Warn;
+    let is_of_upgrade = finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT
+        || finding.code == rehearse::codes::UPGRADE_WORKLOAD_DOWN;
+    let is_short_outage =
+        finding.code == codes::LOSS_CAUSES_OUTAGE || is_of_upgrade && finding.outcome == Outcome::Warn;
     if is_short_outage {
         return edit.restores_traffic && edit.objects().any(|restored| restored == *object);
     }

@@ -10,6 +10,7 @@ use super::platforms::NodePlatforms;
 use crate::codes;
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::harm::host_data;
 use crate::rule_file::upgrade_data::NodeUpgrade;
 use crate::workload::{self, DesiredState, Template, templates};
 
@@ -28,24 +29,6 @@ const AUTOMATIC_LABEL_DOMAINS: [&str; 10] = [
     "karpenter.sh",
     "kubernetes.io",
     "nvidia.com",
-];
-/// Host directories that have no application data.
-const SYSTEM_PATHS: [&str; 15] = [
-    "/boot",
-    "/dev",
-    "/etc",
-    "/lib",
-    "/opt/cni",
-    "/proc",
-    "/run",
-    "/sys",
-    "/tmp",
-    "/usr",
-    "/var/lib/containerd",
-    "/var/lib/docker",
-    "/var/lib/kubelet",
-    "/var/log",
-    "/var/run",
 ];
 
 /// Whether the upgrade replaces the nodes in question.
@@ -301,17 +284,4 @@ fn only_node(volume: &Value) -> Option<&str> {
     let mut values =
         terms.flat_map(|term| term["matchExpressions"].items()).flat_map(|of| of["values"].items());
     values.next().filter(|_| values.next().is_none()).map(Value::str)
-}
-
-/// Returns the path of a `hostPath` volume, if the pod can keep data in it.
-fn host_data<'a>(pod: &Value, volume: &'a Value) -> Option<&'a str> {
-    let path = volume["hostPath"]["path"].as_str()?;
-    let is_system = |system: &&str| {
-        path.strip_prefix(*system).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    let is_directory = matches!(volume["hostPath"]["type"].str(), "" | "Directory" | "DirectoryOrCreate");
-    let mut mounts =
-        pod["spec"]["containers"].items().iter().flat_map(|container| container["volumeMounts"].items());
-    let is_written = mounts.any(|mount| mount["name"] == volume["name"] && !mount["readOnly"].bool());
-    (is_directory && is_written && path != "/" && !SYSTEM_PATHS.iter().any(is_system)).then_some(path)
 }

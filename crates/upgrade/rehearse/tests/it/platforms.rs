@@ -39,7 +39,11 @@ fn a_rollback_does_not_restore_what_the_drains_delete() {
     pod.set(&["status", "podIP"], "10.0.0.9");
     objects.push(pod);
     let lost = ("UPGRADE_POD_LOST".to_owned(), "Pod shop/debug".to_owned());
-    assert_eq!(found(objects.clone(), "1.35", "1.36", Outcome::Warn), [lost]);
+    // Without a PDB, the second drain evicts both replicas.
+    let down = ("UPGRADE_WORKLOAD_DOWN".to_owned(), "StatefulSet shop/db".to_owned());
+    let mut warnings = found(objects.clone(), "1.35", "1.36", Outcome::Warn);
+    warnings.sort();
+    assert_eq!(warnings, [lost, down]);
     let rollback = |objects| play(objects, "1.35", "1.36").unwrap().remove(1).headline;
     assert!(rollback(objects).contains("does not restore"));
     assert!(!rollback(cluster()).contains("does not restore"));
@@ -120,7 +124,8 @@ fn rehearsed(objects: Vec<Value>, change: impl Fn(&mut Plan)) -> RehearsalResult
 
 /// Returns the bounds of the first downtime in seconds, and whether the Service recovers.
 fn first_downtime(result: &RehearsalResult) -> Option<(u64, u64, bool)> {
-    let downtime = result.forecast.steps.iter().flat_map(|step| &step.downtimes).next()?;
+    let mut downtimes = result.forecast.steps.iter().flat_map(|step| &step.downtimes);
+    let downtime = downtimes.find(|downtime| downtime.subject.is_service())?;
     Some((downtime.duration.shortest.as_secs(), downtime.duration.longest.as_secs(), downtime.recovers))
 }
 
