@@ -69,6 +69,9 @@ impl<'a> Drained<'a> {
         let is_uncertain = if goes_down {
             // A preStop hook may bridge the outage. The restore of etcd is simulated with the canary, and names its outages.
             pods[0]["spec"]["containers"].items().iter().any(has_hook) || counts.contains_key(&waves.canary)
+        } else if deployment.services.is_empty() {
+            // Many pods rarely meet in one wave, and without a Service that chance is not worth simulating them all.
+            is_exposed && pods.len() < SAFE_WAVES_MIN
         } else {
             is_exposed && counts.len() < SAFE_WAVES_MIN
         };

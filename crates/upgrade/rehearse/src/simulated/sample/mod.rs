@@ -46,7 +46,7 @@ pub(crate) struct Sample<'a> {
     by_node: BTreeMap<&'a str, Vec<(&'a Value, usize)>>,
     /// The Deployments that stand for others.
     representatives: BTreeSet<ObjectRef>,
-    /// The Services and Deployments whose outage would also have hit what is left out.
+    /// The Services whose outage would also have hit what is left out.
     must_stay_up: BTreeSet<ObjectRef>,
     drain_timeout: Duration,
     /// Why the result of the sample does not stand.
@@ -104,7 +104,7 @@ impl<'a> Sample<'a> {
 
             representatives.insert(ObjectRef::of(kept.deployment.object));
             if !kept.goes_down {
-                must_stay_up.extend(kept.subjects().into_iter().map(|subject| subject.object));
+                must_stay_up.extend(kept.deployment.services.into_iter().map(ObjectRef::of));
             }
             omitted.append(&mut members);
         }
@@ -179,7 +179,7 @@ impl<'a> Sample<'a> {
         positions.into_iter().map(|at| &self.omitted[at])
     }
 
-    /// Refutes the sample if a step took down what had to stay up, or if a drain would have timed out with the backlog.
+    /// Refutes the sample if a step took down a Service that had to stay up, or if a drain would have timed out with the backlog.
     pub(super) fn check_step(&self, run: &Run, nodes: &[String]) {
         let backlog = self.backlog(nodes);
         for node in nodes {
