@@ -12,7 +12,7 @@ use rules::harm::belongs_to_node;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use view::placement::matches_selector;
+use view::placement::{Rejection, matches_selector};
 use view::{PodSpec, View};
 
 /// A pod that waits longer than this on an unreachable node counts as never evicted.
@@ -200,13 +200,11 @@ impl<'a> Screening<'a> {
 
         remove_from_containers(&mut pod, "resources");
         pod.remove(&["spec", "resources"]);
-        match self.scheduler.place(&pod) {
-            Ok(_) => return Obstacle::Capacity,
-            // The lost nodes are rejected earlier, for their taint.
-            Err(reasons) if reasons.contains("Too many pods") || reasons.contains("max volume count") => {
-                return Obstacle::Capacity;
-            }
-            Err(_) => {}
+
+        // A node can still be at its limit of pods or volumes. The lost nodes are rejected earlier, for their taint.
+        let limits = [Rejection::Resources, Rejection::VolumeCount];
+        if self.scheduler.place(&pod).is_ok() || self.scheduler.is_rejected_for(&pod, &limits) {
+            return Obstacle::Capacity;
         }
 
         remove_spread(&mut pod);
