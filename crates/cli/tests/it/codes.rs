@@ -5,7 +5,7 @@ use crate::support::json;
 use report::{Code, Family};
 use std::collections::BTreeSet;
 // The registry has the codes of the crates that are linked.
-use {copy as _, drift as _, explore as _, pipeline as _};
+use {explore as _, pipeline as _};
 
 #[test]
 fn every_code_is_listed() {
