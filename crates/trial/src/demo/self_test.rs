@@ -5,7 +5,7 @@ use super::{Defect, Lookalike, names};
 use crate::codes;
 use crate::validate::validate;
 use controlplane::dataplane::RouteStatus;
-use object::{Selector, Value};
+use object::{ObjectExt, Selector, Value};
 use report::{Chapter, Finding, ObjectRef, Outcome, Standing, Table, plural};
 use rules::Parameters;
 use scenario::simulation::affected_objects;
@@ -180,14 +180,25 @@ pub fn expect_demo_upgrade(demo: &DemoCluster, mut chapters: Vec<Chapter>) -> Ve
             || behind.len() == 1
             || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
     };
+
+    // Nothing keeps a drain from evicting all pods of these at once, but they must recover.
+    let without_budget =
+        view.list("pods").filter(|pod| view.budgets_selecting(pod.namespace(), pod.labels()).is_empty());
+    let unprotected: BTreeSet<ObjectRef> = without_budget.map(|pod| rules::workload_of(view, pod)).collect();
+
     for chapter in &mut chapters {
         let mut planned = 0;
         let mut own = 0;
         for finding in chapter.all_findings_mut() {
-            if affected_objects(view, finding).iter().all(is_planned) {
+            let is_brief =
+                finding.code == rehearse::codes::UPGRADE_WORKLOAD_DOWN && finding.outcome == Outcome::Warn;
+            let is_expected =
+                |object: &ObjectRef| is_planned(object) || is_brief && unprotected.contains(object);
+
+            if affected_objects(view, finding).iter().all(is_expected) {
                 finding.set_standing(
                     Standing::Expected,
-                    "caused by an injected fault or by a workload with one replica",
+                    "caused by an injected fault or by a workload with one replica or no PDB",
                 );
                 planned += 1;
             } else {

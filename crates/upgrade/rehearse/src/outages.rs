@@ -66,13 +66,6 @@ pub(crate) fn lasting(subjects: impl Iterator<Item = Subject>, now: &View) -> Ve
             downtimes.push(Downtime { subject, harm, duration: DurationRange::default(), recovers: false });
         }
     }
-
-    // One finding is enough for a Service and its workload.
-    let services = downtimes.iter().filter(|downtime| downtime.subject.is_service());
-    let pods = services.flat_map(|service| availability.pods(&service.subject));
-    let shown: BTreeSet<ObjectRef> = pods.map(|pod| rules::workload_of(now, pod)).collect();
-
-    downtimes.retain(|downtime| downtime.harm != Harm::Down || !shown.contains(&downtime.subject.object));
     downtimes
 }
 
@@ -81,8 +74,15 @@ pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View
     // A blocked drain says nothing about the pods that were evicted.
     let failures =
         others.iter().filter(|it| it.outcome == Outcome::Fail && it.code != codes::UPGRADE_DRAIN_BLOCKED);
-    let explained: BTreeSet<ObjectRef> =
+    let mut explained: BTreeSet<ObjectRef> =
         failures.flat_map(|failure| scenario::simulation::affected_objects(view, failure)).collect();
+
+    // One failure is enough for a Service and its workload, even if they were harmed in different steps.
+    let mut availability = Availability::of(view);
+    for service in downtimes.iter().filter(|downtime| downtime.subject.is_service() && !downtime.recovers) {
+        let pods = availability.pods(&service.subject);
+        explained.extend(pods.into_iter().map(|pod| rules::workload_of(view, pod)));
+    }
 
     let mut groups: BTreeMap<Group, Vec<Downtime>> = BTreeMap::new();
     for downtime in downtimes {
