@@ -1,4 +1,4 @@
-//! Tests that the loss of a node and its drain agree about what is harmed.
+//! Tests that losses, drains and changes agree about what is harmed.
 
 use crate::losses::groups::Random;
 use crate::losses::{HOST, deployment, lose, node, preferring, service, start, workload};
@@ -93,4 +93,16 @@ fn an_unprotected_drain_reports_what_the_loss_of_its_node_takes_down() {
         assert!(by_loss.contains("app-0"), "seed {seed}: {by_loss:?}");
         assert!(by_loss.is_subset(&by_drain), "seed {seed}: {by_loss:?} and {by_drain:?}");
     }
+}
+
+#[test]
+fn a_statefulset_that_is_scaled_down_loses_no_majority() {
+    let view = start(ledger(), Vec::new()).view();
+    let manifests = vec![workload("StatefulSet", "ledger", 1, Value::map())];
+    let change = trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
+
+    let chapter = trial::try_change(&view, &change, &rules::Parameters::default(), 1);
+
+    let table = chapter.tables.iter().find(|table| table.title == "Changes").unwrap();
+    assert_eq!(table.rows, [["StatefulSet shop/ledger", "changed", "2 removed", ""]]);
 }

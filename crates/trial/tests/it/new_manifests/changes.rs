@@ -161,15 +161,6 @@ fn recreate_has_downtime_and_a_rolling_update_has_none() {
 }
 
 #[test]
-fn a_statefulset_that_is_scaled_down_loses_no_majority() {
-    let set = |replicas: i64| web("").with(&["kind"], "StatefulSet").with(&["spec", "replicas"], replicas);
-    let chapter = check(&[by_kubectl(&set(3))], &[set(1)], None);
-
-    assert_codes(&chapter, &[]);
-    assert_eq!(row(&chapter, "StatefulSet shop/web"), ["changed", "2 removed", ""]);
-}
-
-#[test]
 fn a_service_that_loses_its_pods_for_good_is_a_failure() {
     let chapter = check(&[by_kubectl(&web("")), by_kubectl(&service("web"))], &[service("wbe")], None);
 

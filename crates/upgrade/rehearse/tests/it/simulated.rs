@@ -408,7 +408,12 @@ fn the_old_apis_can_be_emulated_until_the_last_step() {
     };
     assert_eq!(steps, [of("1.34", "1.35"), of("1.35", "1.36")].concat());
     let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
-    assert_eq!(chapters.iter().map(|chapter| chapter.all_findings().len()).sum::<usize>(), 0, "{chapters:?}");
+
+    // The StatefulSet has no PDB, so a drain evicts both its pods.
+    let findings = chapters.iter().flat_map(Chapter::all_findings);
+    let found: Vec<_> = findings.map(|finding| (finding.code.as_str(), finding.outcome)).collect();
+    assert_eq!(found, [("UPGRADE_WORKLOAD_DOWN", Outcome::Warn)]);
+
     let restored = chapters[1].prose.iter().find(|paragraph| paragraph.contains("etcd was restored"));
     assert!(
         restored.is_some_and(|paragraph| paragraph.contains("every Service kept its ready endpoints")),
