@@ -86,8 +86,10 @@ fn attach_failed(
     let pods: Vec<ObjectRef> = waiting.iter().map(|pod| ObjectRef::of(pod)).collect();
     let object = pods.first().cloned().unwrap_or_else(|| ObjectRef::of(attachment));
 
-    // An attachment is known to be unused only if all pods were read.
-    let is_unused = pods.is_empty() && context.has_all("pods") && context.has_all("persistentvolumes");
+    // An attachment is known to be unused only if all pods of the PVC's namespace were read.
+    let namespace = served.claim.as_ref().map_or("", |claim| &claim.namespace);
+    let is_unused =
+        pods.is_empty() && context.has_all_in("pods", namespace) && context.has_all("persistentvolumes");
     let outcome = if is_unused { Outcome::Warn } else { Outcome::Fail };
 
     let (kind, name) = match &served.claim {

@@ -2,7 +2,7 @@
 
 use crate::common::{brief, harbor};
 use object::{ObjectExt, Value};
-use report::CheckResult;
+use report::{CheckResult, Finding};
 use rules::Parameters;
 use std::collections::BTreeSet;
 use view::{Unread, UnreadCause, View};
@@ -52,8 +52,17 @@ fn fixtures() -> Vec<Fixture> {
     all
 }
 
-fn findings(result: &CheckResult) -> BTreeSet<String> {
-    result.findings.iter().map(brief).collect()
+/// Returns whether the results have a finding, perhaps as part of one about several objects, or as the symptom of another.
+fn is_among(finding: &Finding, results: &[CheckResult]) -> bool {
+    let is_same = |known: &Finding| {
+        known.code == finding.code
+            && known.outcome >= finding.outcome
+            && (known.object == finding.object || known.affected.contains(&finding.object))
+    };
+
+    let mut notes = results.iter().flat_map(|result| &result.notes);
+    results.iter().flat_map(|result| &result.findings).any(is_same)
+        || notes.any(|note| note.subjects.contains(&finding.object) && note.text.contains(&finding.title))
 }
 
 #[test]
@@ -92,23 +101,32 @@ fn selecting_a_namespace_adds_no_finding() {
     let mut added = Vec::new();
 
     for fixture in fixtures() {
-        let whole: BTreeSet<String> = fixture.run(&fixture.view).iter().flat_map(findings).collect();
+        let whole = fixture.run(&fixture.view);
 
         // A namespace without objects stands for a team that has nothing to do with the fixture.
         let used = fixture.view.snapshot().iter().map(|(_, object)| object.namespace());
         let namespaces: BTreeSet<&str> = used.filter(|name| !name.is_empty()).chain(["empty"]).collect();
 
         for namespace in namespaces {
+            // Advice on the cluster's own components is given only to those who ask for this namespace.
+            if namespace == "kube-system"
+                && fixture.checks.iter().any(|name| rules::find(name).unwrap().is_advice())
+            {
+                continue;
+            }
+
             let view = fixture.without(|_, object| match object.kind() {
                 "Namespace" => object.name() != namespace,
                 _ => !["", namespace].contains(&object.namespace()),
             });
 
-            for finding in fixture.run(&view.with_namespace(namespace)).iter().flat_map(findings) {
-                if whole.contains(&finding) {
+            for finding in
+                fixture.run(&view.with_namespace(namespace)).iter().flat_map(|result| &result.findings)
+            {
+                if is_among(finding, &whole) {
                     kept += 1;
                 } else {
-                    added.push(format!("{}: -n {namespace}: {finding}", fixture.name));
+                    added.push(format!("{}: -n {namespace}: {}", fixture.name, brief(finding)));
                 }
             }
         }
