@@ -69,8 +69,8 @@ fn the_next_run_deletes_the_leftovers_of_a_killed_run() {
 #[test]
 #[ignore = "slow"]
 fn no_test_pod_goes_to_an_untainted_windows_node() {
-    // Simulated nodes run any image, so a policy rejects the pods that could land on node-2 if it runs Windows.
-    const POLICY: &str = r#"
+    // Simulated nodes run any image, so a policy rejects the pods that could land on Windows.
+    const MANIFESTS: &str = r#"
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: linux}
@@ -82,23 +82,23 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata: {name: linux}
 spec: {policyName: linux, validationActions: [Deny]}
+---
+apiVersion: v1
+kind: Node
+metadata: {name: node-1, labels: {kubernetes.io/os: NODE_OS}}
+status: {capacity: {cpu: 4, memory: 8Gi, pods: 110}}
 "#;
-    let node = |name: &str, os: &str| {
-        format!(
-            "---\n{{apiVersion: v1, kind: Node, metadata: {{name: {name}, labels: {{kubernetes.io/os: {os}}}}}}}\n"
-        )
-    };
 
     for (os, objects) in [("windows", 6), ("linux", 8)] {
         let cluster = cli();
-        cluster.write("cluster.yaml", [POLICY, &node("node-1", "linux"), &node("node-2", os)].concat());
-        let running = up(&cluster, &["--manifests", "cluster.yaml"]);
+        cluster.write("cluster.yaml", MANIFESTS.replace("NODE_OS", os));
+        let running = up(&cluster, &["--nodes=2", "--manifests=cluster.yaml"]);
 
         let ran =
             cluster.run(["check", "--active=network,rollout", "--kubeconfig=ship.yaml", "--format=json"]);
         let report = ran.exits(0);
         assert!(report.contains(&format!("Created and deleted {objects} test objects")), "{report}");
-        assert_eq!(report.contains("skipped 1 node, because test pods need Linux"), os == "windows");
+        assert_eq!(report.contains("test pods need Linux"), os == "windows");
         running.terminate().exits(0);
     }
 }

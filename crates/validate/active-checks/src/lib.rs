@@ -34,7 +34,7 @@ pub use resources::LABEL;
 use api::rbac::PolicyRule;
 use futures_util::future::{Either, join_all, select};
 use kubeclient::{Client, ClientConfig};
-use report::Chapter;
+use report::{Chapter, Gap, GapKind, plural};
 use resources::TestResources;
 use std::pin::pin;
 use std::time::Duration;
@@ -109,6 +109,12 @@ pub async fn run(
         Either::Left((Err(error), _)) => failed(error.to_string()),
         Either::Right(_) => failed("the active checks were interrupted".to_owned()),
     };
+
+    let untested = resources.non_linux_nodes().len();
+    if untested > 0 {
+        let subject = format!("active checks on {}", plural(untested, "Windows node"));
+        chapter.gaps.push(Gap::new(GapKind::NotVerified, subject, "test pods need Linux"));
+    }
 
     progress("cleaning up");
     match resources.clean_up().await {

@@ -7,7 +7,7 @@ use crate::pod::CanaryPod;
 use crate::resources::{SERVICES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
-use report::{Code, ObjectRef, plural};
+use report::{Code, ObjectRef};
 use std::collections::BTreeMap;
 
 pub(super) static CHECK: Check = Check {
@@ -24,11 +24,6 @@ const NODES_MAX: usize = 12;
 const ROLE: &str = "network";
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
-    let skipped = resources.non_linux_nodes().len();
-    if skipped > 0 {
-        results.notes.push(format!("skipped {}, because test pods need Linux", plural(skipped, "node")));
-    }
-
     let nodes = match nodes(resources, NODES_MAX).await {
         Ok(nodes) if nodes.is_empty() => {
             return results.skip("every Linux node is NotReady, cordoned or tainted");
