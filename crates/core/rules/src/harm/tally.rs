@@ -73,13 +73,19 @@ impl Tally {
         }
     }
 
-    /// Records a new count. `pod` is the one that has changed, as it was before.
+    /// Records a new count. `pod` is the one that has changed, as it was before, if it was Ready then.
     pub(super) fn set(&mut self, count: Count, pod: Option<&Value>, at: Duration) {
         let needed = self.subject.needed;
         let was_up = self.count.serving >= needed;
         self.count = count;
 
         let harm = Harm::of(count.serving, needed);
+
+        // A pod that was Ready already and only gets a label, as in a switchover, takes over without such a race.
+        if self.is_harmed && harm.is_none() && pod.is_none() {
+            self.longest = self.longest.max(OUTAGE_MIN);
+        }
+
         self.is_harmed = harm.is_some() && (was_up || self.is_harmed);
         if !self.is_harmed {
             self.longest = self.longest_until(at);
@@ -93,8 +99,6 @@ impl Tally {
         }
         if count.ready < needed {
             self.since.get_or_insert(at);
-        } else {
-            self.longest = self.longest.max(OUTAGE_MIN);
         }
     }
 

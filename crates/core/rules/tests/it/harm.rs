@@ -85,3 +85,17 @@ fn a_service_with_only_a_terminating_pod_has_not_recovered() {
 
     assert_eq!([member(0), terminating].map(is_up), [true, false]);
 }
+
+#[test]
+fn a_terminating_pod_causes_an_outage_unless_a_ready_pod_takes_over() {
+    let terminating = member(0).with(&["metadata", "deletionTimestamp"], "2026-01-31T09:30:00Z");
+    let standby = member(1).with(&["metadata", "labels", "app"], "standby");
+
+    let has_outage = |successor: Option<&Value>| {
+        let mut observer = Observer::begin(view(1, &[service(), standby.clone()]).snapshot());
+        observer.note_pod(Some(&member(0)), Some(&terminating), Duration::ZERO);
+        observer.note_pod(successor, Some(&member(1)), Duration::from_millis(100));
+        !observer.outages(Duration::from_secs(100)).is_empty()
+    };
+    assert_eq!([None, Some(&standby)].map(has_outage), [true, false]);
+}
