@@ -13,8 +13,8 @@ pub(crate) fn record(unknown: &BTreeSet<Unknown>, loaded: &Loaded, draft: &mut D
     let is_upgrade = draft.runbook.is_some();
     let mut gaps = Vec::new();
 
-    // Only a cluster and its copy say what was listed. Files that look complete may have been filtered.
-    let mut is_dump = loaded.record.is_none();
+    // That a dump has no object of a kind does not prove that the cluster has none.
+    let mut is_dump = loaded.is_assumed_complete;
     draft.is_partial |= is_dump;
 
     let mut failed = BTreeSet::new();

@@ -103,7 +103,7 @@ impl LastLine<'_> {
     }
 
     fn passed(&self) -> String {
-        let is_partial = self.terms.is_partial;
+        let is_partial = crate::verdict::is_partial(self.chapters, self.terms);
         let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
         let custom = self.terms.headline.passed.as_ref();
         let mut line = match (custom, &warnings) {

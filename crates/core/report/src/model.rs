@@ -264,10 +264,13 @@ impl Draft {
 
         let gaps = self.take_gaps();
         let coverage = Coverage::collect(&gaps, &self.chapters, &self.unread, &self.problems);
-        let mut checks = self.chapters.iter().flat_map(|chapter| &chapter.checks);
-        let is_partial = self.is_partial || checks.any(|check| check.partial || !check.unknown.is_empty());
-        let terms =
-            Terms { headline: self.headline, strict: self.strict, is_partial, omission: self.omission, gaps };
+        let terms = Terms {
+            headline: self.headline,
+            strict: self.strict,
+            is_partial: self.is_partial,
+            omission: self.omission,
+            gaps,
+        };
         let verdict = judge(&self.chapters, &self.problems, &terms);
 
         // An existing failure does not count against a change, but it still blocks the upgrade.

@@ -205,7 +205,8 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     verdicts.order_by_key(|(verdict, _)| rank(*verdict));
     let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
-    let otherwise = if terms.is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
+    let otherwise =
+        if is_partial(chapters, terms) || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);
 
     let mut reasons: Vec<String> = verdicts.into_iter().map(|(_, reason)| reason).collect();
@@ -216,6 +217,11 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
 
     let words = LastLine { terms, chapters, counts: &counts, problems: problems.len() }.words(result);
     Judgement { result, exit_code: result.exit_code(), words, reasons, counts }
+}
+
+/// Returns whether the command or one of its checks needed objects that were not read.
+pub(crate) fn is_partial(chapters: &[Chapter], terms: &Terms) -> bool {
+    terms.is_partial || checks(chapters).any(|check| check.partial || !check.unknown.is_empty())
 }
 
 pub(crate) fn nothing_checked(chapters: &[Chapter]) -> &'static str {

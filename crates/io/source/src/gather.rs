@@ -135,6 +135,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         manifests,
         problems,
         notes,
+        is_assumed_complete: record.is_none() && given.is_cluster,
         record,
         traffic: None,
         rereader: None,

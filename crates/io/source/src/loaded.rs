@@ -107,6 +107,8 @@ pub struct Loaded {
     pub rereader: Option<Rereader>,
     /// Whether one namespace was read by a user who has no access to the cluster as a whole.
     pub is_namespaced_user: bool,
+    /// Whether the files look like a dump of a whole cluster, so that the kinds which they omit were taken to be empty.
+    pub is_assumed_complete: bool,
 }
 
 impl Loaded {

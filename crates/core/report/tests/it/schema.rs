@@ -163,6 +163,7 @@ fn samples() -> Vec<Value> {
     chapter.findings.push(bug);
     let note = report::Note::unsettled(report::ObjectRef::new("v1", "Pod", "shop", "web"), String::new());
     chapter.checks.push(report::CheckResult::new("pod-health", "compute", "").with_notes([note]));
+    chapter.checks[0].unknown.push("secrets".to_owned());
     draft.chapters.push(chapter);
 
     draft.fixes = Some(fixes());

@@ -318,6 +318,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         rereader: None,
         traffic: Some(client.traffic()),
         is_namespaced_user,
+        is_assumed_complete: false,
     }
 }
 
