@@ -33,7 +33,7 @@ report::define_codes! {
 
     ARRIVAL_DOWNTIME {
         outcome: Warn,
-        meaning: "a Service would have no Ready pod during or after a change",
+        meaning: "a Service or workload would have too few Ready pods during or after a change",
         example: "Service shop/cart: would have no Ready pod for 12 s to 45 s",
         causes: &[
             "A Deployment has the strategy `Recreate`, or its `maxUnavailable` covers all replicas.",

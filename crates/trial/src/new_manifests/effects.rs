@@ -5,7 +5,7 @@ use super::plan::Plan;
 use super::requests::{Item, essence};
 use super::results::{Doubt, Results};
 use super::rollouts::Rollout;
-use super::{helm, limitations};
+use super::{helm, limitations, unobserved};
 use crate::codes;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use rehearse::{Downtime, DurationRange, WorkloadTimes};
@@ -132,7 +132,7 @@ pub(super) fn replaced_pods(comparison: &Comparison) -> BTreeMap<ObjectRef, usiz
     counts
 }
 
-/// Adds the table of changes with its figures, and a finding for each Service that has downtime.
+/// Adds the table of changes with its figures, and a finding for each Service or workload that has downtime.
 pub(super) fn describe(
     plan: &Plan<'_>,
     comparison: &Comparison,
@@ -230,6 +230,8 @@ fn add_pods(
         }
     }
 
+    unobserved::record(plan, comparison, &started, results);
+
     let mut restarts = 0;
     let workloads = replaced.keys().chain(started.keys().filter(|name| comparison.reached.contains(*name)));
     for name in workloads.collect::<BTreeSet<_>>() {
@@ -314,9 +316,12 @@ fn report_outage(
         return;
     }
 
-    // The table shows that a workload is down, but not that one with Ready pods has lost its majority.
     if !outage.subject.is_service() {
-        results.findings.extend((outage.harm == Harm::BelowMajority).then(|| lost_majority(object, range)));
+        // A DaemonSet is stopped by a selector that no node matches, as other workloads are by zero replicas.
+        if range.is_none() && object.kind == "DaemonSet" {
+            return;
+        }
+        results.findings.extend((!outage.is_shown_by_service).then(|| of_workload(outage, range)));
         return;
     }
 
@@ -346,16 +351,27 @@ fn report_outage(
     results.findings.push(finding.remedy(remedy));
 }
 
-fn lost_majority(workload: &ObjectRef, range: Option<DurationRange>) -> Finding {
+fn of_workload(outage: &Outage, range: Option<DurationRange>) -> Finding {
+    let (state, why, remedy) = match outage.harm {
+        Harm::Down => (
+            "would have no Ready pod",
+            "a workload does no work while it has no Ready pod",
+            "let new pods become Ready before the old ones stop, or apply the change in a maintenance window",
+        ),
+        Harm::BelowMajority => (
+            "would lose its majority",
+            "members that vote cannot elect a leader or accept writes without a majority",
+            "restart one member at a time, and only while all others are Ready",
+        ),
+    };
     let (outcome, title) = match range {
-        Some(range) => (Outcome::Warn, format!("would lose its majority for {range}")),
-        None => (Outcome::Fail, "would lose its majority, and not recover".to_owned()),
+        Some(range) => (Outcome::Warn, format!("{state} for {range}")),
+        None => (Outcome::Fail, format!("{state}, and not recover")),
     };
 
-    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, workload.clone(), title)
-        .because("members that vote cannot elect a leader or accept writes without a majority");
+    let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, outage.subject.object.clone(), title);
     finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
-    finding.remedy("restart one member at a time, and only while all others are Ready")
+    finding.because(why).remedy(remedy)
 }
 
 /// Lists downtime first, then the workloads whose pods change. The unchanged objects share a row.

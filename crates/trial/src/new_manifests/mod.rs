@@ -21,6 +21,7 @@ mod requests;
 mod results;
 mod rollback;
 mod rollouts;
+mod unobserved;
 
 pub use add_on::{AddOnRehearsal, rehearse_add_on};
 pub use changed_input::with_api_versions;

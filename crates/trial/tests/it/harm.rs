@@ -96,7 +96,7 @@ fn an_unprotected_drain_reports_what_the_loss_of_its_node_takes_down() {
 }
 
 #[test]
-fn a_statefulset_that_is_scaled_down_loses_no_majority() {
+fn scaling_away_a_majority_is_no_outage_but_is_not_verified() {
     let view = start(ledger(), Vec::new()).view();
     let manifests = vec![workload("StatefulSet", "ledger", 1, Value::map())];
     let change = trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
@@ -105,4 +105,5 @@ fn a_statefulset_that_is_scaled_down_loses_no_majority() {
 
     let table = chapter.tables.iter().find(|table| table.title == "Changes").unwrap();
     assert_eq!(table.rows, [["StatefulSet shop/ledger", "changed", "2 removed", ""]]);
+    assert!(chapter.gaps.iter().any(|gap| gap.reason.contains("majority")), "{:?}", chapter.gaps);
 }

@@ -161,6 +161,30 @@ fn recreate_has_downtime_and_a_rolling_update_has_none() {
 }
 
 #[test]
+fn the_downtime_of_a_workload_without_a_service_is_a_warning() {
+    let new = web("hostname: new").with(&["spec", "strategy", "type"], "Recreate");
+
+    let chapter = check(&[by_kubectl(&web(""))], &[new], None);
+
+    assert_codes(&chapter, &["ARRIVAL_DOWNTIME"]);
+    assert_eq!(chapter.outcome, Outcome::Warn);
+}
+
+#[test]
+fn scaling_to_zero_and_a_template_that_starts_no_pod_are_not_safe() {
+    for (new, is_safe) in [
+        (web("").with(&["spec", "replicas"], 0), false),
+        (web("nodeSelector: {pool: gone}").with(&["spec", "paused"], true), false),
+        (web("").with(&["spec", "replicas"], 2), true),
+    ] {
+        let chapter = check(&[by_kubectl(&web(""))], &[new], None);
+
+        let line = trial::describe_passed_change(&chapter, false);
+        assert_eq!(line.contains("is safe"), is_safe, "{line}");
+    }
+}
+
+#[test]
 fn a_service_that_loses_its_pods_for_good_is_a_failure() {
     let chapter = check(&[by_kubectl(&web("")), by_kubectl(&service("web"))], &[service("wbe")], None);
 
