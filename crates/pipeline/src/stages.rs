@@ -426,6 +426,9 @@ impl Pipeline {
         draft.notes.extend(notes);
         draft.notes.extend(cluster.waivers.unmatched(&draft.chapters));
         draft.gaps.extend(self.selection.exclusions(view, &hidden));
+        if !hidden.is_empty() {
+            unknown::record_hidden_causes(draft);
+        }
         if draft.runbook.is_some() {
             draft.gaps.extend(rehearse::unaccepted_data_loss(&draft.chapters));
         }

@@ -1,6 +1,6 @@
 //! Brings what a job needed, and did not get, into its verdict. No job has code for this.
 
-use report::{Draft, Gap, GapKind, abbreviate};
+use report::{Draft, Gap, GapKind, NoteKind, Outcome, abbreviate};
 use source::Loaded;
 use std::collections::BTreeSet;
 use view::{Unknown, UnreadCause};
@@ -56,6 +56,24 @@ pub(crate) fn record(unknown: &BTreeSet<Unknown>, loaded: &Loaded, draft: &mut D
 
     if draft.omission.is_none() && !is_dump {
         draft.omission = describe(&failed, &in_other_namespaces);
+    }
+}
+
+/// Keeps a selection from passing while one of its objects has a symptom, whose cause the selection may have hidden.
+pub(crate) fn record_hidden_causes(draft: &mut Draft) {
+    let Some(health) = draft.chapters.first() else { return };
+    if health.unranked_findings().any(|finding| finding.outcome == Outcome::Fail) {
+        return;
+    }
+
+    let notes = health.checks.iter().flat_map(|check| &check.notes);
+    for note in notes.filter(|note| note.kind == NoteKind::Symptom) {
+        for object in &note.subjects {
+            draft.gaps.push(Gap::new(GapKind::NotVerified, object.to_string(), &note.text));
+        }
+
+        draft.is_partial = true;
+        draft.omission = Some("a selected object has a problem whose cause may be elsewhere".to_owned());
     }
 }
 

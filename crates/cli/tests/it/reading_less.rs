@@ -39,17 +39,21 @@ fn cluster(manifests: &[&str]) -> View {
 
 /// Writes the archive that `copy take` would write if the list of one resource failed.
 fn with_copy(cluster: &View, unreadable: Option<&GroupResource>) -> Cli {
+    let unread = unreadable.map(|it| serde_json::json!({"resource": it.to_string(), "reason": "timed out"}));
+    with_archive(cluster, unreadable, serde_json::json!({"unread": unread.as_slice()}))
+}
+
+fn with_archive(cluster: &View, omitted: Option<&GroupResource>, mut record: Value) -> Cli {
     let mut objects = String::new();
     for (resource, object) in cluster.snapshot().iter() {
-        if Some(resource) != unreadable {
+        if Some(resource) != omitted {
             objects += &format!("---\n{}\n", object::json::to_string(object));
         }
     }
 
-    let unread = unreadable.map(|it| serde_json::json!({"resource": it.to_string(), "reason": "timed out"}));
-    let record = serde_json::json!({
-        "format": 1, "taken": TAKEN, "kubernetesVersion": "v1.34.3", "unread": unread.as_slice(),
-    });
+    record["format"] = 1.into();
+    record["taken"] = TAKEN.into();
+    record["kubernetesVersion"] = "v1.34.3".into();
 
     let mut archive = tar::Builder::new(Vec::new());
     for (path, text) in [(source::RECORD_PATH, record.to_string()), ("objects.yaml", objects)] {
@@ -132,4 +136,46 @@ fn no_unreadable_resource_makes_a_failing_cluster_pass() {
             assert!(!is_pass(&report), "cluster {seed} without {resource}: {}", last_line(&report));
         }
     }
+}
+
+#[test]
+fn a_copy_from_which_objects_were_removed_proves_nothing() {
+    let cluster = cluster(&[HEALTHY, ACCOUNT]);
+    let mut lists = Vec::new();
+    for resource in cluster.resources() {
+        lists.push(source::ReadList {
+            resource: resource.to_string(),
+            objects: cluster.count(resource),
+            ..Default::default()
+        });
+    }
+
+    for omitted in [None, Some(&GroupResource::new("policy", "poddisruptionbudgets"))] {
+        let cli = with_archive(&cluster, omitted, serde_json::json!({"lists": lists}));
+        assert_eq!(is_pass(&report(&cli, "check --only workload-health")), omitted.is_none());
+    }
+}
+
+#[test]
+fn one_namespace_does_not_prove_that_a_rollout_has_room() {
+    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT]), None);
+
+    assert!(is_pass(&report(&cli, "check --only ROLLOUT_NO_ROOM")));
+    assert!(!is_pass(&report(&cli, "check --only ROLLOUT_NO_ROOM -n shop")));
+}
+
+#[test]
+fn a_selected_caller_is_not_proven_while_its_server_is_down() {
+    const CALLER: &str = "
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: caller, namespace: shop, uid: caller, creationTimestamp: '2026-09-01T08:00:00Z'}
+spec: {nodeName: worker-1, containers: [{name: app, image: 'app:1', env: [{name: URL, value: 'http://storefront'}]}]}
+status: {phase: Running, conditions: [{type: Ready, status: 'True'}]}";
+    let down = HEALTHY.replace("{type: Ready, status: 'True', last", "{type: Ready, status: 'False', last");
+    let cli = with_copy(&cluster(&[&down, ACCOUNT, CALLER]), None);
+
+    let caller = report(&cli, "check pod/caller");
+    assert!(!is_pass(&caller) && last_line(&caller).contains("cause may be elsewhere"), "{caller}");
 }

@@ -33,6 +33,8 @@ pub enum NoteKind {
     DataAge,
     /// Its objects are not healthy, but the problem is too new to report, or is reported on another object.
     Unsettled,
+    /// It replaces a finding that another one explains.
+    Symptom,
 }
 
 impl Note {
@@ -42,6 +44,10 @@ impl Note {
 
     pub fn about(subjects: impl IntoIterator<Item = ObjectRef>, text: String) -> Self {
         Self { text, kind: NoteKind::General, subjects: subjects.into_iter().collect() }
+    }
+
+    pub fn symptom(object: ObjectRef, text: String) -> Self {
+        Self { text, kind: NoteKind::Symptom, subjects: vec![object] }
     }
 
     pub fn unsettled(object: ObjectRef, text: String) -> Self {

@@ -174,7 +174,7 @@ fn explain(results: &mut [CheckResult]) {
             notes.extend(cause.map(|cause| {
                 let text =
                     format!("{}: {} (the check {cause} reports the cause)", finding.object, finding.title);
-                Note::about([finding.object.clone()], text)
+                Note::symptom(finding.object.clone(), text)
             }));
             cause.is_none()
         });

@@ -84,6 +84,11 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     }
     notes.extend(list_notes.sentences());
 
+    let missing = record.as_ref().map_or(0, |record| record.missing_objects(kept.len()));
+    if missing > 0 {
+        notes.push(format!("the copy lacks {} that it had when it was taken", plural(missing, "object")));
+    }
+
     // Determine the time before filtering: the last event of a quiet namespace may be old.
     let (now, latest, now_from) = match (options.at, record.as_ref().and_then(Record::taken)) {
         (Some(at), _) => (at, at, NowFrom::Caller),
@@ -135,7 +140,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         manifests,
         problems,
         notes,
-        is_assumed_complete: record.is_none() && given.is_cluster,
+        is_assumed_complete: missing > 0 || record.is_none() && given.is_cluster,
         record,
         traffic: None,
         rereader: None,

@@ -107,7 +107,7 @@ pub struct Loaded {
     pub rereader: Option<Rereader>,
     /// Whether one namespace was read by a user who has no access to the cluster as a whole.
     pub is_namespaced_user: bool,
-    /// Whether the files look like a dump of a whole cluster, so that the kinds which they omit were taken to be empty.
+    /// Whether omitted objects count as absent without proof: in what looks like a full dump, or in a copy that lost some.
     pub is_assumed_complete: bool,
 }
 

@@ -133,6 +133,14 @@ impl Record {
         Time::parse(&self.taken).ok()
     }
 
+    /// Returns how many of the listed objects were removed from a copy that now has `present` ones.
+    pub(crate) fn missing_objects(&self, present: usize) -> usize {
+        // A copy of one namespace may have been cut from a larger one, whose lists it keeps.
+        let lists =
+            self.lists.iter().filter(|list| self.namespace.is_none() || list.namespace == self.namespace);
+        lists.map(|list| list.objects).fold(0, usize::saturating_add).saturating_sub(present)
+    }
+
     /// Returns the unread lists in the form that a view uses.
     pub fn unread(&self) -> impl Iterator<Item = Unread> {
         self.unread.iter().map(|unread| {

@@ -59,7 +59,7 @@ pub(super) fn drop_explained_calls(results: &mut [CheckResult]) {
 
         for Finding { object, title, .. } in dropped {
             let text = format!("{object} {title} (another check reports the cause)");
-            result.notes.push(Note::about([object], text));
+            result.notes.push(Note::symptom(object, text));
             result.judge();
         }
     }

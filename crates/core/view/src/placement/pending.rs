@@ -14,6 +14,7 @@ use std::convert::Infallible;
 pub struct PendingPod<'a> {
     filter: PreFilter<'a>,
     avoided_by_term: OnceCell<Vec<DomainCounts>>,
+    has_all_namespaces: bool,
 }
 
 impl<'a> PendingPod<'a> {
@@ -33,7 +34,8 @@ impl<'a> PendingPod<'a> {
         let volumes = volumes.expect("a pod without volumes has no problem with them");
 
         let filter = PreFilter::new(pod, cache, &matching, &volumes, lookup);
-        apply(&mut PendingPod { filter, avoided_by_term: OnceCell::new() })
+        let has_all_namespaces = view.other_namespaces().is_none();
+        apply(&mut PendingPod { filter, avoided_by_term: OnceCell::new(), has_all_namespaces })
     }
 
     pub fn pod(&self) -> &'a Value {
@@ -70,7 +72,8 @@ impl<'a> PendingPod<'a> {
             Rejection::PodAffinity(_) => {
                 let is_local =
                     |term: &Value| term["namespaces"].is_empty() && term["namespaceSelector"].is_null();
-                self.affinity_terms().iter().all(is_local) || self.is_reported(rejection)
+                self.affinity_terms().iter().all(is_local)
+                    || self.has_all_namespaces && self.is_reported(rejection)
             }
             _ => true,
         }
