@@ -17,6 +17,17 @@ const ACCOUNT: &str = "
 ---
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop, uid: account}}";
 
+const ENDPOINTS: &str = "
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: storefront-a, namespace: shop, uid: slice, labels: {kubernetes.io/service-name: storefront}}
+addressType: IPv4
+ports: [{name: '', port: 8080, protocol: TCP}]
+endpoints:
+- {addresses: [10.244.0.11], conditions: {ready: true}, targetRef: {kind: Pod, namespace: shop, name: storefront-q4pmmzlpt-s4h8v}}
+- {addresses: [10.244.0.12], conditions: {ready: true}, targetRef: {kind: Pod, namespace: shop, name: storefront-q4pmmzlpt-9fstz}}";
+
 /// It is newer than the pods, and rejects their replacements and the change.
 const POLICY: &str = "
 ---
@@ -88,7 +99,7 @@ fn is_pass(report: &Value) -> bool {
 #[test]
 #[ignore = "slow"]
 fn a_healthy_cluster_is_go_safe_and_proven_if_all_of_it_was_read() {
-    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT]), None);
+    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT, ENDPOINTS]), None);
 
     let trial = report(&cli, TRIAL);
     assert_eq!(trial["decision"], "go", "{}", trial["coverage"]);
@@ -101,7 +112,7 @@ fn a_healthy_cluster_is_go_safe_and_proven_if_all_of_it_was_read() {
 #[test]
 #[ignore = "slow"]
 fn unreadable_secrets_keep_the_exit_code_and_are_named_in_the_last_line() {
-    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT]), Some(&GroupResource::new("", "secrets")));
+    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT, ENDPOINTS]), Some(&GroupResource::new("", "secrets")));
 
     for command in [TRIAL, REHEARSE, "check --only upgrade-readiness"] {
         let report = report(&cli, command);
@@ -117,7 +128,7 @@ fn unreadable_secrets_keep_the_exit_code_and_are_named_in_the_last_line() {
 #[test]
 #[ignore = "slow"]
 fn no_unreadable_resource_makes_a_failing_cluster_pass() {
-    let mut failing = vec![cluster(&[HEALTHY, ACCOUNT, POLICY])];
+    let mut failing = vec![cluster(&[HEALTHY, ACCOUNT, ENDPOINTS, POLICY])];
     let verdicts = include_str!("../fixtures/verdicts/trial.txt");
     testkit::each_text("tests/fixtures/verdicts/clusters", "yaml", |path, text| {
         let name = path.rsplit('/').next().unwrap();
@@ -128,7 +139,8 @@ fn no_unreadable_resource_makes_a_failing_cluster_pass() {
     assert!(failing.len() > 2);
 
     for (seed, cluster) in failing.iter().enumerate() {
-        let command = format!("{TRIAL} --seed {seed}");
+        // Only the first has the EndpointSlices without which a trial would fail anyway.
+        let command = format!("{} --seed {seed}", if seed == 0 { TRIAL } else { REHEARSE });
         assert_eq!(report(&with_copy(cluster, None), &command)["decision"], "no_go", "cluster {seed}");
 
         for resource in cluster.resources() {
@@ -140,7 +152,7 @@ fn no_unreadable_resource_makes_a_failing_cluster_pass() {
 
 #[test]
 fn a_copy_from_which_objects_were_removed_proves_nothing() {
-    let cluster = cluster(&[HEALTHY, ACCOUNT]);
+    let cluster = cluster(&[HEALTHY, ACCOUNT, ENDPOINTS]);
     let mut lists = Vec::new();
     for resource in cluster.resources() {
         lists.push(source::ReadList {
@@ -158,7 +170,7 @@ fn a_copy_from_which_objects_were_removed_proves_nothing() {
 
 #[test]
 fn one_namespace_does_not_prove_that_a_rollout_has_room() {
-    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT]), None);
+    let cli = with_copy(&cluster(&[HEALTHY, ACCOUNT, ENDPOINTS]), None);
 
     assert!(is_pass(&report(&cli, "check --only ROLLOUT_NO_ROOM")));
     assert!(!is_pass(&report(&cli, "check --only ROLLOUT_NO_ROOM -n shop")));
