@@ -107,3 +107,24 @@ fn scaling_away_a_majority_is_no_outage_but_is_not_verified() {
     assert_eq!(table.rows, [["StatefulSet shop/ledger", "changed", "2 removed", ""]]);
     assert!(chapter.gaps.iter().any(|gap| gap.reason.contains("majority")), "{:?}", chapter.gaps);
 }
+
+#[test]
+fn half_of_an_even_number_of_members_is_no_majority() {
+    let view =
+        start(vec![node("a1", 8), workload("StatefulSet", "ledger", 4, Value::map())], Vec::new()).view();
+
+    assert_eq!(rules::harm::RunningWorkload::all(&view)[0].needed, 3);
+}
+
+#[test]
+fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
+    let stuck = deployment("mailer", 1, value!({"nodeSelector": {"pool": "gone"}}));
+    let view = start(vec![node("a1", 8), stuck, deployment("web", 1, Value::map())], Vec::new()).view();
+
+    let gaps = trial::unreported_outages(&view, &Chapter::new("validate", "Health"), &|_| true);
+
+    assert!(
+        matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.prevents_go),
+        "{gaps:?}"
+    );
+}

@@ -110,9 +110,9 @@ pub(super) fn still_needed(workload: &Value, needed: usize) -> Option<usize> {
     }
 }
 
-/// A group of even size rarely votes, so half of it is enough.
+/// Half of an even number of members is no majority.
 fn majority(members: usize) -> usize {
-    if members < VOTERS_MIN { 1 } else { members.div_ceil(2) }
+    if members < VOTERS_MIN { 1 } else { members / 2 + 1 }
 }
 
 fn runs_continuously(pod: &Value) -> bool {

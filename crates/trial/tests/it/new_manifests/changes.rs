@@ -171,8 +171,19 @@ fn the_downtime_of_a_workload_without_a_service_is_a_warning() {
 }
 
 #[test]
-fn scaling_to_zero_and_a_template_that_starts_no_pod_are_not_safe() {
+fn a_change_whose_effect_was_not_observed_is_not_safe() {
+    let deny = |app: &str| {
+        core("NetworkPolicy", "deny")
+            .with(&["apiVersion"], "networking.k8s.io/v1")
+            .with(&["spec", "podSelector", "matchLabels", "app"], app)
+    };
+    let tainted =
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, spec: {taints: [{key: a, effect: NoSchedule}]}}";
+
     for (new, is_safe) in [
+        (parse(tainted), false),
+        (deny("web"), false),
+        (deny("other"), true),
         (web("").with(&["spec", "replicas"], 0), false),
         (web("nodeSelector: {pool: gone}").with(&["spec", "paused"], true), false),
         (web("").with(&["spec", "replicas"], 2), true),
