@@ -140,7 +140,10 @@ fn no_unreadable_resource_makes_a_failing_cluster_pass() {
 
     for (seed, cluster) in failing.iter().enumerate() {
         // Only the first has the EndpointSlices without which a trial would fail anyway.
-        let command = format!("{} --seed {seed}", if seed == 0 { TRIAL } else { REHEARSE });
+        let command = match seed {
+            0 => TRIAL.to_owned(),
+            _ => format!("{REHEARSE} --seeds {seed}..{}", seed + 1),
+        };
         assert_eq!(report(&with_copy(cluster, None), &command)["decision"], "no_go", "cluster {seed}");
 
         for resource in cluster.resources() {
