@@ -132,7 +132,7 @@ impl TemporaryPod {
                 let is_root = own["runAsUser"].as_i64().unwrap_or(pod_user) == 0;
                 has_root |= is_root;
 
-                // Whoever asks for root also needs its capabilities, for example to install packages.
+                // A container that runs as root also needs its capabilities, for example to install packages.
                 if !is_root && !own["privileged"].bool() {
                     fill(container.slot(&["securityContext"]), &unprivileged);
                 }
