@@ -171,7 +171,7 @@ fn the_downtime_of_a_workload_without_a_service_is_a_warning() {
 }
 
 #[test]
-fn a_change_whose_effect_was_not_observed_is_not_safe() {
+fn a_change_whose_effect_was_not_observed_is_not_verified() {
     let deny = |app: &str| {
         core("NetworkPolicy", "deny")
             .with(&["apiVersion"], "networking.k8s.io/v1")
@@ -180,7 +180,7 @@ fn a_change_whose_effect_was_not_observed_is_not_safe() {
     let tainted =
         "{apiVersion: v1, kind: Node, metadata: {name: n1}, spec: {taints: [{key: a, effect: NoSchedule}]}}";
 
-    for (new, is_safe) in [
+    for (new, is_verified) in [
         (parse(tainted), false),
         (deny("web"), false),
         (deny("other"), true),
@@ -191,7 +191,7 @@ fn a_change_whose_effect_was_not_observed_is_not_safe() {
         let chapter = check(&[by_kubectl(&web(""))], &[new], None);
 
         let line = trial::describe_passed_change(&chapter, false);
-        assert_eq!(line.contains("is safe"), is_safe, "{line}");
+        assert_eq!(!line.contains("not verified"), is_verified, "{line}");
     }
 }
 
