@@ -8,6 +8,7 @@ use object::{ObjectExt, Selector, Value};
 use report::{Gap, GapKind, ObjectRef};
 use rules::harm::{Harm, RunningWorkload};
 use std::collections::BTreeMap;
+use view::placement::accepts;
 use view::{PodTemplate, Replicas, View};
 
 /// Adds a gap for each such change. `started` has the workloads that got new pods.
@@ -38,6 +39,9 @@ pub(super) fn record(
             "NetworkPolicy" if has_new_spec && selects_pods(new, &comparison.before) => {
                 Some("it applies to existing pods, and only the calls in their configuration were checked")
             }
+            _ if has_new_spec && is_confined_to_one_node(old, new, &comparison.after) => {
+                Some("only one node accepts its new pods, and the loss or drain of that node was not tested")
+            }
             kind if WITH_PODS.contains(&kind) && !old.is_null() && has_new_spec => of_workload(
                 old,
                 new,
@@ -65,6 +69,14 @@ fn of_workload(old: &Value, new: &Value, needed: usize, has_new_pods: bool) -> O
         }
         None => None,
     }
+}
+
+/// Returns whether several nodes accept the old pods of a workload, and only one accepts the new ones.
+fn is_confined_to_one_node(old: &Value, new: &Value, view: &View) -> bool {
+    let (Some(old), Some(new)) = (PodTemplate::of(old), PodTemplate::of(new)) else { return false };
+    let nodes = |pod: &Value| view.list("nodes").filter(|node| accepts(node, pod)).take(2).count();
+
+    nodes(old.value) > 1 && nodes(new.value) == 1
 }
 
 fn selects_pods(policy: &Value, view: &View) -> bool {

@@ -128,3 +128,20 @@ fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
         "{gaps:?}"
     );
 }
+
+#[test]
+fn a_change_that_pins_a_workload_to_one_node_is_not_verified() {
+    let view =
+        start(vec![node("a1", 8), node("a2", 8), deployment("web", 2, Value::map())], Vec::new()).view();
+
+    for (pod, is_pinned) in
+        [(value!({"nodeSelector": {HOST: "a1"}}), true), (value!({"hostname": "new"}), false)]
+    {
+        let manifests = vec![deployment("web", 2, pod)];
+        let change =
+            trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
+
+        let gaps = trial::try_change(&view, &change, &rules::Parameters::default(), 1).gaps;
+        assert_eq!(gaps.iter().any(|gap| gap.reason.contains("only one node")), is_pinned, "{gaps:?}");
+    }
+}
