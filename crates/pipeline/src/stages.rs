@@ -11,7 +11,7 @@ use crate::waivers::{Accepted, WaiverSources};
 use crate::{baseline, clusters, files, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
-use report::{Chapter, CheckResult, Code, Draft, Finding, Report, Standing};
+use report::{Chapter, CheckResult, Code, Draft, Finding, Report};
 use rules::baseline::{Baseline, FindingChange};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
@@ -372,12 +372,6 @@ impl Pipeline {
         };
 
         cluster.run(job, &mut draft)?;
-        let found: Vec<_> = draft
-            .chapters
-            .iter()
-            .map(|chapter| (!chapter.headline_counts_checks()).then(|| counted(chapter)))
-            .collect();
-
         let hidden = self.waive(&cluster, &mut draft, job.today(&loaded.view))?;
         job.finish(&cluster, &mut draft);
 
@@ -389,13 +383,6 @@ impl Pipeline {
         }
         let changes = baseline.map(|baseline| job.compare(&baseline, &loaded.view, &mut draft));
 
-        // The headline of a simulation counts its findings, and would contradict a PASS beside it.
-        for (chapter, found) in draft.chapters.iter_mut().zip(found) {
-            let accepted = found.unwrap_or_default().saturating_sub(counted(chapter));
-            if accepted > 0 {
-                chapter.headline += &format!(" ({accepted} excluded or accepted)");
-            }
-        }
         loaded.origins.locate(&mut draft.chapters);
         job.follow_up(&cluster, &mut draft)?;
 
@@ -429,17 +416,8 @@ impl Pipeline {
         if !hidden.is_empty() {
             unknown::record_hidden_causes(draft);
         }
-        if draft.runbook.is_some() {
-            draft.gaps.extend(rehearse::unaccepted_data_loss(&draft.chapters));
-        }
         Ok(hidden)
     }
-}
-
-/// Counts the findings of a chapter that the user has not accepted.
-fn counted(chapter: &Chapter) -> usize {
-    let is_open = |finding: &&Finding| finding.counts() || finding.standing == Standing::Existing;
-    chapter.unranked_findings().filter(is_open).count()
 }
 
 /// Returns the part of a baseline that this run can be compared with. A run says nothing about the findings of other

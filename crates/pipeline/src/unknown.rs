@@ -49,10 +49,7 @@ pub(crate) fn record(unknown: &BTreeSet<Unknown>, loaded: &Loaded, draft: &mut D
         gaps.push(Gap::new(GapKind::NotInInput, "the rest of the cluster", reason));
     }
 
-    for mut gap in gaps {
-        gap.prevents_go = is_upgrade;
-        draft.gaps.push(gap);
-    }
+    draft.gaps.extend(gaps);
 
     if draft.omission.is_none() && !is_dump {
         draft.omission = describe(&failed, &in_other_namespaces);

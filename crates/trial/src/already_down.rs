@@ -29,5 +29,5 @@ pub fn unreported_outages(view: &View, health: &Chapter, is_selected: &dyn Fn(&V
     }
 
     let reason = "it has no Ready pod even before the upgrade; `seaworthy check --no-grace` may show why";
-    down.iter().map(|name| Gap::new(GapKind::NotVerified, name.to_string(), reason).preventing_go()).collect()
+    down.iter().map(|name| Gap::new(GapKind::NotVerified, name.to_string(), reason)).collect()
 }

@@ -103,7 +103,7 @@ fn remove_health_checks(chapter: &mut Chapter) {
 }
 
 fn not_simulated(subject: &str, reason: &str) -> Gap {
-    Gap::new(GapKind::NotSimulated, subject, reason).preventing_go()
+    Gap::new(GapKind::NotSimulated, subject, reason)
 }
 
 fn skipped(reason: String) -> Chapter {

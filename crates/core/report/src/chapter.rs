@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
+use crate::claims::{Claims, Status};
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
@@ -224,6 +225,9 @@ pub struct Chapter {
     pub charts: Vec<Chart>,
     #[serde(default)]
     pub checks: Vec<CheckResult>,
+    /// What happens to each workload, if the chapter is about an event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claims: Option<Claims>,
     /// Findings that belong to no check, such as violations of properties; the worst first.
     #[serde(default)]
     pub findings: Vec<Finding>,
@@ -251,10 +255,48 @@ impl Chapter {
             tables: Vec::new(),
             charts: Vec::new(),
             checks: Vec::new(),
+            claims: None,
             findings: Vec::new(),
             errors: Vec::new(),
             skipped: None,
             gaps: Vec::new(),
+        }
+    }
+
+    /// Creates a chapter about an event. Its headline counts the claims when the report is concluded.
+    pub fn of_claims(id: &str, title: &str, claims: Claims) -> Self {
+        Self { claims: Some(claims), ..Self::new(id, title) }
+    }
+
+    /// Writes the headline of a chapter with claims.
+    pub(crate) fn summarize_claims(&mut self) {
+        let Some(claims) = &self.claims else { return };
+
+        let evidence = claims.iter().flat_map(|claim| claim.evidence());
+        let shown: BTreeSet<&String> = evidence.filter_map(|seen| seen.identity.as_ref()).collect();
+        let others = self.unranked_findings().filter(|finding| {
+            finding.counts() && !finding.follows_from_version() && !shown.contains(&finding.identity)
+        });
+        let others = tally(others);
+
+        let mut clauses = Vec::new();
+        if self.skipped.is_none() || claims.iter().any(|claim| claim.result().is_some()) {
+            clauses.push(claims.summary());
+        }
+        clauses.extend(self.skipped.clone());
+        clauses.extend((!others.is_empty()).then(|| format!("also {}", others.join(" and "))));
+        clauses.extend((!self.errors.is_empty()).then(|| plural(self.errors.len(), "error")));
+        clauses.extend(claims.remarks.iter().cloned());
+
+        self.headline = clauses.join("; ");
+    }
+
+    /// Takes the pass from a chapter with an unknown claim.
+    pub(crate) fn skip_if_unsettled(&mut self) {
+        let Some(claims) = &self.claims else { return };
+
+        if !claims.gaps().is_empty() || claims.iter().any(|claim| claim.status() == Status::Unknown) {
+            self.outcome = self.outcome.max(Outcome::Skip);
         }
     }
 

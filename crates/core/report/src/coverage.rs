@@ -76,12 +76,22 @@ impl GapKind {
     }
 }
 
-/// One thing that the verdict does not cover.
+/// The claims that depend on a gap: among those of its chapter, or among all if the gap belongs to no chapter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Reach {
+    #[default]
+    AllClaims,
+    Objects(Vec<ObjectRef>),
+    NoClaim,
+}
+
+/// One thing that the verdict does not cover. The claims that depend on it are unknown.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Gap {
     pub kind: GapKind,
-    /// A short name, such as `node worker-1`, `rule MIN_REPLICAS` or `secrets`.
+    /// A short name, such as `node worker-1`, `rule MIN_REPLICAS` or `secrets`. Users accept a gap by this name, so it
+    /// should not change between runs.
     pub subject: String,
     pub reason: String,
     /// The failures that were found there, but do not count.
@@ -90,37 +100,88 @@ pub struct Gap {
     /// The warnings that were found there, but do not count.
     #[serde(default)]
     pub warnings: usize,
-    /// Whether the decision on an upgrade cannot be "Go" with this gap.
-    #[serde(default)]
-    pub prevents_go: bool,
-    /// The one object that the gap concerns. A selection without that object drops the gap.
+    /// How to close it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
+    /// The user's reason for accepting it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) accepted: Option<String>,
+    /// Derived from the claims, and written under its released name.
+    #[serde(default, rename = "prevents_go")]
+    pub(crate) is_decisive: bool,
     #[serde(skip)]
-    pub object: Option<ObjectRef>,
+    pub(crate) reach: Reach,
+    /// The ID of the chapter that recorded it.
+    #[serde(skip)]
+    pub(crate) chapter: Option<String>,
 }
 
 impl Gap {
+    /// Creates a gap on which all claims depend, unless it is the user's own choice.
     pub fn new(kind: GapKind, subject: impl Into<String>, reason: impl Into<String>) -> Self {
+        let is_chosen = matches!(kind, GapKind::Excluded | GapKind::Waived | GapKind::Unmatched);
+
         Self {
             kind,
             subject: subject.into(),
             reason: reason.into(),
             failures: 0,
             warnings: 0,
-            prevents_go: false,
-            object: None,
+            remedy: None,
+            accepted: None,
+            is_decisive: false,
+            reach: if is_chosen { Reach::NoClaim } else { Reach::AllClaims },
+            chapter: None,
         }
     }
 
+    /// Limits the gap to the claim of an object, and to those of earlier calls.
     #[must_use]
     pub fn about(mut self, object: ObjectRef) -> Self {
-        self.object = Some(object);
+        match &mut self.reach {
+            Reach::Objects(objects) => objects.push(object),
+            other => *other = Reach::Objects(vec![object]),
+        }
+        self
+    }
+
+    /// States that no claim depends on the gap. The caller should say why.
+    #[must_use]
+    pub fn affecting_no_claim(mut self) -> Self {
+        self.reach = Reach::NoClaim;
         self
     }
 
     #[must_use]
-    pub fn preventing_go(mut self) -> Self {
-        self.prevents_go = true;
+    pub fn remedy(mut self, remedy: impl Into<String>) -> Self {
+        self.remedy = Some(remedy.into());
         self
+    }
+
+    /// Returns the objects of [`Gap::about`].
+    pub fn objects(&self) -> &[ObjectRef] {
+        match &self.reach {
+            Reach::Objects(objects) => objects,
+            Reach::AllClaims | Reach::NoClaim => &[],
+        }
+    }
+
+    /// Drops the objects that are not selected, and returns whether the gap still applies.
+    pub fn select(&mut self, is_selected: &dyn Fn(&ObjectRef) -> bool) -> bool {
+        let Reach::Objects(objects) = &mut self.reach else { return true };
+
+        objects.retain(is_selected);
+        !objects.is_empty()
+    }
+
+    /// Returns whether the gap of a concluded report leaves the decision open.
+    pub fn is_decisive(&self) -> bool {
+        self.is_decisive
+    }
+
+    /// Returns the gap as the coverage lists it: once, however many chapters record it.
+    fn listed(&self) -> Self {
+        Self { reach: Reach::NoClaim, chapter: None, ..self.clone() }
     }
 
     /// Counts the findings that the gap keeps out of the verdict.
@@ -188,23 +249,22 @@ impl Coverage {
             }
         }
 
-        // A list that failed is recorded again if the decision depends on it.
-        for gap in recorded.iter().filter(|gap| gap.prevents_go) {
-            gaps.remove(&Gap { prevents_go: false, ..gap.clone() });
+        // A gap can be recorded twice, as when a list has failed and a claim depends on it.
+        let mut gaps: BTreeSet<Gap> = gaps.iter().map(Gap::listed).collect();
+        for gap in recorded.iter().filter(|gap| gap.is_decisive || gap.accepted.is_some()) {
+            for remedy in [None, gap.remedy.clone()] {
+                gaps.remove(&Gap { is_decisive: false, accepted: None, remedy, ..gap.listed() });
+            }
         }
 
         let mut coverage = Self { summary: String::new(), gaps: gaps.into_iter().collect() };
-        coverage.gaps.order_by_key(|gap| (gap.kind, !gap.prevents_go));
+        coverage.gaps.order_by_key(|gap| (gap.kind, !gap.is_decisive));
         coverage.summary = coverage.summarize(NAMED_MAX);
         coverage
     }
 
     pub fn of_kind(&self, kind: GapKind) -> impl Iterator<Item = &Gap> {
         self.gaps.iter().filter(move |gap| gap.kind == kind)
-    }
-
-    pub(crate) fn prevents_go(&self) -> bool {
-        self.gaps.iter().any(|gap| gap.prevents_go)
     }
 
     /// Returns the summary with fewer names, until it has at most `length` characters. No kind is left out.

@@ -1,29 +1,30 @@
-//! Whether an upgrade may start.
+//! Whether an upgrade or a change may start.
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Coverage, Verdict};
+use crate::claims::{Assumption, Claims, Event, Status, assign_statuses, implied_gaps};
+use crate::headline::Terms;
+use crate::{Chapter, Gap, Report, Verdict};
 
-/// The answer of an upgrade test. It follows from the verdict and the coverage.
+/// The answer of a trial. It follows from the claims and the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
-    /// Every node and step was tested, and no failure counts.
+    /// Every claim is settled, and no failure counts.
     Go,
+    /// A failure counts, so the exit code is 1.
     NoGo,
-    /// No failure counts, but a part of the upgrade was not tested.
+    /// No failure counts, but a claim depends on something that was not read or not run.
     Unknown,
 }
 
 impl Decision {
-    /// Returns `None` for a report that is not about an upgrade.
-    pub(crate) fn of(verdict: Verdict, coverage: &Coverage, has_runbook: bool) -> Option<Self> {
-        let decision = match verdict {
+    pub(crate) fn of(verdict: Verdict, is_settled: bool) -> Self {
+        match verdict {
             Verdict::Findings => Self::NoGo,
-            Verdict::Proven if !coverage.prevents_go() => Self::Go,
+            Verdict::Proven | Verdict::NothingWrong if is_settled => Self::Go,
             _ => Self::Unknown,
-        };
-        (has_runbook || coverage.prevents_go()).then_some(decision)
+        }
     }
 
     /// Returns the name used in JSON and in metrics.
@@ -40,7 +41,62 @@ impl Decision {
         match self {
             Self::Go => "Go",
             Self::NoGo => "No-go",
-            Self::Unknown => "No-go: the result is unknown",
+            Self::Unknown => "Undecided",
         }
+    }
+}
+
+impl Report {
+    /// Returns the decision with its conditions: `Go, if the new image works`.
+    pub fn decision_words(&self) -> Option<String> {
+        Some(match self.decision? {
+            Decision::Go if !self.assumptions.is_empty() => {
+                format!("Go, if {}", self.assumptions.join("; and if "))
+            }
+            decision => decision.words().to_owned(),
+        })
+    }
+}
+
+/// What the claims of a report add up to.
+pub(crate) struct Settlement {
+    /// The recorded gaps, and those that the claims imply.
+    pub(crate) gaps: Vec<Gap>,
+    /// `None` if there is nothing to decide.
+    pub(crate) is_settled: Option<bool>,
+    pub(crate) assumptions: Vec<String>,
+}
+
+impl Settlement {
+    /// Gives each claim its status, and each chapter with claims its headline.
+    pub(crate) fn of(chapters: &mut [Chapter], terms: &Terms, has_runbook: bool) -> Self {
+        let accept = |gap: &Gap| Gap { accepted: terms.accepted.get(&gap.subject).cloned(), ..gap.clone() };
+        let mut gaps: Vec<Gap> = terms.gaps.iter().map(accept).collect();
+
+        if chapters.iter().all(|chapter| chapter.claims.is_none()) {
+            return Self { gaps, is_settled: has_runbook.then_some(false), assumptions: Vec::new() };
+        }
+        gaps.extend(implied_gaps(chapters, &gaps).iter().map(accept));
+
+        // What the cluster does without a change says nothing about the change.
+        let decides = |event| event == Event::Change || !terms.headline.is_about_change;
+        assign_statuses(chapters, &mut gaps, &decides);
+        chapters.iter_mut().for_each(Chapter::summarize_claims);
+
+        let all = chapters.iter().filter_map(|chapter| chapter.claims.as_ref());
+        let deciding: Vec<&Claims> = all.filter(|claims| decides(claims.event)).collect();
+        let claims = || deciding.iter().flat_map(|claims| claims.iter());
+
+        let is_settled = !deciding.is_empty()
+            && claims().all(|claim| claim.status() != Status::Unknown)
+            && !gaps.iter().any(Gap::is_decisive);
+
+        let shared = deciding.iter().flat_map(|claims| &claims.assumptions);
+        let assumptions = Assumption::clauses(shared.chain(claims().flat_map(|claim| &claim.assumptions)));
+        Self { gaps, is_settled: Some(is_settled), assumptions }
+    }
+
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.is_settled == Some(false)
     }
 }

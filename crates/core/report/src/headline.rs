@@ -1,8 +1,9 @@
 //! The last line of a report: one sentence that says what happened.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::chapter::counted;
+use crate::decision::Settlement;
 use crate::phrase::plural;
 use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict};
 
@@ -70,6 +71,8 @@ pub(crate) struct Terms {
     pub(crate) is_partial: bool,
     pub(crate) omission: Option<String>,
     pub(crate) gaps: Vec<Gap>,
+    pub(crate) accepted: BTreeMap<String, String>,
+    pub(crate) requires_go: bool,
 }
 
 /// The facts that the last line is made of.
@@ -77,6 +80,7 @@ pub(crate) struct LastLine<'a> {
     pub(crate) terms: &'a Terms,
     pub(crate) chapters: &'a [Chapter],
     pub(crate) counts: &'a Counts,
+    pub(crate) settlement: &'a Settlement,
     /// The number of errors of the command itself.
     pub(crate) problems: usize,
 }
@@ -124,10 +128,14 @@ impl LastLine<'_> {
         let mut remarks: Vec<String> = warnings.filter(|_| custom.is_some()).into_iter().collect();
         if is_partial {
             remarks.push(self.terms.omission.clone().unwrap_or_else(|| "partial input".to_owned()));
-        } else if !self.terms.headline.is_about_change && self.terms.gaps.iter().any(|gap| gap.prevents_go) {
+        } else if !self.terms.headline.is_about_change && self.settlement.is_undecided() {
             remarks.push("the upgrade was not fully tested".to_owned());
         }
         remarks.extend(self.excluded());
+
+        let accepted = self.settlement.gaps.iter().filter(|gap| gap.accepted.is_some());
+        let accepted: BTreeSet<&str> = accepted.map(|gap| gap.subject.as_str()).collect();
+        remarks.extend((!accepted.is_empty()).then(|| plural(accepted.len(), "accepted gap")));
         with_remarks(line, &remarks)
     }
 

@@ -36,6 +36,7 @@
 
 pub mod change;
 mod chapter;
+pub mod claims;
 mod code;
 pub mod codes;
 mod coverage;

@@ -1,17 +1,23 @@
 //! [`Report`] and [`Draft`].
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
+use crate::claims::implied_gaps;
+use crate::decision::Settlement;
 use crate::headline::Terms;
 use crate::runbook::Runbook;
 use crate::verdict::judge;
 use crate::{
-    Chapter, CheckResult, Coverage, Decision, Finding, Fixes, Gap, Headline, Judgement, Outcome, Problem,
-    Standing, Verdict, rank,
+    Chapter, CheckResult, Coverage, Decision, Finding, Fixes, Gap, Headline, Judgement, Problem, ProblemKind,
+    rank,
 };
 
 /// The version of the format. The major number changes only when a field is renamed or removed.
 pub const SCHEMA_VERSION: &str = "1.0";
+
+const GO_IS_REQUIRED: &str = "The decision is not Go, which --require-go asks for";
 
 /// The program that wrote a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,9 +112,12 @@ pub struct Report {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<String>,
     pub verdict: Judgement,
-    /// Whether the upgrade may start, if the report is about one.
+    /// Whether the upgrade or the change may start, if the report is about one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<Decision>,
+    /// The conditions on which the claims rest. Each completes "Go, if".
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assumptions: Vec<String>,
     /// What the verdict does not cover, if the command keeps that record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
@@ -153,7 +162,7 @@ impl Report {
         let Self {
             command, source, now, chapters, unread, problems, notes, next, fixes, runbook, terms, ..
         } = self;
-        let Terms { headline, strict, is_partial, omission, gaps } = terms;
+        let Terms { headline, strict, is_partial, omission, gaps, accepted, requires_go } = terms;
         Draft {
             command,
             source,
@@ -170,6 +179,8 @@ impl Report {
             is_partial,
             omission,
             gaps,
+            accepted,
+            requires_go,
             records_coverage,
         }
     }
@@ -216,6 +227,10 @@ pub struct Draft {
     pub omission: Option<String>,
     /// What the command left out. The gaps of chapters, checks, waivers and unread resources are added to these.
     pub gaps: Vec<Gap>,
+    /// The subjects of the gaps that the user accepts, each with the reason.
+    pub accepted: BTreeMap<String, String>,
+    /// Whether any other decision than "Go" is an error.
+    pub requires_go: bool,
     /// Whether the command records all its gaps. Otherwise the report has no coverage, which would look complete.
     pub records_coverage: bool,
 }
@@ -238,6 +253,8 @@ impl Draft {
             is_partial: false,
             omission: None,
             gaps: Vec::new(),
+            accepted: BTreeMap::new(),
+            requires_go: false,
             records_coverage: false,
         }
     }
@@ -246,11 +263,25 @@ impl Draft {
     pub fn take_gaps(&mut self) -> Vec<Gap> {
         let mut gaps = std::mem::take(&mut self.gaps);
         gaps.extend(self.runbook.iter_mut().flat_map(|runbook| runbook.gaps.drain(..)));
+
         for chapter in &mut self.chapters {
-            gaps.append(&mut chapter.gaps);
-            gaps.extend(chapter.checks.iter_mut().flat_map(|check| check.gaps.drain(..)));
+            let of_checks = chapter.checks.iter_mut().flat_map(|check| check.gaps.drain(..));
+            for gap in chapter.gaps.drain(..).chain(of_checks) {
+                gaps.push(Gap { chapter: Some(chapter.id.clone()), ..gap });
+            }
         }
         gaps
+    }
+
+    /// Returns the names by which the user can accept what leaves a claim unknown.
+    pub fn gap_subjects(&self) -> BTreeSet<String> {
+        let mut gaps = implied_gaps(&self.chapters, &[]);
+
+        for chapter in self.chapters.iter().filter(|chapter| chapter.claims.is_some()) {
+            let of_checks = chapter.checks.iter().flat_map(|check| &check.gaps);
+            gaps.extend(self.gaps.iter().chain(&chapter.gaps).chain(of_checks).cloned());
+        }
+        gaps.into_iter().map(|gap| gap.subject).collect()
     }
 
     /// Derives every outcome and the verdict, and returns the finished report, with every text redacted.
@@ -263,21 +294,29 @@ impl Draft {
         let ranking = rank::sort(&mut self.chapters);
 
         let gaps = self.take_gaps();
-        let coverage = Coverage::collect(&gaps, &self.chapters, &self.unread, &self.problems);
         let terms = Terms {
             headline: self.headline,
             strict: self.strict,
             is_partial: self.is_partial,
             omission: self.omission,
             gaps,
+            accepted: self.accepted,
+            requires_go: self.requires_go,
         };
-        let verdict = judge(&self.chapters, &self.problems, &terms);
 
-        // An existing failure does not count against a change, but it still blocks the upgrade.
-        let is_blocked = self.chapters.iter().flat_map(Chapter::unranked_findings).any(|finding| {
-            finding.standing == Standing::Existing && (finding.outcome == Outcome::Fail || terms.strict)
-        });
-        let of_upgrade = if is_blocked { Verdict::Findings } else { verdict.result };
+        let settlement = Settlement::of(&mut self.chapters, &terms, self.runbook.is_some());
+        let coverage = Coverage::collect(&settlement.gaps, &self.chapters, &self.unread, &self.problems);
+        let mut verdict = judge(&self.chapters, &self.problems, &terms, &settlement);
+        let decision = settlement.is_settled.map(|is_settled| Decision::of(verdict.result, is_settled));
+
+        if terms.requires_go && verdict.exit_code == 0 && decision != Some(Decision::Go) {
+            self.problems.push(Problem::new(ProblemKind::CouldNotLook, GO_IS_REQUIRED));
+            verdict = judge(&self.chapters, &self.problems, &terms, &settlement);
+            verdict.words = GO_IS_REQUIRED.to_owned();
+        }
+
+        // This follows the verdict, because an unknown claim does not change the exit code.
+        self.chapters.iter_mut().for_each(Chapter::skip_if_unsettled);
 
         Report {
             schema_version: SCHEMA_VERSION.to_owned(),
@@ -285,7 +324,8 @@ impl Draft {
             command: self.command,
             source: self.source,
             now: self.now,
-            decision: Decision::of(of_upgrade, &coverage, self.runbook.is_some()),
+            decision,
+            assumptions: settlement.assumptions,
             coverage: self.records_coverage.then_some(coverage),
             verdict,
             chapters: self.chapters,

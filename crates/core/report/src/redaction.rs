@@ -11,7 +11,8 @@ use serde_json::Value;
 use crate::Report;
 
 /// The fields that programs match. They hold no secret, even if one happens to be the same word.
-const FIXED: [&str; 19] = [
+const FIXED: [&str; 20] = [
+    "event",
     "decision",
     "schema_version",
     "tool",

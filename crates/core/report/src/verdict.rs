@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::decision::Settlement;
 use crate::headline::{KINDS_MAX, LastLine, Terms, checked, listed};
 use crate::phrase::plural;
 use crate::{Chapter, CheckResult, Outcome};
@@ -169,7 +170,12 @@ impl Counts {
 const REASONS_MAX: usize = 3;
 
 /// Computes the verdict. With `strict`, warnings count as findings.
-pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -> Judgement {
+pub(crate) fn judge(
+    chapters: &[Chapter],
+    problems: &[Problem],
+    terms: &Terms,
+    settlement: &Settlement,
+) -> Judgement {
     let strict = terms.strict;
     let counts = Counts::over(chapters);
 
@@ -204,7 +210,7 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
 
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     verdicts.order_by_key(|(verdict, _)| rank(*verdict));
-    let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
+    let is_untested = settlement.is_undecided();
     let otherwise =
         if is_partial(chapters, terms) || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);
@@ -215,7 +221,8 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     }
     reasons.extend(partial_input(chapters, result, terms));
 
-    let words = LastLine { terms, chapters, counts: &counts, problems: problems.len() }.words(result);
+    let words =
+        LastLine { terms, chapters, counts: &counts, settlement, problems: problems.len() }.words(result);
     Judgement { result, exit_code: result.exit_code(), words, reasons, counts }
 }
 

@@ -166,10 +166,8 @@ impl Cluster<'_> {
 pub(crate) fn test(change: &trial::Change, cluster: &Cluster<'_>, draft: &mut Draft, seed: u64) {
     let chapter = trial::try_change(&cluster.loaded.view, change, &cluster.pipeline.config.parameters, seed);
 
-    let mut gap =
+    let gap =
         Gap::new(GapKind::NotSimulated, "the upgrade with the new manifests", "it was tested without them");
-    gap.prevents_go =
-        chapter.unranked_findings().any(|finding| finding.code == rules::codes::BUDGET_BLOCKS_DRAIN);
     draft.gaps.push(gap);
     draft.chapters.push(chapter);
 }

@@ -46,11 +46,7 @@ fn select_namespaces(cluster: &Cluster<'_>, draft: &mut Draft, tests_upgrade: bo
     if !hidden.is_empty() {
         let subject = format!("existing findings outside namespace {}", sample(&selected));
         let gap = Gap::new(GapKind::Excluded, subject, "set by --namespace");
-        draft.gaps.push(if tests_upgrade {
-            gap.hiding(&hidden).preventing_go()
-        } else {
-            gap.preventing_go()
-        });
+        draft.gaps.push(if tests_upgrade { gap.hiding(&hidden) } else { gap });
     }
 }
 
@@ -73,6 +69,6 @@ fn mark_existing(chapter: &mut Chapter) {
         chapter.skipped = chapter.errors.first().cloned();
         let subject = format!("part of {}", chapter.title);
         let gaps = chapter.errors.drain(..).map(|error| Gap::new(GapKind::NotSimulated, &subject, error));
-        chapter.gaps.extend(gaps.map(Gap::preventing_go));
+        chapter.gaps.extend(gaps);
     }
 }

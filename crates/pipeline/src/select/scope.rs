@@ -5,6 +5,7 @@
 
 use crate::failure::Failure;
 use object::{CollectMap, ObjectExt, Selector, Value};
+use report::claims::{ClaimEvidence, ClaimResult};
 use report::{Chapter, CheckResult, Finding, Note, ObjectRef};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -109,6 +110,8 @@ impl<'a> Scope<'a> {
         }
 
         let kept = self.kept_identities(chapter);
+        self.filter_claims(chapter, &kept);
+
         for findings in
             chapter.checks.iter_mut().map(|check| &mut check.findings).chain([&mut chapter.findings])
         {
@@ -118,6 +121,23 @@ impl<'a> Scope<'a> {
             }
         }
         hidden
+    }
+
+    /// Keeps the claims and the gaps of the covered objects. Another workload stays if it may block the drain for all.
+    fn filter_claims(&self, chapter: &mut Chapter, kept: &BTreeSet<String>) {
+        let is_covered = |object: &ObjectRef| self.contains(&key_of_reference(object));
+
+        if let Some(claims) = &mut chapter.claims {
+            let blocks_drain = |seen: &ClaimEvidence| {
+                seen.result == ClaimResult::BlocksDrain
+                    && seen.identity.as_ref().is_none_or(|it| kept.contains(it))
+            };
+            claims.retain(&|claim| is_covered(&claim.object) || claim.evidence().iter().any(blocks_drain));
+        }
+
+        for gaps in chapter.checks.iter_mut().map(|check| &mut check.gaps).chain([&mut chapter.gaps]) {
+            gaps.retain_mut(|gap| gap.select(&is_covered));
+        }
     }
 
     /// Limits the counts and the notes of filtered checks to the covered objects.
@@ -139,9 +159,6 @@ impl<'a> Scope<'a> {
                 read.count = read.count.min(counts.get(&read.resource).copied().unwrap_or_default());
             }
             result.notes.retain(|note| self.covers_note(note));
-            result.gaps.retain(|gap| {
-                gap.object.as_ref().is_none_or(|object| self.contains(&key_of_reference(object)))
-            });
             if self.objects.is_some() && !applies(result, &counts) {
                 result.skipped = Some("this check does not apply to the selected objects".to_owned());
             }

@@ -170,11 +170,6 @@ impl Job for LiveUpgrade {
         draft.chapters = vec![upgraded.chapter];
         draft.next = upgraded.stopped.map(|step| self.resume_commands(cluster, step)).unwrap_or_default();
 
-        // The upgrade has happened, so there is nothing left to decide.
-        for gap in &mut draft.chapters[0].gaps {
-            gap.prevents_go = false;
-        }
-
         let planned: BTreeSet<&str> =
             plan.steps.iter().flat_map(PlanStep::nodes).map(String::as_str).collect();
         let nodes = view.list("nodes").filter(|_| !plan.upgrades_only_add_ons());

@@ -70,7 +70,7 @@ impl RealControlPlane {
                  Service outages were not tested"
             ));
             let reason = format!("the simulator does not know Kubernetes {version}");
-            simulation.gaps.push(Gap::new(GapKind::NotSimulated, "node drains", reason).preventing_go());
+            simulation.gaps.push(Gap::new(GapKind::NotSimulated, "node drains", reason));
             draft.chapters.push(simulation);
         }
         match result {

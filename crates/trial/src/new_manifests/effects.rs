@@ -91,8 +91,7 @@ fn restarted_pods(count: u64) -> String {
 /// Returns the last line for a change without failures, from its chapter. On a part of a cluster, no change is safe.
 pub fn describe_passed_change(chapter: &Chapter, is_partial: bool) -> String {
     let figure = |name| figure(chapter, name);
-    let unverified: BTreeSet<&ObjectRef> =
-        chapter.gaps.iter().filter_map(|gap| gap.object.as_ref()).collect();
+    let unverified: BTreeSet<&ObjectRef> = chapter.gaps.iter().flat_map(|gap| gap.objects()).collect();
 
     let mut restarts = restarted_pods(figure(RESTARTS));
     if let count @ 1.. = figure(PRUNED) {

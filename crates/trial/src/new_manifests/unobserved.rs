@@ -52,9 +52,7 @@ pub(super) fn record(
         };
 
         if let Some(reason) = reason {
-            results
-                .gaps
-                .push(Gap::new(GapKind::NotVerified, name.to_string(), reason).about(name).preventing_go());
+            results.gaps.push(Gap::new(GapKind::NotVerified, name.to_string(), reason).about(name));
         }
     }
 }

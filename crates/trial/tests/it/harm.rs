@@ -124,7 +124,7 @@ fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
     let gaps = trial::unreported_outages(&view, &Chapter::new("validate", "Health"), &|_| true);
 
     assert!(
-        matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.prevents_go),
+        matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.is_decisive()),
         "{gaps:?}"
     );
 }

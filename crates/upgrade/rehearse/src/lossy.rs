@@ -244,7 +244,7 @@ pub fn unaccepted_data_loss(chapters: &[Chapter]) -> Vec<Gap> {
         {
             let subject = format!("whether {} needs the data on its nodes", finding.object);
             let reason = "a new node does not have it; move it, or waive UPGRADE_LOCAL_DATA_LOST";
-            gaps.push(Gap::new(GapKind::NotVerified, subject, reason).preventing_go());
+            gaps.push(Gap::new(GapKind::NotVerified, subject, reason));
         }
     }
     gaps

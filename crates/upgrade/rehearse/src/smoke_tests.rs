@@ -85,7 +85,9 @@ pub(crate) fn report_results(
     let mut results: Vec<_> = tests.iter().zip(before).zip(after).collect();
     results.retain(|((test, _), after)| !(is_for_live_runs(test) && **after == SmokeTestResult::NeedsLive));
     if results.is_empty() {
-        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "smoke tests", "the plan has none"));
+        chapter
+            .gaps
+            .push(Gap::new(GapKind::NotSimulated, "smoke tests", "the plan has none").affecting_no_claim());
         return;
     }
 
@@ -124,9 +126,8 @@ pub(crate) fn report_results(
             (_, SmokeTestResult::Skipped { reason }) => (GapKind::NotVerified, *reason),
         };
 
-        let mut gap = Gap::new(kind, format!("test {:?}", test.name), reason);
-        gap.prevents_go = is_users;
-        chapter.gaps.push(gap);
+        let gap = Gap::new(kind, format!("test {:?}", test.name), reason);
+        chapter.gaps.push(if is_users { gap } else { gap.affecting_no_claim() });
     }
     chapter.tables.push(table);
 }

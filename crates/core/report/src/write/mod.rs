@@ -91,7 +91,7 @@ fn remarks(report: &Report) -> Vec<String> {
 
 /// Returns the lines on the decision and the coverage, for the formats that have no place of their own for them.
 fn coverage_lines(report: &Report) -> impl Iterator<Item = String> {
-    let decision = report.decision.map(|decision| format!("Decision: {}", decision.words()));
+    let decision = report.decision_words().map(|words| format!("Decision: {words}"));
     let coverage = report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary));
     decision.into_iter().chain(coverage)
 }
@@ -103,7 +103,7 @@ fn gap_details(report: &Report) -> Vec<String> {
 
 /// Explains the gaps that prevent a "Go".
 fn decisive_gaps(report: &Report) -> Vec<String> {
-    report.coverage.iter().flat_map(|coverage| coverage.explain(3, |gap| gap.prevents_go)).collect()
+    report.coverage.iter().flat_map(|coverage| coverage.explain(3, crate::Gap::is_decisive)).collect()
 }
 
 /// Makes a sentence of a lowercase phrase. A first word such as `maxReplicas` keeps its spelling.

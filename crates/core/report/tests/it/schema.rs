@@ -168,9 +168,7 @@ fn samples() -> Vec<Value> {
 
     draft.fixes = Some(fixes());
     draft.records_coverage = true;
-    draft
-        .gaps
-        .extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason").preventing_go()));
+    draft.gaps.extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason")));
     draft.unread.push(report::Unread::new("secrets", "forbidden"));
     draft.unread[0].forbidden = true;
     vec![whole, serde_json::to_value(draft.conclude()).unwrap()]

@@ -58,6 +58,6 @@ impl Upgrade {
 
         let reason = "Seaworthy has no tables of these versions; test their binaries with `seaworthy rehearse \
             --control-plane real`";
-        Some(Gap::new(GapKind::NotVerified, subject, reason).preventing_go())
+        Some(Gap::new(GapKind::NotVerified, subject, reason))
     }
 }

@@ -60,7 +60,7 @@ impl AddOns {
                 let subject = format!("step {} after the steps before it", at + 1);
                 let reason =
                     "only the charts and manifests at the start of a plan are simulated with the other steps";
-                rehearsed.upgrade.gaps.push(Gap::new(GapKind::NotSimulated, subject, reason).preventing_go());
+                rehearsed.upgrade.gaps.push(Gap::new(GapKind::NotSimulated, subject, reason));
             }
 
             for mut chapter in [rehearsed.upgrade, rehearsed.rollback] {

@@ -35,7 +35,7 @@ pub fn unchecked_add_ons(findings: &[Finding]) -> impl Iterator<Item = Gap> {
     let unchecked = findings.iter().filter(|finding| finding.code == rules::codes::UPGRADE_ADDON_UNKNOWN);
     unchecked.map(|finding| {
         let subject = format!("the breaking changes of {}", finding.object);
-        Gap::new(GapKind::NotVerified, subject, &finding.title).preventing_go()
+        Gap::new(GapKind::NotVerified, subject, &finding.title)
     })
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn report_not_simulated(forward: &mut Chapter, back: &mut Chapter, st
             // The runbook has a gap for each step with a command.
             if step.change.is_some() {
                 let gap = Gap::new(GapKind::NotSimulated, format!("step \"{name}\""), reason);
-                forward.gaps.push(gap.preventing_go());
+                forward.gaps.push(gap);
             }
 
             forward.skipped.get_or_insert_with(|| format!("step \"{name}\" was not simulated"));

@@ -37,7 +37,7 @@ pub(super) fn gaps(
         gaps.push(Gap::new(GapKind::NotSimulated, "an upgrade", "the plan does not change the version"));
     }
 
-    gaps.into_iter().map(Gap::preventing_go).collect()
+    gaps
 }
 
 fn kubelet_version(node: &Value) -> &str {

@@ -211,7 +211,7 @@ fn unverified_surge(copy: &InitialState, waves: &[&[String]]) -> Vec<Gap> {
     let reasons = copy.stand_ins().unverified_replacements(copy.stored(), &nodes);
 
     let gap = |reason: String| Gap::new(GapKind::NotSimulated, "replacement of Karpenter's nodes", reason);
-    reasons.into_iter().map(|reason| gap(reason).preventing_go()).collect()
+    reasons.into_iter().map(|reason| gap(reason)).collect()
 }
 
 /// Returns the objects that the simulator could not load.
@@ -229,7 +229,7 @@ fn left_out(copy: &InitialState) -> Vec<Gap> {
     let mut gaps = Vec::new();
     for objects in built_in.into_iter().filter(|objects| !RECORDS.contains(&objects.kind.as_str())) {
         let subject = format!("{} {}", objects.count, objects.what);
-        gaps.push(Gap::new(GapKind::NotSimulated, subject, &objects.why).preventing_go());
+        gaps.push(Gap::new(GapKind::NotSimulated, subject, &objects.why));
     }
     if !custom.is_empty() {
         let subject = plural(custom.iter().map(|objects| objects.count).sum(), "custom resource");

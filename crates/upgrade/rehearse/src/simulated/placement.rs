@@ -31,7 +31,7 @@ pub(super) fn gaps(copy: &InitialState, plan: &Plan) -> Vec<Gap> {
         pods.sort();
         pods.dedup();
         let subject = format!("a new node for the workload of {}", simulation::abbreviate(pods.iter()));
-        Gap::new(GapKind::NotVerified, subject, reason).preventing_go()
+        Gap::new(GapKind::NotVerified, subject, reason)
     };
     by_reason.into_iter().map(gap).collect()
 }

@@ -93,7 +93,7 @@ impl Rehearsal<'_> {
                 .retain(|finding| drained.contains(finding.owner.as_ref().unwrap_or(&finding.object)));
             for finding in &check.findings {
                 let subject = format!("the restart of {}", finding.shown_object());
-                chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, &finding.title).preventing_go());
+                chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, &finding.title));
             }
 
             if !check.findings.is_empty() {

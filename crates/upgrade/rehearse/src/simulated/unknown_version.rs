@@ -22,7 +22,7 @@ pub(super) fn label(chapter: &mut Chapter, from: Release, to: Release) {
     // The short report shows only the start of a long reason, and the advice must not be cut off.
     let advice = format!("only --control-plane real tests {}", unknown.minor);
     let subject = format!("control plane upgrade to {}", to.minor);
-    chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, advice).preventing_go());
+    chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, advice));
 
     let object = ObjectRef::new("", "Kubernetes", "", &to.minor.to_string());
     let title = format!(

@@ -394,8 +394,7 @@ impl<'a> Rehearsal<'a> {
 /// Returns a gap for each node that the upgrade needed, and that the real autoscaler might not add.
 fn unverified_nodes(after: &ClusterCopy, control: &ClusterCopy) -> Vec<Gap> {
     let [needed, anyway] = [after, control].map(|copy| simulation::unverified_nodes(&copy.state));
-    let gap =
-        |reason: &String| Gap::new(GapKind::NotInInput, "new nodes for evicted pods", reason).preventing_go();
+    let gap = |reason: &String| Gap::new(GapKind::NotInInput, "new nodes for evicted pods", reason);
     needed.difference(&anyway).map(gap).collect()
 }
 
@@ -546,9 +545,7 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
 /// Keeps a rollback from passing, because its nodes could not be drained.
 fn block_rollback(chapter: &mut Chapter) {
     chapter.skipped = Some(BLOCKED_ROLLBACK.to_owned());
-    chapter.gaps.push(
-        Gap::new(GapKind::NotSimulated, "rollback of nodes", "a drain does not finish").preventing_go(),
-    );
+    chapter.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of nodes", "a drain does not finish"));
 }
 
 fn rollback_headline(chapter: &Chapter, platform: &Platform, has_losses: bool) -> String {

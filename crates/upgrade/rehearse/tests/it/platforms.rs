@@ -292,7 +292,7 @@ fn a_drain_that_needs_a_new_node_is_verified_only_if_the_limits_are_known() {
         let has_gap = upgrade
             .gaps
             .iter()
-            .any(|gap| gap.prevents_go && gap.reason.contains("limits of node group pool"));
+            .any(|gap| gap.is_decisive() && gap.reason.contains("limits of node group pool"));
         (is_blocked, has_gap)
     };
 
@@ -318,7 +318,7 @@ fn karpenter_needs_room_within_its_limits_to_replace_a_full_node() {
 
         let gaps = play(objects, "1.35", "1.36").unwrap().remove(0).gaps.into_iter();
         let reasons =
-            gaps.filter(|gap| gap.prevents_go && gap.subject.contains("Karpenter")).map(|gap| gap.reason);
+            gaps.filter(|gap| gap.is_decisive() && gap.subject.contains("Karpenter")).map(|gap| gap.reason);
         reasons.collect::<String>()
     };
 

@@ -152,7 +152,7 @@ fn moving_a_pod_with_a_device_claim_is_not_verified() {
     objects.last_mut().unwrap().set(&["spec", "resourceClaims"], claims);
     let found = gaps(objects);
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].kind == report::GapKind::NotVerified && found[0].prevents_go, "{found:?}");
+    assert!(found[0].kind == report::GapKind::NotVerified && found[0].is_decisive(), "{found:?}");
     assert!(found[0].subject.ends_with("shop/db-1"), "{found:?}");
 }
 

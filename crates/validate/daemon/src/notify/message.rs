@@ -197,7 +197,7 @@ impl<'a> Message<'a> {
 
     fn text_with(&self, listed: usize) -> String {
         let mut lines = vec![line(&self.report.verdict.words), line(&self.origin())];
-        lines.extend(self.report.decision.map(|decision| format!("Decision: {}", decision.words())));
+        lines.extend(self.report.decision_words().map(|words| format!("Decision: {words}")));
         if let Some(coverage) = &self.report.coverage {
             lines.push(format!("Coverage: {}", line(&coverage.summary_within(LINE_CHARS_MAX))));
         }
