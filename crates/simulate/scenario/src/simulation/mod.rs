@@ -1,12 +1,14 @@
 //! Runs a simulated copy of a user's cluster, and compares it with a control run. Shared by `trial` and
 //! `rehearse`.
 
+mod assumptions;
 mod ignored;
 mod known_failures;
 mod release;
 mod unverified;
 mod user_rules;
 
+pub use assumptions::record_assumptions;
 pub use ignored::ignored_input;
 pub use known_failures::{KnownFailures, new_failures};
 pub use release::{Minor, Release};
