@@ -3,7 +3,7 @@
 use crate::cluster::Cluster;
 use crate::workloads::{self, Counts, PODS, STEP_TIME, Step, WORKLOADS, Workload};
 use crate::{Profile, Result, Subject};
-use report::{Chapter, Chart, ChartKind, Figure, Goal, Table, quantity};
+use report::{Chapter, Chart, ChartKind, Examined, Figure, Goal, Table, quantity};
 
 /// The rates of each workload, as multiples of the rate that the profile says uses all cores.
 const MULTIPLES: [f64; 5] = [0.6, 0.9, 1.2, 1.6, 2.2];
@@ -84,8 +84,12 @@ pub async fn compare(subject: &Subject<'_>, profile: &Profile) -> Result<Chapter
     Ok(chapter(WORKLOADS.iter().zip(curves(real)).zip(curves(simulated.collect()))))
 }
 
-fn chapter<'a>(results: impl Iterator<Item = ((&'a Workload, Curve), Curve)>) -> Chapter {
-    let mut chapter = Chapter::new("comparison", "The real and the simulated API server");
+fn chapter<'a>(results: impl ExactSizeIterator<Item = ((&'a Workload, Curve), Curve)>) -> Chapter {
+    let mut chapter = Chapter::new(
+        "comparison",
+        "The real and the simulated API server",
+        Examined::count(results.len(), "workload"),
+    );
     let mut table = Table::new("Results", ["workload", "measurement", "real", "simulated", "error"]);
     let mut saturation_errors = Vec::new();
     let mut rejection_errors = Vec::new();

@@ -5,7 +5,7 @@ use crate::cluster::{CONFIG_MAPS, Cluster, LABEL, THROTTLED, WORKLOAD_LOW};
 use crate::{Result, Subject};
 use futures_util::future::try_join_all;
 use object::{Value, value, yaml};
-use report::{Chapter, Table};
+use report::{Chapter, Examined, Table};
 use scenario::rewrite::span;
 use std::cell::Cell;
 use std::time::Duration;
@@ -193,7 +193,8 @@ impl Profile {
 
     /// Returns the chapter with the measurements.
     pub fn chapter(&self) -> Chapter {
-        let mut chapter = Chapter::new("profile", "Cost profile");
+        let mut chapter =
+            Chapter::new("profile", "Cost profile", Examined::count(self.samples.len(), "sample"));
         chapter.headline = self.description.clone();
         let columns = self.samples.map(|it| format!("{} pods of {:.1} KiB", it.pods, it.kib));
         let mut table = Table::new("CPU time of one request", ["request", &columns[0], &columns[1]]);

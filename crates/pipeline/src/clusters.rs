@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::frontend::Frontend;
 use crate::panics::guard;
-use report::{Chapter, Draft, Finding, Outcome, Problem, ProblemKind, Source};
+use report::{Chapter, Draft, Examined, Finding, Outcome, Problem, ProblemKind, Source};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -65,7 +65,8 @@ fn absorb(all: &mut Draft, context: &str, mut draft: Draft) -> (Chapter, String)
         all.gaps.push(gap);
     }
 
-    let mut chapter = draft.chapters.into_iter().next().unwrap_or_else(|| Chapter::new("", ""));
+    let mut chapter =
+        draft.chapters.into_iter().next().unwrap_or_else(|| Chapter::new("", "", Examined::NOTHING));
     let Source { name, kubernetes_version, objects, .. } = draft.source;
     let version = kubernetes_version.map(|version| format!(", Kubernetes {version}")).unwrap_or_default();
     let origin =
@@ -90,7 +91,7 @@ fn absorb(all: &mut Draft, context: &str, mut draft: Draft) -> (Chapter, String)
 
 /// Returns the chapter of a cluster that could not be read. A mistyped context or a bug also keeps its exit code.
 fn not_checked(all: &mut Draft, context: &str, failure: Failure) -> Chapter {
-    let mut chapter = Chapter::new("", "");
+    let mut chapter = Chapter::new("", "", Examined::NOTHING);
     "This cluster was not checked".clone_into(&mut chapter.headline);
     if failure.kind != ProblemKind::CouldNotLook {
         all.problems.push(Problem::new(failure.kind, format!("cluster {context}: {}", failure.message)));

@@ -2,7 +2,7 @@
 
 use crate::confirmation::{Conclusion, Confirmation};
 use explore::campaign_report::format_figure;
-use report::{Chapter, CheckResult, Code, Finding, Headline, ObjectRef, Report, Table};
+use report::{Chapter, CheckResult, Code, Examined, Finding, Headline, ObjectRef, Report, Table};
 use rules::property::{Verdict, Violation};
 use scenario::{FindingKind, Scenario, describe_outcome};
 
@@ -92,7 +92,7 @@ impl Confirmation {
 
     /// Adds a chapter to the report of the simulation, and makes the conclusion its last line.
     pub fn add_to(&self, report: Report, scenario: &Scenario) -> Report {
-        let mut chapter = Chapter::new("real-control-plane", TITLE);
+        let mut chapter = Chapter::new("real-control-plane", TITLE, Examined::NOTHING);
         chapter.headline = self.headline();
         chapter.prose.extend(self.findings().map(|finding| finding.message.clone()));
 

@@ -69,7 +69,7 @@ pub fn test_resilience(
     managers: ControllerManagerLookup<'_>,
     simulates_every_pod: bool,
 ) -> Chapter {
-    let mut chapter = Chapter::new(ID, TITLE);
+    let mut chapter = Chapter::new(ID, TITLE, report::Examined::count(state.stored().len(), "object"));
     chapter.errors.extend(simulation::read_errors(view));
     let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);

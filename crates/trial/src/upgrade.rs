@@ -107,7 +107,7 @@ fn not_simulated(subject: &str, reason: &str) -> Gap {
 }
 
 fn skipped(reason: String) -> Chapter {
-    let mut chapter = Chapter::new(IDS[0], TITLE);
+    let mut chapter = Chapter::new(IDS[0], TITLE, report::Examined::NOTHING);
     chapter.gaps.push(not_simulated("the upgrade", &reason));
     chapter.skipped = Some(reason);
     chapter.judge();
@@ -115,7 +115,7 @@ fn skipped(reason: String) -> Chapter {
 }
 
 fn failed(error: &PlanError) -> Chapter {
-    let mut chapter = Chapter::new(IDS[0], TITLE);
+    let mut chapter = Chapter::new(IDS[0], TITLE, report::Examined::NOTHING);
     chapter.gaps.push(not_simulated("the upgrade", &error.to_string()));
     chapter.errors.push(error.to_string());
     chapter.judge();

@@ -14,7 +14,7 @@ use api::rbac::Role;
 use clap::{Args, Subcommand};
 use object::{Value, yaml};
 use pipeline::failure::Failure;
-use report::{Chapter, Draft, Headline, Source, Table};
+use report::{Chapter, Draft, Examined, Headline, Source, Table};
 use verify::CommandRoles;
 
 /// The name of the image in a release archive, before it is pushed to a registry.
@@ -167,7 +167,7 @@ fn list() -> CommandOutput {
             table.rows.push(vec![entry.name.to_owned(), entry.layer.to_owned(), stage, description]);
         }
     }
-    let mut chapter = Chapter::new("catalogue", "Catalog");
+    let mut chapter = Chapter::new("catalogue", "Catalog", Examined::count(table.rows.len(), "workflow"));
     chapter.tables.push(table);
     let mut draft = Draft::new("catalog list", Source::new("catalogue", "of built-in workflows"));
     draft.headline = Headline::default().passed(format!("The catalog has {} workflows", ENTRIES.len()));

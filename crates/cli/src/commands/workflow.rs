@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 use document::DocumentError;
 use object::{OrderBy, Value};
 use pipeline::failure::Failure;
-use report::{Chapter, Draft, Finding, Headline, Outcome, Source, Table, plural};
+use report::{Chapter, Draft, Examined, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::run::agent;
 use workflow::{Library, LookupError, Manifest, Plan, PlanError, workflow_ref};
@@ -212,7 +212,8 @@ pub(crate) fn run(args: &WorkflowArgs, console: &Console) -> Result<CommandOutpu
 fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
     let mut library = Library::read(&args.files.files).map_err(usage)?;
     let kinds = [&library.workflows, &library.templates, &library.executions, &library.triggers];
-    if kinds.iter().all(|manifests| manifests.is_empty()) && library.errors.is_empty() {
+    let manifests: usize = kinds.iter().map(|manifests| manifests.len()).sum();
+    if manifests == 0 && library.errors.is_empty() {
         return Err(Failure::usage(format!(
             "no TestWorkflow, TestWorkflowTemplate or TestTrigger found in {}",
             display_paths(&args.files.files)
@@ -257,7 +258,7 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
     problems.order_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
 
     let mut draft = Draft::new("workflow lint", Source::new("workflows", display_paths(&args.files.files)));
-    let mut chapter = Chapter::new("lint", "Workflow files");
+    let mut chapter = Chapter::new("lint", "Workflow files", Examined::count(manifests, "manifest"));
     chapter.headline = format!("Checked {}.", counts(&library));
     let errors = problems.iter().filter(|(outcome, ..)| *outcome == Outcome::Fail).count();
     draft.headline = Headline::default()
@@ -316,7 +317,7 @@ fn list(args: &ListArgs) -> Result<CommandOutput, Failure> {
         let parameters = parameters.collect::<Vec<_>>().join(", ");
         table.rows.push(vec![manifest.name.clone(), kind.to_owned(), parameters, manifest.file.clone()]);
     }
-    let mut chapter = Chapter::new("list", "Workflows");
+    let mut chapter = Chapter::new("list", "Workflows", Examined::count(table.rows.len(), "manifest"));
     chapter.tables.push(table);
     let mut draft = Draft::new("workflow list", Source::new("workflows", display_paths(&args.files.files)));
     draft.headline = Headline::default().passed(format!("Found {}", counts(&library)));

@@ -6,7 +6,7 @@ use object::{Time, Value, value};
 use rehearse::codes;
 use rehearse::{ClusterPart, DurationRange, Forecast, Plan, StepForecast};
 use report::runbook::{Runbook, Step};
-use report::{Basis, Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source};
+use report::{Basis, Chapter, CheckResult, Draft, Examined, Finding, ObjectRef, Outcome, Source};
 use std::time::Duration;
 use testkit::{Cli, RunOutput};
 use view::View;
@@ -138,7 +138,8 @@ fn each_platform_gets_its_own_commands_and_an_etcd_restore_only_if_it_has_one() 
             assert_eq!(step.parts().len(), 4, "{step:#?}");
         }
 
-        let [markdown, _] = documents(runbook, Chapter::new("rehearse", "Upgrade"));
+        let [markdown, _] =
+            documents(runbook, Chapter::new("rehearse", "Upgrade", Examined::count(1, "run")));
         assert!(
             script.lines().all(|line| markdown.contains(line)),
             "a command was masked or escaped:\n{markdown}"
@@ -284,7 +285,7 @@ fn names_stay_text_in_commands_and_documents() {
     let script = script(&runbook);
     let drain = script.lines().find(|line| line.starts_with("kubectl drain")).unwrap();
     assert_eq!(shlex::split(drain).unwrap()[2], format!("node/{name}"));
-    let [markdown, html] = documents(runbook, Chapter::new("rehearse", "Upgrade"));
+    let [markdown, html] = documents(runbook, Chapter::new("rehearse", "Upgrade", Examined::count(1, "run")));
     assert!(!html.contains("$HOME <b>"), "{html}");
     assert!(markdown.contains("node x'; echo \\$HOME &lt;b\\>") && markdown.contains("````sh"), "{markdown}");
 }
@@ -297,7 +298,7 @@ fn the_decision_is_go_only_if_everything_was_rehearsed() {
         assert!(html.contains(&format!("<h1>{words}</h1>")));
         words
     };
-    let passed = || Chapter::new("rehearse", "Upgrade");
+    let passed = || Chapter::new("rehearse", "Upgrade", Examined::count(1, "run"));
     let of_check = |check: CheckResult| Chapter::of_checks("rehearse", "Upgrade", [check]);
     let check = || CheckResult::new("upgrade-readiness", "", "");
     assert_eq!(decision(pools("rack"), passed()), "Go");
@@ -323,7 +324,7 @@ fn each_finding_has_the_basis_of_its_origin() {
         ("upgrade", finding(codes::UPGRADE_POD_LOST, "Pod"), Basis::LiveCluster),
         ("real-control-plane-1.34", restart(), Basis::RealBinaries),
     ] {
-        let mut chapters = [Chapter::new(id, "")];
+        let mut chapters = [Chapter::new(id, "", Examined::count(1, "run"))];
         chapters[0].findings.push(finding);
         rehearse::set_basis(&mut chapters);
         assert_eq!(chapters[0].findings[0].basis, Some(basis), "{id}");

@@ -9,7 +9,7 @@ use crate::claims::{Claims, Status};
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
-use crate::{Chart, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Table};
+use crate::{Chart, Examined, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -213,6 +213,9 @@ pub struct Chapter {
     pub headline: String,
     /// The worst of the chapter's checks and findings.
     pub outcome: Outcome,
+    /// What the outcome is based on, besides the checks and claims.
+    #[serde(default, skip_serializing_if = "Examined::is_nothing")]
+    pub examined: Examined,
     /// Paragraphs.
     #[serde(default)]
     pub prose: Vec<String>,
@@ -243,13 +246,15 @@ pub struct Chapter {
 }
 
 impl Chapter {
-    pub fn new(id: &str, title: &str) -> Self {
+    /// Creates a chapter, which can pass only if it has examined something.
+    pub fn new(id: &str, title: &str, examined: Examined) -> Self {
         Self {
             id: id.to_owned(),
             title: title.to_owned(),
             cluster: None,
             headline: String::new(),
-            outcome: Outcome::Pass,
+            outcome: if examined.is_nothing() { Outcome::Skip } else { Outcome::Pass },
+            examined,
             prose: Vec::new(),
             figures: Vec::new(),
             tables: Vec::new(),
@@ -265,7 +270,9 @@ impl Chapter {
 
     /// Creates a chapter about an event. Its headline counts the claims when the report is concluded.
     pub fn of_claims(id: &str, title: &str, claims: Claims) -> Self {
-        Self { claims: Some(claims), ..Self::new(id, title) }
+        let mut chapter = Self { claims: Some(claims), ..Self::new(id, title, Examined::NOTHING) };
+        chapter.judge();
+        chapter
     }
 
     /// Writes the headline of a chapter with claims.
@@ -291,18 +298,20 @@ impl Chapter {
         self.headline = clauses.join("; ");
     }
 
-    /// Takes the pass from a chapter with an unknown claim.
+    /// Takes the pass from a chapter that has an unknown claim, or that found nothing to examine.
     pub(crate) fn skip_if_unsettled(&mut self) {
-        let Some(claims) = &self.claims else { return };
+        let claims = || self.claims.iter().flat_map(Claims::iter);
+        let is_empty = self.examined.is_zero() && self.checks.is_empty() && claims().next().is_none();
+        let has_gaps = self.claims.as_ref().is_some_and(|claims| !claims.gaps().is_empty());
 
-        if !claims.gaps().is_empty() || claims.iter().any(|claim| claim.status() == Status::Unknown) {
+        if is_empty || has_gaps || claims().any(|claim| claim.status() == Status::Unknown) {
             self.outcome = self.outcome.max(Outcome::Skip);
         }
     }
 
     /// Creates a chapter whose headline counts the checks by outcome.
     pub fn of_checks(id: &str, title: &str, checks: impl IntoIterator<Item = CheckResult>) -> Self {
-        let mut chapter = Self::new(id, title);
+        let mut chapter = Self::new(id, title, Examined::NOTHING);
         chapter.checks.extend(checks);
         chapter.judge();
         chapter.headline = headline(&chapter.checks);
@@ -343,14 +352,14 @@ impl Chapter {
             self.headline = headline(&self.checks);
         }
         self.findings.order_by(|a, b| a.urgency().cmp(&b.urgency()));
-        let of_checks = self.checks.iter().map(|check| check.outcome);
-        // The chapter is skipped only if all of its checks are.
-        let rest =
-            if self.checks.iter().all(|check| check.outcome == Outcome::Skip) && !self.checks.is_empty() {
-                Outcome::Skip
-            } else {
-                of_checks.filter(|outcome| *outcome != Outcome::Skip).max().unwrap_or(Outcome::Pass)
-            };
+
+        let rest = if self.checks.is_empty() && (self.claims.is_some() || !self.examined.is_nothing()) {
+            Outcome::Pass
+        } else {
+            // The chapter is skipped unless one of its checks applies.
+            let of_checks = self.checks.iter().map(|check| check.outcome);
+            of_checks.filter(|outcome| *outcome != Outcome::Skip).max().unwrap_or(Outcome::Skip)
+        };
         self.outcome = worst(&self.findings, &self.errors, self.skipped.as_ref(), rest);
     }
 }

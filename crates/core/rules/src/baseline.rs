@@ -1,7 +1,7 @@
 //! Compares findings with an earlier report: new and worse findings count, known ones do not, and fixed ones are listed.
 
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Finding, Outcome, Report, Standing, Table};
+use report::{Chapter, CheckResult, Examined, Finding, Outcome, Report, Standing, Table};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -94,14 +94,17 @@ impl Baseline {
             };
             Some(chapters.iter().all(is_complete))
         });
-        let mut chapter = Chapter::new("baseline", "Comparison with the baseline");
+
+        let compared = chapters.iter().filter(|tested| tested.outcome != Outcome::Skip).count();
+        let mut chapter =
+            Chapter::new("baseline", "Comparison with the baseline", Examined::count(compared, "section"));
         self.describe(&mut chapter, &changes, known);
 
         // A comparison tests nothing itself, so it must not be the section that makes a run pass.
         if self.is_missing {
             chapter.headline += &format!("; {} does not exist yet", self.source);
             chapter.skipped = Some("there is no baseline to compare with".to_owned());
-        } else if chapters.iter().all(|tested| tested.outcome == Outcome::Skip) {
+        } else if compared == 0 {
             chapter.skipped = Some("nothing was checked".to_owned());
         }
         chapter

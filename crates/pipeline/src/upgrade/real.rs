@@ -64,7 +64,7 @@ impl RealControlPlane {
         let result = result?;
 
         if let Some(version) = self.not_simulated {
-            let mut simulation = Chapter::new("simulation", "Simulated upgrade");
+            let mut simulation = Chapter::new("simulation", "Simulated upgrade", report::Examined::NOTHING);
             simulation.skipped = Some(format!(
                 "the simulator does not know Kubernetes {version}, so the preflight checks, node drains and \
                  Service outages were not tested"

@@ -8,7 +8,7 @@ mod growth;
 use crate::campaign_report::{self, ChapterBuilder};
 use controlplane::{Pace, Rate};
 use object::{Value, value};
-use report::{Chapter, Draft, Figure, Headline, Report, Source, Table, plural};
+use report::{Chapter, Draft, Examined, Figure, Headline, Report, Source, Table, plural};
 use scenario::rewrite::span;
 use scenario::{
     Campaign, CampaignResult, FindingKind, RecordOptions, RunError, Scalar, ScenarioFile, Settings,
@@ -162,7 +162,9 @@ impl LimitSearch<'_> {
         };
         let bounds = good.zip(bad).map(|(good, bad)| axis.bisect(good, bad, &mut fails)).transpose()?;
 
-        let mut chapter = Chapter::new("limit", &format!("The limit of {name}"));
+        let runs = results.iter().map(|(_, result)| result.runs.len()).sum();
+        let mut chapter =
+            Chapter::new("limit", &format!("The limit of {name}"), Examined::count(runs, "run"));
         let figure =
             |label: &str, value: f64| Figure::new(label, value, if axis.is_duration { "s" } else { "" });
         let tried = |pick: fn(f64, f64) -> f64| {

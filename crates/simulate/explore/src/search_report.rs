@@ -7,7 +7,8 @@ use crate::search::{
 };
 use object::{ObjectExt, OrderBy};
 use report::{
-    Chapter, CheckResult, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table, plural,
+    Chapter, CheckResult, Draft, Examined, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount,
+    Table, plural,
 };
 use std::path::{Path, PathBuf};
 
@@ -54,8 +55,8 @@ pub fn report(directory: &Path, mut draft: Draft, search: &Search, progress: &Se
     draft.gaps.extend(crate::workload_report::gaps(&progress.workloads));
 
     let unknown = why_unknown(search, progress);
-    let mut chapter = Chapter::new("explore", "Bug search");
     let runs = progress.runs() as usize;
+    let mut chapter = Chapter::new("explore", "Bug search", Examined::count(runs, "run"));
     let [bugs, run_count, states] =
         [(findings.len(), "bug"), (runs, "run"), (progress.coverage.len(), "state")]
             .map(|(count, noun)| plural(count, noun));

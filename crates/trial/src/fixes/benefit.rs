@@ -35,7 +35,7 @@ pub(super) fn decision(original: &Draft, control: &Attempt, patched: &Attempt) -
     }
 
     // A copy does not show everything, such as a container that crashes now and then. No patch has fixed that.
-    let mut unseen = Chapter::new("", "");
+    let mut unseen = Chapter::new("", "", report::Examined::NOTHING);
     let findings = findings_of(&original.chapters)
         .filter(|finding| !Problem::all_of(finding).iter().all(|problem| control.problems.covers(problem)));
     unseen.findings.extend(findings.cloned());

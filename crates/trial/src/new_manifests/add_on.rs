@@ -35,7 +35,11 @@ pub fn rehearse_add_on(
     let mut tested = super::test(&plan, results, change.today, parameters, seed);
     tested.chapter.title = format!("Upgrade of {name}");
 
-    let mut back = Chapter::new(&format!("{}-back", report::change::CHAPTER), &format!("Rollback of {name}"));
+    let mut back = Chapter::new(
+        &format!("{}-back", report::change::CHAPTER),
+        &format!("Rollback of {name}"),
+        report::Examined::count(plan.given, "object"),
+    );
     if !tested.chapter.errors.is_empty() || tested.comparison.is_none() {
         let reason = "the upgrade before it was not fully tested";
         back.headline = format!("not verified: {reason}");

@@ -83,7 +83,8 @@ struct Tested {
 
 fn test(plan: &Plan<'_>, mut results: Results, today: Time, parameters: &Parameters, seed: u64) -> Tested {
     let view = plan.cluster;
-    let mut chapter = Chapter::new(report::change::CHAPTER, TITLE);
+    let mut chapter =
+        Chapter::new(report::change::CHAPTER, TITLE, report::Examined::count(plan.given, "object"));
     chapter.errors.extend(simulation::read_errors(view));
     chapter.prose.extend(version_of(view).1);
 

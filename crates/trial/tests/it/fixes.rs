@@ -1,7 +1,7 @@
 //! Tests which patches are proposed and proven.
 
 use object::{ObjectExt, Time, Value};
-use report::{Chapter, Decision, Draft, Finding, Fixes, ObjectRef, Outcome, Source, UnfixedStatus};
+use report::{Chapter, Decision, Draft, Examined, Finding, Fixes, ObjectRef, Outcome, Source, UnfixedStatus};
 use rules::Parameters;
 use scenario::{InitialState, simulation};
 use std::time::Duration;
@@ -330,7 +330,7 @@ fn a_patch_that_breaks_an_unrelated_object_is_found_within_the_limit_or_not_writ
     let view = cluster(1, &manifests.concat(), "");
 
     let with_side_effect = |view: &View, copy: &InitialState| {
-        let mut chapter = Chapter::new("other", "Other");
+        let mut chapter = Chapter::new("other", "Other", Examined::NOTHING);
         if view.get("services", "shop", "c").is_some_and(|it| it["spec"]["ports"][0]["targetPort"] == "http")
         {
             let node = ObjectRef::new("v1", "Node", "", "b0");

@@ -5,7 +5,7 @@ use crate::losses::{HOST, deployment, lose, node, preferring, service, start, wo
 use crate::sampling::budget;
 use object::{Value, value};
 use rehearse::Plan;
-use report::{Chapter, Impact, Outcome};
+use report::{Chapter, Examined, Impact, Outcome};
 use scenario::InitialState;
 use std::collections::BTreeSet;
 use trial::LossSelection;
@@ -121,7 +121,8 @@ fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
     let stuck = deployment("mailer", 1, value!({"nodeSelector": {"pool": "gone"}}));
     let view = start(vec![node("a1", 8), stuck, deployment("web", 1, Value::map())], Vec::new()).view();
 
-    let gaps = trial::unreported_outages(&view, &Chapter::new("validate", "Health"), &|_| true);
+    let gaps =
+        trial::unreported_outages(&view, &Chapter::new("validate", "Health", Examined::NOTHING), &|_| true);
 
     assert!(
         matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.is_decisive()),

@@ -3,7 +3,7 @@
 pub(crate) mod groups;
 
 use object::{ObjectExt, Time, Value, value};
-use report::{Chapter, Finding, GapKind, Outcome};
+use report::{Chapter, Examined, Finding, GapKind, Outcome};
 use scenario::{InitialState, simulation};
 use schema::KubernetesVersion;
 use trial::{LossSelection, test_losses};
@@ -100,7 +100,7 @@ pub(crate) fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
 }
 
 pub(crate) fn lose(state: &InitialState, selection: LossSelection) -> Chapter {
-    let mut chapter = Chapter::new("withstand", "Resilience");
+    let mut chapter = Chapter::new("withstand", "Resilience", Examined::count(1, "run"));
     test_losses(
         &mut chapter,
         state,

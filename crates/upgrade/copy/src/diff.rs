@@ -3,7 +3,7 @@
 use crate::codes;
 use object::diff::changes;
 use object::{ObjectExt, Quantity, Value, json};
-use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Examined, Finding, ObjectRef, Outcome, Table, plural};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
 use view::{PodTemplate, Replicas, Workload};
@@ -130,7 +130,11 @@ const ASPECTS: &[Aspect] = &[
 
 /// Compares two clusters, each with its display name.
 pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
-    let mut chapter = Chapter::new("copy-diff", &format!("Differences between {} and {}", one.0, other.0));
+    let mut chapter = Chapter::new(
+        "copy-diff",
+        &format!("Differences between {} and {}", one.0, other.0),
+        Examined::NOTHING,
+    );
     let mut alike = Vec::new();
     let mut unknown = Vec::new();
     let mut differing = Vec::new();
@@ -150,6 +154,8 @@ pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
         chapter.findings.push(finding.shown_as(aspect.label()).because(consequence));
         differing.push(aspect.label());
     }
+
+    chapter.examined = Examined::count(alike.len() + differing.len(), "aspect");
     chapter.tables.push(sizes([one, other]));
     let sentence =
         |what: &str, names: &[&str]| (!names.is_empty()).then(|| format!("{what} {}.", names.join(", ")));

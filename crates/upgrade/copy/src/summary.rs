@@ -2,7 +2,7 @@
 
 use crate::codes;
 use crate::{Anonymised, LeftoverName, LoadResult, NameMap, Readiness, Renamed, Stop, WrittenArchive};
-use report::{Chapter, Finding, Table, plural};
+use report::{Chapter, Examined, Finding, Table, plural};
 use source::{Loaded, Record};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,8 @@ pub(crate) const LISTED_MAX: usize = 20;
 
 /// Returns the chapter that describes when an archive was taken, what it contains and what is missing.
 pub fn describe(loaded: &Loaded) -> Chapter {
-    let mut chapter = Chapter::new("copy", "Copy");
+    let objects = loaded.view.resources().map(|resource| loaded.view.count(resource)).sum();
+    let mut chapter = Chapter::new("copy", "Copy", Examined::count(objects, "object"));
     match &loaded.record {
         Some(record) => {
             chapter.prose.extend(about(record));
@@ -40,7 +41,7 @@ pub fn describe(loaded: &Loaded) -> Chapter {
 impl WrittenArchive {
     /// Returns a chapter whose headline has the path and size of the archive.
     pub fn chapter(&self, title: &str) -> Chapter {
-        let mut chapter = Chapter::new("copy", title);
+        let mut chapter = Chapter::new("copy", title, Examined::count(self.objects, "object"));
         let mebibytes = (self.bytes as f64 / f64::from(1 << 20) * 10.0).ceil() / 10.0;
         chapter.headline =
             format!("{}: {}, {mebibytes} MiB", self.archive.display(), plural(self.objects, "object"));
@@ -95,7 +96,12 @@ impl Anonymised {
 impl LoadResult {
     /// Returns the chapter that reports what was loaded into the cluster of a kubeconfig context.
     pub fn chapter(&self, context: &str) -> Chapter {
-        let mut chapter = Chapter::new("copy-load", &format!("Copy loaded into {context}"));
+        let objects = self.created.values().chain(self.existing.values()).sum();
+        let mut chapter = Chapter::new(
+            "copy-load",
+            &format!("Copy loaded into {context}"),
+            Examined::count(objects, "object"),
+        );
 
         let mut table = Table::new("Objects", ["resource", "created", "already existed"]);
         let resources: BTreeSet<&String> = self.created.keys().chain(self.existing.keys()).collect();

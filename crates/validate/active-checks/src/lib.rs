@@ -34,7 +34,7 @@ pub use resources::LABEL;
 use api::rbac::PolicyRule;
 use futures_util::future::{Either, join_all, select};
 use kubeclient::{Client, ClientConfig};
-use report::{Chapter, Gap, GapKind, plural};
+use report::{Chapter, Examined, Gap, GapKind, plural};
 use resources::TestResources;
 use std::pin::pin;
 use std::time::Duration;
@@ -100,7 +100,7 @@ pub async fn run(
     };
 
     let failed = |error: String| {
-        let mut chapter = Chapter::new("active", "Active checks");
+        let mut chapter = Chapter::new("active", "Active checks", Examined::NOTHING);
         chapter.errors.push(error);
         chapter
     };

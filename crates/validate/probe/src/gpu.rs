@@ -11,7 +11,7 @@ use crate::codes;
 use crate::format::bytes;
 use crate::result::{ProbeFinding, ProbeResult};
 use driver::{Driver, DriverError};
-use report::{Chapter, CheckResult, Figure, ObjectRef, Outcome, Table, count_of};
+use report::{Chapter, CheckResult, Examined, Figure, ObjectRef, Outcome, Table, count_of};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -81,7 +81,7 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
             return failed(error.to_string());
         }
         Some(Err(error)) => {
-            let mut chapter = Chapter::new("gpu", "GPUs");
+            let mut chapter = Chapter::new("gpu", "GPUs", Examined::NOTHING);
             chapter.errors.push(error.to_string());
             return chapter;
         }

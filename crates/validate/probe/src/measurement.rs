@@ -6,7 +6,7 @@ use crate::compare::{MetricComparison, Verdict, compare};
 use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
 use crate::result::ProbeFinding;
 use crate::target::Target;
-use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table, count_of};
+use report::{Chapter, Chart, ChartKind, Examined, Figure, Outcome, Report, Table, count_of};
 
 /// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";
@@ -52,10 +52,15 @@ impl Measurement {
 
     /// Builds the chapter, with a comparison if there is an earlier or interleaved measurement.
     pub fn chapter(&self, target: &Target, before: Option<&Self>, interleaved: bool) -> Chapter {
-        let mut chapter = Chapter::new(LOAD, &format!("Load test of {target}"));
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();
         let answered = sum(|block| block.answered);
         let failed = sum(|block| block.failed);
+
+        let mut chapter = Chapter::new(
+            LOAD,
+            &format!("Load test of {target}"),
+            Examined::count(answered + failed, "request"),
+        );
         let requests = count_of((answered + failed) as u64, "request");
         chapter.headline = format!("{requests}; latency is measured from each request's scheduled start");
         chapter.figures.push(Figure::new(RATE, self.rate, ""));

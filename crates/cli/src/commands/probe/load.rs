@@ -7,7 +7,7 @@ use clap::Args;
 use pipeline::failure::Failure;
 use pipeline::files;
 use probe::{LoadOptions, Measurement, ProbeResult, RATE_MAX, Target};
-use report::Chapter;
+use report::{Chapter, Examined};
 use std::path::Path;
 use std::time::Duration;
 
@@ -64,7 +64,7 @@ impl LoadArgs {
     ) -> Result<Vec<Chapter>, Failure> {
         let Some(rate) = self.load else { return Ok(Vec::new()) };
         if let Some((target, _)) = targets.iter().zip(results).find(|(_, results)| results.failed.is_some()) {
-            let mut chapter = Chapter::new("load", "Load test");
+            let mut chapter = Chapter::new("load", "Load test", Examined::NOTHING);
             chapter.skipped = Some(format!("the probe of {target} failed even without load"));
             return Ok(vec![chapter]);
         }

@@ -5,7 +5,8 @@ use crate::common;
 use std::collections::BTreeSet;
 
 use report::{
-    Chart, ChartKind, Draft, Figure, Goal, Impact, Outcome, Problem, ProblemKind, Source, Standing, Verdict,
+    Chart, ChartKind, Draft, Examined, Figure, Goal, Impact, Outcome, Problem, ProblemKind, Source, Standing,
+    Verdict,
 };
 use serde_json::Value;
 
@@ -150,7 +151,7 @@ fn samples() -> Vec<Value> {
     for kind in [ProblemKind::Usage, ProblemKind::CouldNotLook, ProblemKind::Internal] {
         draft.problems.push(Problem::new(kind, "trouble"));
     }
-    let mut chapter = report::Chapter::new("figures", "Figures");
+    let mut chapter = report::Chapter::new("figures", "Figures", Examined::count(1, "run"));
     for goal in [Goal::AtMost(1.0), Goal::AtLeast(1.0), Goal::Exactly(1.0)] {
         chapter.figures.push(Figure::new("figure", 1.0, "").goal(goal));
     }

@@ -1,8 +1,8 @@
 //! The verdict and its exit code.
 
 use report::{
-    Chapter, CheckResult, Draft, Finding, Headline, NotGiven, ObjectRef, Outcome, Problem, ProblemKind,
-    ResourceCount, Source, Standing, Verdict,
+    Chapter, CheckResult, Draft, Examined, Finding, Headline, NotGiven, ObjectRef, Outcome, Problem,
+    ProblemKind, ResourceCount, Source, Standing, Verdict,
 };
 
 fn finding(outcome: Outcome) -> Finding {
@@ -29,6 +29,22 @@ fn each_verdict_has_its_exit_code() {
     check(draft([check_result()]), Verdict::Proven, 0);
     check(draft([check_result().with_findings([finding(Outcome::Fail)])]), Verdict::Findings, 1);
     check(draft([check_result().with_errors(["pods: forbidden".to_owned()])]), Verdict::CouldNotLook, 3);
+}
+
+#[test]
+fn a_chapter_passes_only_if_it_examined_something() {
+    let conclude = |chapter| {
+        let mut draft = Draft::new("simulate", Source::default());
+        draft.chapters.push(chapter);
+
+        let report = draft.conclude();
+        (report.chapters[0].outcome, report.verdict.exit_code)
+    };
+
+    assert_eq!(conclude(Chapter::new("a", "A", Examined::count(2, "run"))), (Outcome::Pass, 0));
+    assert_eq!(conclude(Chapter::new("a", "A", Examined::count(0, "object"))), (Outcome::Skip, 0));
+    assert_eq!(conclude(Chapter::new("a", "A", Examined::NOTHING)), (Outcome::Skip, 3));
+    assert_eq!(conclude(Chapter::of_checks("a", "A", [])), (Outcome::Skip, 3));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The file and line of the object of a finding.
 
-use report::{Chapter, Finding, ObjectRef, Outcome};
+use report::{Chapter, Examined, Finding, ObjectRef, Outcome};
 use source::{Options, Origins, read_objects, read_path, read_stream};
 use testkit::TestDir;
 
@@ -9,7 +9,7 @@ fn finding(name: &str) -> Finding {
 }
 
 fn lines(origins: &Origins, findings: impl IntoIterator<Item = Finding>) -> Vec<Option<usize>> {
-    let mut chapters = [Chapter::new("check", "Checks")];
+    let mut chapters = [Chapter::new("check", "Checks", Examined::NOTHING)];
     chapters[0].findings.extend(findings);
     origins.locate(&mut chapters);
     chapters[0].findings.iter().map(|finding| Some(finding.location.as_ref()?.line)).collect()

@@ -7,7 +7,7 @@ use super::replay_command;
 use crate::codes;
 use crate::load_report::{describe_observed, overload_remedies};
 use object::OrderBy;
-use report::{Chapter, CheckResult, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
+use report::{Chapter, CheckResult, Evidence, Examined, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, ScenarioFile, Settings};
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ impl ChapterBuilder<'_> {
     pub(crate) fn chapter(&self) -> Chapter {
         let scenario = self.scenario;
         let title = if scenario.title.is_empty() { &scenario.name } else { &scenario.title };
-        let mut chapter = Chapter::new(&scenario.name, title);
+        let mut chapter = Chapter::new(&scenario.name, title, Examined::count(self.result.runs.len(), "run"));
         chapter.headline = self.headline();
         chapter.prose = self.prose();
         chapter.gaps = scenario::simulation::ignored_input(scenario, self.settings);

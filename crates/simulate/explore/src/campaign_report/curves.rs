@@ -3,7 +3,7 @@
 use super::chapter::ChapterBuilder;
 use super::format_figure;
 use object::OrderBy;
-use report::{Chapter, Chart, ChartKind, Table};
+use report::{Chapter, Chart, ChartKind, Examined, Table};
 use scenario::{CampaignResult, RunError, ScenarioFile, Settings};
 
 /// One value on the axis of a curve.
@@ -23,7 +23,9 @@ pub fn chapter(
     points: &[Point],
     results: &[CampaignResult],
 ) -> Result<Chapter, RunError> {
-    let mut curves = Chapter::new("curves", &format!("{} over {axis}", file.name()));
+    let runs = results.iter().map(|result| result.runs.len()).sum();
+    let mut curves =
+        Chapter::new("curves", &format!("{} over {axis}", file.name()), Examined::count(runs, "run"));
     for (Point { text, settings, .. }, result) in points.iter().zip(results) {
         let scenario = file.resolve(settings)?;
         let mut chapter = ChapterBuilder { scenario: &scenario, settings, file, path, result }.chapter();

@@ -9,7 +9,7 @@ use crate::load::Loader;
 use crate::prepare::CRDS;
 use crate::version::Version;
 use object::ObjectExt;
-use report::{Chapter, Table, plural};
+use report::{Chapter, Examined, Table, plural};
 use std::collections::BTreeMap;
 use view::View;
 
@@ -29,7 +29,11 @@ pub(crate) struct Baseline<'a> {
 impl Baseline<'_> {
     pub(crate) fn chapter(&self, view: &View, mut loader: Loader<'_>) -> Chapter {
         let version = self.version;
-        let mut chapter = Chapter::new(CHAPTER_ID, &format!("Real control plane: Kubernetes {version}"));
+        let mut chapter = Chapter::new(
+            CHAPTER_ID,
+            &format!("Real control plane: Kubernetes {version}"),
+            Examined::count(loader.loaded.len(), "object"),
+        );
         chapter.headline = format!("{} loaded", plural(loader.loaded.len(), "object"));
         chapter.prose.push(
             "Seaworthy ran etcd, kube-apiserver and the workload controllers on this machine, without kubelets, a scheduler, \

@@ -13,7 +13,7 @@ use crate::flags::RefusedFlag;
 use crate::version::Version;
 use object::Value;
 use object::diff::Change;
-use report::{Chapter, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Examined, Finding, ObjectRef, Outcome, Table, plural};
 
 /// The start of every chapter id.
 const CHAPTER_ID: &str = "real-control-plane";
@@ -55,7 +55,7 @@ pub(crate) struct Swap {
 
 pub(crate) fn skipped_rollback(to: Version) -> Chapter {
     let title = format!("Real control plane: rollback to {to}");
-    let mut chapter = Chapter::new(&format!("{CHAPTER_ID}-rollback-{to}"), &title);
+    let mut chapter = Chapter::new(&format!("{CHAPTER_ID}-rollback-{to}"), &title, Examined::NOTHING);
     chapter.skipped =
         Some("the rollback was not tested, because an earlier step did not complete".to_owned());
     chapter
@@ -65,7 +65,7 @@ impl Swap {
     pub(crate) fn new(direction: Direction, from: Version, to: Version) -> Self {
         let noun = direction.noun();
         let title = format!("Real control plane: {noun} from {from} to {to}");
-        let chapter = Chapter::new(&format!("{CHAPTER_ID}-{noun}-{to}"), &title);
+        let chapter = Chapter::new(&format!("{CHAPTER_ID}-{noun}-{to}"), &title, Examined::NOTHING);
         Self { direction, from, to, chapter, summary: Vec::new() }
     }
 

@@ -7,7 +7,7 @@ use super::{Direction, Swap, examples};
 use crate::api::{Kind, Listing, ObjectKey, Response};
 use crate::dry_run::{DryRuns, Operation};
 use object::{ObjectExt, Value};
-use report::{Finding, ObjectRef, Table, plural};
+use report::{Examined, Finding, ObjectRef, Table, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether the API server reconciles an object when it starts.
@@ -44,6 +44,8 @@ impl Swap {
         after: &Listing,
         copy: &BTreeSet<ObjectKey>,
     ) {
+        self.chapter.examined = Examined::count(before.objects.len(), "object");
+
         let to = self.to;
         let mut written = ObjectChanges::default();
         let mut lost: BTreeMap<&Kind, Vec<ObjectRef>> = BTreeMap::new();

@@ -25,7 +25,7 @@ use availability::AvailabilityMonitor;
 use canary::Canary;
 use logs::KnownLogErrors;
 use object::Time;
-use report::{Chapter, Outcome, Table, duration};
+use report::{Chapter, Examined, Outcome, Table, duration};
 use scenario::simulation::RuleComparison;
 use state::Observed;
 use std::collections::BTreeSet;
@@ -116,7 +116,7 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
     };
 
     let noun = if is_rollback { "Rollback" } else { "Upgrade" };
-    let mut chapter = Chapter::new("upgrade", &format!("{noun} of the live cluster"));
+    let mut chapter = Chapter::new("upgrade", &format!("{noun} of the live cluster"), Examined::NOTHING);
 
     progress("reading the cluster before the first step");
     restore_cordons(cluster).await?;
@@ -242,6 +242,7 @@ pub async fn upgrade<C: LiveClient, P: Prober>(
             break;
         }
     }
+    chapter.examined = Examined::count(table.rows.len(), "step");
     chapter.tables.push(table);
 
     let LiveUpgrade { canary, mut tests, mut state, now, .. } = upgrade;

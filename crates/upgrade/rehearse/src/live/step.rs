@@ -15,7 +15,7 @@ use crate::codes;
 use crate::{ClusterPart, Downtime, Plan, PlanStep, findings, format, outages};
 use futures_util::future::join_all;
 use object::{CollectMap, ObjectExt, Value};
-use report::{Chapter, Finding, Outcome, duration};
+use report::{Chapter, Examined, Finding, Outcome, duration};
 use scenario::simulation::{self, RuleComparison};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -276,7 +276,7 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
 
 /// Returns whether one of the findings is a failure that the user has not waived.
 fn is_failure(review: Review<'_>, findings: Vec<Finding>, view: &View) -> bool {
-    let mut reviewed = Chapter::new("upgrade", "Upgrade of the live cluster");
+    let mut reviewed = Chapter::new("upgrade", "Upgrade of the live cluster", Examined::NOTHING);
     reviewed.findings = findings;
     review(&mut reviewed, view);
 

@@ -102,7 +102,7 @@ pub fn rehearse_copy(
     let copy = match simulation::start_workloads(imported.clone(), seeds.start) {
         Ok(copy) => copy,
         Err(error) => {
-            let mut chapter = Chapter::new("rehearse", "Upgrade");
+            let mut chapter = Chapter::new("rehearse", "Upgrade", report::Examined::NOTHING);
             chapter.errors.push(error.to_string());
             chapter.judge();
             return Ok(RehearsalResult { chapters: vec![chapter], forecast: Forecast::default() });

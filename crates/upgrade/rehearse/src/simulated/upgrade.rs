@@ -79,13 +79,21 @@ impl<'a> Rehearsal<'a> {
                 true => format!("Upgrade from {from} to {to}"),
                 false => format!("Upgrade from {} to {}", from.minor, to.minor),
             };
-            let mut forward = Chapter::new(&format!("rehearse-{}", to.minor), &title);
+            let mut forward = Chapter::new(
+                &format!("rehearse-{}", to.minor),
+                &title,
+                report::Examined::count(steps.len(), "step"),
+            );
             let title = if is_idle {
                 "Rollback of the add-ons".to_owned()
             } else {
                 format!("Rollback from {} to {}", to.minor, from.minor)
             };
-            let mut back = Chapter::new(&format!("back-from-{}", to.minor), &title);
+            let mut back = Chapter::new(
+                &format!("back-from-{}", to.minor),
+                &title,
+                report::Examined::count(steps.len(), "step"),
+            );
 
             if !is_idle {
                 self.preflight(&mut forward, &copy, to);

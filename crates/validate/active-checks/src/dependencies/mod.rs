@@ -17,7 +17,7 @@ use kubeclient::{Client, ClientConfig};
 use object::Value;
 use plan::Plan;
 use probe::Routes;
-use report::{Chapter, CheckResult, Gap, GapKind, Outcome, Table, plural};
+use report::{Chapter, CheckResult, Examined, Gap, GapKind, Outcome, Table, plural};
 use rules::calls::CallGraph;
 use view::View;
 
@@ -100,7 +100,7 @@ impl<'a> Probes<'a> {
             table.row(["Seaworthy".to_owned(), url, route.object.to_string()]);
         }
 
-        let mut chapter = Chapter::new("probes", "Probes");
+        let mut chapter = Chapter::new("probes", "Probes", Examined::NOTHING);
         chapter.headline = self.summary();
         chapter.skipped = Some("this is a dry run".to_owned());
         chapter.tables.extend((!table.rows.is_empty()).then_some(table));

@@ -4,7 +4,7 @@
 //! Any program in the step can write there, so these files are untrusted.
 
 use object::{CollectMap, OrderBy};
-use report::{Chapter, Draft, Finding, GapKind, Outcome, Report, Source};
+use report::{Chapter, Draft, Examined, Finding, GapKind, Outcome, Report, Source};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -42,7 +42,7 @@ pub fn leave_report(
     if has_passed && forbidden.is_empty() {
         return if path.exists() { std::fs::remove_file(path) } else { Ok(()) };
     }
-    let mut chapter = Chapter::new("step", "Step");
+    let mut chapter = Chapter::new("step", "Step", Examined::count(report.chapters.len(), "section"));
     chapter.prose = forbidden;
     for finding in
         report.ranked().into_iter().filter(|finding| finding.counts() && !has_passed).take(FINDINGS_MAX)

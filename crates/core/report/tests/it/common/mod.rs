@@ -1,9 +1,9 @@
 //! A report in which every field of the format is set.
 
 use report::{
-    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, Impact, Location,
-    NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Report, ResourceCount, Source, Standing, Table,
-    Unread,
+    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Examined, Figure, Finding, Goal, Impact,
+    Location, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Report, ResourceCount, Source, Standing,
+    Table, Unread,
 };
 
 fn pod(name: &str) -> ObjectRef {
@@ -93,7 +93,7 @@ pub fn whole() -> Report {
 }
 
 fn withstand() -> Chapter {
-    let mut chapter = Chapter::new("withstand", "Withstand");
+    let mut chapter = Chapter::new("withstand", "Withstand", Examined::count(3, "run"));
     chapter.headline = "a Pod watch that lags 12 minutes creates 300 pods instead of 100".to_owned();
     chapter
         .prose

@@ -2,7 +2,7 @@
 
 use super::{FORWARD, FakeLiveCluster, codes, run_in_turn, upgrade_after, upgrade_one};
 use rehearse::{Connection, Direction, LoadTest, Plan, Prober};
-use report::Chapter;
+use report::{Chapter, Examined};
 use steps::BoxError;
 
 impl FakeLiveCluster {
@@ -26,7 +26,7 @@ impl Prober for FakeLiveCluster {
     }
 
     async fn load(&self, _test: &LoadTest, baseline: Option<&Chapter>) -> Result<Chapter, BoxError> {
-        let mut chapter = Chapter::new("load", "Load test");
+        let mut chapter = Chapter::new("load", "Load test", Examined::count(1, "request"));
         chapter.errors.extend(baseline.map(|_| "the measurements vary".to_owned()));
         Ok(chapter)
     }
