@@ -3,7 +3,6 @@
 use crate::console::Console;
 use crate::matches::parse_name;
 use crate::outcome::CommandOutput;
-use crate::output::parse_runbook_path;
 use crate::sources::SourceArgs;
 use crate::waivers::WaiverArgs;
 use clap::{ArgGroup, Args, ValueEnum};
@@ -13,7 +12,6 @@ use pipeline::failure::Failure;
 use pipeline::notify::Notifier;
 use pipeline::publish::Destinations;
 use pipeline::select::SelectionOptions;
-use pipeline::upgrade::{Controllers, UpgradeOptions};
 use pipeline::{Job, Options, Pipeline};
 use std::path::{Path, PathBuf};
 
@@ -86,6 +84,7 @@ impl PipelineArgs {
             waivers: self.waivers.sources(),
             baseline: self.baseline.clone(),
             strict: self.strict,
+            require_go: false,
             destinations: self.destinations(),
         }
     }
@@ -225,71 +224,4 @@ enum NotifyOn {
     Always,
     /// Only if the run has failures or could not check everything
     Problems,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct UpgradeArgs {
-    /// Kubernetes version to upgrade to, such as 1.37 or 1.36.3 [default: the next minor version]
-    #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
-    to: Option<String>,
-
-    /// Kubernetes version to start from [default: the version of the cluster]
-    #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
-    from: Option<String>,
-
-    /// How the nodes are upgraded: kubeadm, k3s, rke2, talos, kops, cluster-api, eks, eks-self-managed, fargate, karpenter, gke,
-    /// aks, openshift or unknown [default: detected for each node]
-    #[arg(long, value_name = "NAME", conflicts_with = "plan", help_heading = "Upgrade")]
-    platform: Option<String>,
-
-    /// Read the upgrade steps from this plan file. To create a plan file, use `seaworthy rehearse --plan-only`
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["to", "from"], help_heading = "Upgrade")]
-    plan: Option<PathBuf>,
-
-    /// Keep serving the old Kubernetes APIs until the last upgrade step, so that a rollback loses no data
-    #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
-    emulate: bool,
-
-    /// Choose real or simulated Kubernetes controllers for the upgrade test. Real controllers need the Go compiler
-    #[arg(long, value_name = "KIND", help_heading = "Upgrade")]
-    controllers: Option<ControllerKind>,
-
-    /// Simulate every pod of a large cluster, instead of one of each group of interchangeable Deployments
-    #[arg(long, help_heading = "Upgrade")]
-    full_simulation: bool,
-
-    /// Write a runbook for the maintenance window to this .html or .md file. Can be repeated
-    ///
-    /// The runbook has the go or no-go decision, the blockers, the expected downtime, and each step with the commands of your
-    /// platform, its checks and its rollback. HTML and Markdown reports (-o) also contain the runbook.
-    #[arg(long, value_name = "FILE", value_parser = parse_runbook_path, help_heading = "Upgrade")]
-    pub runbook: Vec<PathBuf>,
-}
-
-/// Which controllers run in a rehearsal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum ControllerKind {
-    /// The real Kubernetes controllers. Each version is compiled on first use, which requires Go and takes several
-    /// minutes
-    Real,
-    /// Simulated controllers, which need no build
-    Model,
-}
-
-impl UpgradeArgs {
-    pub(crate) fn options(&self) -> UpgradeOptions {
-        UpgradeOptions {
-            to: self.to.clone(),
-            from: self.from.clone(),
-            platform: self.platform.clone(),
-            plan: self.plan.clone(),
-            emulate: self.emulate,
-            full_simulation: self.full_simulation,
-            controllers: match self.controllers {
-                Some(ControllerKind::Real) => Controllers::Real,
-                Some(ControllerKind::Model) => Controllers::Model,
-                None => Controllers::IfBuilt,
-            },
-        }
-    }
 }

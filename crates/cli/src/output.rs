@@ -24,14 +24,14 @@ use std::path::{Path, PathBuf};
 pub(crate) struct OutputArgs {
     /// The format of the report. The default is text. For an output file, the file extension sets the default
     #[arg(long, value_name = "FORMAT")]
-    format: Option<Format>,
+    pub format: Option<Format>,
 
     /// Print the report in a format (-o json), or write the report to a file (-o report.html). Can be repeated
     ///
     /// The file extension selects the report format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. Any other
     /// extension gives plain text. To write a file named json, pass -o ./json.
     #[arg(long, short, value_name = "FORMAT|FILE")]
-    output: Vec<PathBuf>,
+    pub output: Vec<PathBuf>,
 }
 
 impl OutputArgs {

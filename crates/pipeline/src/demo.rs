@@ -66,7 +66,7 @@ pub fn run(
     let test = UpgradeTest {
         view,
         copy,
-        seed,
+        seeds: &(seed..seed + 1),
         context: Some("demo"),
         managers,
         progress: &|stage| show_stage(&bar, stage),

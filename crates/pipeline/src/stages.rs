@@ -38,6 +38,8 @@ pub struct Options {
     pub baseline: Option<PathBuf>,
     /// Whether warnings fail the run.
     pub strict: bool,
+    /// Whether the decision Undecided makes the run incomplete.
+    pub require_go: bool,
     pub destinations: Destinations,
 }
 
@@ -270,9 +272,6 @@ impl Pipeline {
         frontend: &dyn Frontend,
     ) -> Result<(Vec<Role>, String), Failure> {
         let mut needs = self.needs(job);
-        if needs.optional_secrets && !needs.of_user_rules.contains("secrets") {
-            needs.resources.remove("secrets");
-        }
         if needs.copy {
             needs.resources.extend(rbac::built_in_resources());
         }
@@ -282,6 +281,10 @@ impl Pipeline {
         }
         if needs.calls {
             needs.resources.extend(rules::CALL_READS.concat().into_iter().map(str::to_owned));
+        }
+
+        if !needs.secrets || needs.optional_secrets && !needs.of_user_rules.contains("secrets") {
+            needs.resources.remove("secrets");
         }
 
         let reads = needs.reads().into_iter().collect();
@@ -325,7 +328,7 @@ impl Pipeline {
         let waivers = self.options.waivers.read(&self.config.waivers, &|code| self.config.has_code(code))?;
         job.prepare()?;
 
-        let (draft, changes) = match &input.contexts()[..] {
+        let (mut draft, changes) = match &input.contexts()[..] {
             [] | [_] => self.examine(job, None, &waivers, baseline, frontend)?,
             contexts => {
                 let quiet = frontend.without_progress();
@@ -335,6 +338,8 @@ impl Pipeline {
             }
         };
 
+        // The earlier stages conclude copies of the draft, which must not fail for lack of a Go.
+        draft.requires_go = self.options.require_go;
         Ok((destinations.conclude(draft, input, began.elapsed(), frontend), changes))
     }
 

@@ -1,34 +1,37 @@
 //! The job of `trial`: the health checks, simulated failures, and an upgrade with its rollback.
 
 use crate::change::Change;
+use crate::check::Checks;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::fixes::{self, FixDirectory};
 use crate::frontend::show_stage;
+use crate::memory;
 use crate::stages::{Cluster, Job, Needs};
 use crate::upgrade::{Upgrade, refuse};
-use crate::{input, memory};
 use indicatif::ProgressBar;
 use rehearse::Stage;
-use report::{Draft, Headline};
+use report::{Chapter, Draft, Finding, Headline};
 use std::cell::RefCell;
 use std::sync::{Mutex, PoisonError};
 use trial::{ClusterOrigin, UpgradeTest};
 
-pub struct Trial {
+pub struct Trial<'a> {
+    pub checks: Checks<'a>,
     pub upgrade: Upgrade,
     pub change: Option<Change>,
     pub fixes: Option<FixDirectory>,
+    /// The seed of the losses and the change, which is the first seed of the upgrade.
     pub seed: u64,
 }
 
-impl Job for Trial {
+impl Job for Trial<'_> {
     fn command(&self) -> &'static str {
         "trial"
     }
 
     fn needs(&self, config: &Config) -> Needs {
-        let mut needs = Needs::of_simulation(config);
+        let mut needs = self.checks.needs_with_simulation(config);
         if let Some(change) = &self.change {
             change.add_needs(&mut needs);
         }
@@ -40,14 +43,18 @@ impl Job for Trial {
     }
 
     fn checks(&self) -> Option<&[&str]> {
-        // No names stand for the default checks.
-        Some(&[])
+        self.checks.checks()
+    }
+
+    fn could_find(&self, chapters: &[Chapter], earlier: &Finding) -> bool {
+        !self.checks.leaves_out(&earlier.code) && Upgrade::could_find(chapters, earlier)
     }
 
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         let Self { upgrade, change, seed, .. } = self;
         let view = &cluster.loaded.view;
         let parameters = &cluster.pipeline.config.parameters;
+        let real = upgrade.real_control_plane(view, change.is_some())?;
         let plan = upgrade.is_chosen().then(|| upgrade.plan(view, &cluster.pipeline.config)).transpose()?;
 
         let rendered = change.as_ref().map(|it| it.render(view, &cluster.target_input(), cluster.frontend));
@@ -58,16 +65,14 @@ impl Job for Trial {
         let to_upgrade = trial::with_api_versions(view.clone(), manifests);
 
         sim::quiet_panics();
-        memory::warn_if_short(view.snapshot(), 1, cluster.frontend);
+        memory::warn_if_short(view.snapshot(), upgrade.parallel_runs(), cluster.frontend);
         let bar = cluster.frontend.progress("trial");
         let begin = parts(&bar, "trial", if change.is_none() { 2 } else { 3 });
 
         begin(1, "running checks");
-        let (health, copy) = in_parallel(
-            || trial::validate(view, parameters, input::manifests(cluster.loaded)),
-            || scenario::simulation::import(view),
-        );
-        draft.chapters.push(health);
+        let (health, copy) =
+            in_parallel(|| self.checks.health(cluster, draft), || scenario::simulation::import(view));
+        draft.chapters.push(health?);
 
         // The lock also keeps the two simulations from building the same controllers at once.
         let notes = Mutex::new(RefCell::new(Vec::new()));
@@ -79,7 +84,8 @@ impl Job for Trial {
 
         let context = cluster.input.contexts().first().copied();
         let progress = &|stage: &Stage<'_>| show_stage(&bar, stage);
-        let test = UpgradeTest { view: &to_upgrade, copy: &copy, seed: *seed, context, managers, progress };
+        let seeds = &upgrade.options.seeds;
+        let test = UpgradeTest { view: &to_upgrade, copy: &copy, seeds, context, managers, progress };
 
         let is_full = upgrade.options.full_simulation;
 
@@ -110,7 +116,7 @@ impl Job for Trial {
 
         trial::merge_repeats(view, &mut draft.chapters);
         draft.headline = Headline::default().passed("Trial found no failures");
-        Ok(())
+        real.map_or(Ok(()), |real| real.run(view, cluster.frontend, draft))
     }
 
     fn finish(&self, cluster: &Cluster<'_>, draft: &mut Draft) {

@@ -54,4 +54,4 @@ pub use new_manifests::{
 };
 pub use resilience::{ClusterOrigin, test_resilience};
 pub use upgrade::{UpgradeTest, merge_repeats};
-pub use validate::validate;
+pub use validate::{health, validate};

@@ -10,6 +10,7 @@ use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::{ControllerManagerLookup, STAND_INS};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use view::View;
 
 const TITLE: &str = "Upgrade";
@@ -20,7 +21,7 @@ const IDS: [&str; 2] = ["rehearse", "way-back"];
 pub struct UpgradeTest<'a> {
     pub view: &'a View,
     pub copy: &'a InitialState,
-    pub seed: u64,
+    pub seeds: &'a Range<u64>,
     /// The kubeconfig context for the commands of the runbook.
     pub context: Option<&'a str>,
     pub managers: ControllerManagerLookup<'a>,
@@ -50,14 +51,8 @@ impl UpgradeTest<'_> {
 
     /// Rehearses a plan and its rollback.
     pub fn run(self, plan: &Plan) -> Result<(Vec<Chapter>, Runbook), PlanError> {
-        let rehearsed = rehearse_copy(
-            self.view,
-            self.copy,
-            plan,
-            self.seed..self.seed + 1,
-            self.managers,
-            self.progress,
-        )?;
+        let rehearsed =
+            rehearse_copy(self.view, self.copy, plan, self.seeds.clone(), self.managers, self.progress)?;
         let (mut chapters, runbook) = rehearsed.with_runbook(self.view, plan, self.context)?;
 
         // The first upgrade and its rollback have IDs that do not depend on the version.

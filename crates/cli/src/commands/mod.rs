@@ -16,6 +16,7 @@ pub(crate) mod explain;
 pub(crate) mod explore;
 #[cfg(feature = "guest")]
 pub(crate) mod guest;
+mod health_args;
 pub(crate) mod manual;
 mod operator_args;
 pub(crate) mod probe;
@@ -31,4 +32,5 @@ pub(crate) mod steps;
 mod time_limit;
 pub(crate) mod trial;
 pub(crate) mod up;
+mod upgrade_args;
 pub(crate) mod workflow;

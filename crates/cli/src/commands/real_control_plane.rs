@@ -1,4 +1,4 @@
-//! The options of `seaworthy rehearse --control-plane real`.
+//! The options of `--control-plane real`.
 
 use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
@@ -30,7 +30,7 @@ pub(super) struct RealControlPlaneArgs {
     #[arg(
         long,
         value_name = "DIR",
-        conflicts_with_all = ["live", "plan_only", "emulate"],
+        conflicts_with_all = ["plan_only", "emulate"],
         help_heading = "Real control plane"
     )]
     binaries: Option<PathBuf>,

@@ -2,23 +2,17 @@
 
 use super::canary;
 use super::change_args::ChangeArgs;
-use super::real_control_plane::RealControlPlaneArgs;
-use super::simulate::seeds;
+use super::upgrade_args::UpgradeArgs;
 use crate::console::Console;
-use crate::flags::{PipelineArgs, SELECT_A_CLUSTER, UpgradeArgs};
+use crate::flags::{PipelineArgs, SELECT_A_CLUSTER};
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
 use clap::Args;
-use clap::builder::NonEmptyStringValueParser;
-use pipeline::Pipeline;
 use pipeline::failure::Failure;
 use pipeline::upgrade::{AddOns, LiveUpgrade, Rehearsal, Upgrade};
-use rehearse::{Direction, SmokeTest};
-use std::ops::Range;
-
-/// The maximum number of seeds.
-const REHEARSALS_MAX: u64 = 1000;
+use pipeline::{Options, Pipeline};
+use rehearse::Direction;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -59,35 +53,15 @@ const WITH_DETAILS: &str = "The add-on is upgraded and rolled back. With --to, K
 /// commands to resume or roll back.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
-#[command(mut_arg("controllers", |kind| kind.default_value("real").default_value_if("control_plane", "real", "model")))]
+#[command(mut_arg("controllers", |kind| kind.default_value("real")))]
 #[command(mut_arg("with", |with| with.help(WITH).long_help(format!("{WITH}\n\n{WITH_DETAILS}"))))]
 #[command(mut_arg("plan", |plan| plan.conflicts_with_all(["with", "release", "values", "set"])))]
 pub(crate) struct RehearseArgs {
     #[command(flatten)]
     upgrade: UpgradeArgs,
 
-    /// Print the upgrade plan as YAML and exit
-    #[arg(long, conflicts_with_all = ["runbook", "rbac"], help_heading = "Upgrade")]
-    plan_only: bool,
-
-    /// The shell command that upgrades one node or control plane component. The command runs only with --live
-    #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
-    run: Option<String>,
-
-    /// Add a test to the plan: a shell command whose output must stay the same after each step. Can be repeated
-    #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Tests of a generated plan", value_parser = NonEmptyStringValueParser::new())]
-    query: Vec<String>,
-
-    /// Add a test to the plan: this URL must not become slower under 50 requests per second. Can be repeated
-    #[arg(long, value_name = "URL", conflicts_with = "plan", help_heading = "Tests of a generated plan", value_parser = SmokeTest::load)]
-    load: Vec<SmokeTest>,
-
-    /// Add a test to the plan: the Test Workflows in this file or directory must pass. Can be repeated
-    #[arg(long, value_name = "PATH", conflicts_with = "plan", help_heading = "Tests of a generated plan")]
-    workflow: Vec<String>,
-
     /// Upgrade the real cluster instead of a simulated copy, by running the commands in the plan file (--plan)
-    #[arg(long, requires_all = ["plan", "context"], conflicts_with_all = ["seeds", "baseline", "save_baseline", "runbook", "exit_zero", "rbac"], help_heading = "On a real cluster")]
+    #[arg(long, requires_all = ["plan", "context"], conflicts_with_all = ["seeds", "baseline", "save_baseline", "runbook", "exit_zero", "rbac", "binaries", "require_go"], help_heading = "On a real cluster")]
     live: bool,
 
     /// Do not ask for confirmation before a node drain deletes emptyDir data, or deletes pods that have no controller
@@ -113,15 +87,8 @@ pub(crate) struct RehearseArgs {
     #[arg(long, value_name = "NAME", requires = "live", help_heading = "On a real cluster")]
     image: Option<String>,
 
-    /// How many times to simulate the upgrade, each time with a different random seed
-    #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
-    seeds: Range<u64>,
-
     #[command(flatten)]
     change: ChangeArgs,
-
-    #[command(flatten)]
-    real_control_plane: RealControlPlaneArgs,
 
     #[command(flatten)]
     pub shared: PipelineArgs,
@@ -136,27 +103,17 @@ impl RehearseArgs {
         // A live upgrade cannot be repeated with -v.
         if self.live { output } else { output.summarized() }
     }
-
-    fn tests(&self) -> Vec<SmokeTest> {
-        let queries = (1..).zip(&self.query).map(|(number, command)| SmokeTest::query(number, command));
-        let workflows = self.workflow.iter().map(|path| SmokeTest::workflow(path));
-
-        queries.chain(self.load.iter().cloned()).chain(workflows).collect()
-    }
 }
 
 pub(crate) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.shared.lacks_source() {
         return Err(Failure::usage("no cluster was selected for the upgrade test").hint(SELECT_A_CLUSTER));
     }
-    if args.seeds.end - args.seeds.start > REHEARSALS_MAX {
-        return Err(Failure::usage(format!("--seeds: too many seeds; the limit is {REHEARSALS_MAX}")));
-    }
 
-    let pipeline = Pipeline::new(args.shared.options())?;
-    let upgrade = Upgrade::read(args.upgrade.options(), &pipeline.config)?;
+    let pipeline = Pipeline::new(Options { require_go: args.upgrade.require_go, ..args.shared.options() })?;
+    let upgrade = Upgrade::read(args.upgrade.options()?, &pipeline.config)?;
 
-    if args.live && !args.plan_only {
+    if args.live && !args.upgrade.plan_only {
         let direction = match args.back_from {
             Some(from) => Direction::Back { from },
             None => Direction::Forward { from: args.start_at.unwrap_or(1) },
@@ -175,13 +132,9 @@ pub(crate) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     let rehearsal = Rehearsal {
         add_ons: AddOns::read(&args.change.options(), &upgrade)?,
         upgrade,
-        command: args.run.clone(),
-        tests: args.tests(),
-        seeds: args.seeds.clone(),
-        binaries: args.real_control_plane.binaries()?,
-        needs_runbook: !args.upgrade.runbook.is_empty(),
+        without_secrets: false,
     };
-    if args.plan_only {
+    if args.upgrade.plan_only {
         return rehearsal.plan_only(&pipeline, console).map(CommandOutput::Text);
     }
     args.shared.run(&pipeline, &rehearsal, console)

@@ -1,20 +1,23 @@
 //! `seaworthy trial` and `seaworthy demo`: the main job, on the user's cluster or on the demo cluster.
 
 use super::change_args::ChangeArgs;
+use super::health_args::HealthArgs;
+use super::upgrade_args::UpgradeArgs;
 use crate::console::Console;
-use crate::flags::{PipelineArgs, SELECT_A_CLUSTER, UpgradeArgs};
+use crate::flags::{PipelineArgs, SELECT_A_CLUSTER};
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
-use crate::output::{Format, Output, parse_runbook_path};
+use crate::output::{Format, Output, OutputArgs, parse_runbook_path};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
-use pipeline::Pipeline;
 use pipeline::change::Change;
+use pipeline::check::Checks;
 use pipeline::failure::Failure;
 use pipeline::fixes::FixDirectory;
 use pipeline::trial::Trial;
-use pipeline::upgrade::Upgrade;
+use pipeline::upgrade::{AddOns, Rehearsal, Upgrade};
 use pipeline::waivers::WaiverSources;
+use pipeline::{Options, Pipeline};
 use std::path::{Path, PathBuf};
 
 const NO_CLUSTER: &str = "No cluster was read: this is the demo.\nTo test yours, add --current-cluster, --context NAME or -f DUMP.";
@@ -74,9 +77,14 @@ Examples:
 /// If you select no cluster, this command runs `seaworthy demo`.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{TRIAL_EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(mut_arg("seeds", |seeds| seeds.conflicts_with("seed")))]
+#[command(mut_arg("list", |list| list.conflicts_with_all(["plan_only", "require_go", "runbook", "fixes"])))]
 pub(crate) struct TrialArgs {
     #[command(flatten)]
     pub shared: PipelineArgs,
+
+    #[command(flatten)]
+    health: HealthArgs,
 
     #[command(flatten)]
     upgrade: UpgradeArgs,
@@ -88,7 +96,7 @@ pub(crate) struct TrialArgs {
     ///
     /// The patches work with kubectl and Kustomize, and Seaworthy never applies them. Those that change intent, such as more
     /// replicas, go to DIR/needs-decision. The patches of an earlier run are deleted, and other files are kept.
-    #[arg(long, value_name = "DIR", conflicts_with = "with", help_heading = "Output")]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["with", "binaries", "plan_only"], help_heading = "Output")]
     fixes: Option<PathBuf>,
 
     #[command(flatten)]
@@ -137,6 +145,11 @@ struct RunArgs {
 }
 
 impl RunArgs {
+    /// Returns the flags as `check` reads them, for output that is no report.
+    fn without_directory(&self) -> OutputArgs {
+        OutputArgs { format: self.format, output: self.output.clone() }
+    }
+
     fn output(&self, runbooks: &[PathBuf]) -> Output {
         Output::to_any(self.format, &self.output, Path::new(DEFAULT_DIRECTORY))
             .with_runbooks(runbooks)
@@ -146,6 +159,9 @@ impl RunArgs {
 
 impl TrialArgs {
     pub(crate) fn output(&self) -> Output {
+        if self.health.list || self.upgrade.plan_only {
+            return self.run.without_directory().output();
+        }
         self.run.output(&self.upgrade.runbook)
     }
 }
@@ -161,10 +177,10 @@ pub(crate) fn run(
     matches: &ArgMatches,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    let options = args.shared.options();
+    let options = Options { require_go: args.upgrade.require_go, ..args.health.options(&args.shared) };
     let RunArgs { seed, without, .. } = &args.run;
 
-    if args.shared.lacks_source() {
+    if args.shared.lacks_source() && !args.health.list {
         refuse_cluster_flags(matches)?;
 
         // On a slow machine, a line of progress would come before the notice that no cluster was read.
@@ -179,11 +195,31 @@ pub(crate) fn run(
     }
 
     let pipeline = Pipeline::new(options)?;
+    let checks = Checks::select(args.health.checks(), &pipeline)?;
+    if args.health.list {
+        return super::check::list(&checks, args.run.without_directory().format());
+    }
+
+    let mut upgrade = args.upgrade.options()?;
+    if matches.value_source("seed") == Some(ValueSource::CommandLine) {
+        let end = seed.checked_add(1).ok_or_else(|| Failure::usage("--seed is too large"))?;
+        upgrade.seeds = *seed..end;
+    }
+    let seed = upgrade.seeds.start;
+    let upgrade = Upgrade::read(upgrade, &pipeline.config)?;
+
+    if args.upgrade.plan_only {
+        let add_ons = AddOns::read(&args.change.options(), &upgrade)?;
+        let rehearsal = Rehearsal { upgrade, add_ons, without_secrets: args.health.without_secrets };
+        return rehearsal.plan_only(&pipeline, console).map(CommandOutput::Text);
+    }
+
     let trial = Trial {
-        upgrade: Upgrade::read(args.upgrade.options(), &pipeline.config)?,
+        checks,
+        upgrade,
         change: Change::read(&args.change.options())?,
         fixes: args.fixes.as_deref().map(FixDirectory::new),
-        seed: *seed,
+        seed,
     };
     args.shared.run(&pipeline, &trial, console)
 }
@@ -196,15 +232,14 @@ pub(crate) fn demo(args: &DemoArgs, console: &Console) -> Result<CommandOutput, 
 
 fn refuse_cluster_flags(matches: &ArgMatches) -> Result<(), Failure> {
     let definition = TrialArgs::augment_args(clap::Command::new("trial"));
-    let given = definition
+    let mut given = definition
         .get_arguments()
         .filter(|flag| matches.value_source(flag.get_id().as_str()) == Some(ValueSource::CommandLine));
 
-    match given.filter_map(clap::Arg::get_long).find(|name| !DEMO_FLAGS.contains(name)) {
-        Some(name) => {
-            Err(Failure::usage(format!("--{name} needs a cluster, and none was selected"))
-                .hint(SELECT_A_CLUSTER))
-        }
-        None => Ok(()),
-    }
+    let Some(flag) = given.find(|flag| flag.get_long().is_none_or(|name| !DEMO_FLAGS.contains(&name))) else {
+        return Ok(());
+    };
+
+    let name = flag.get_long().map_or_else(|| "selecting objects".to_owned(), |name| format!("--{name}"));
+    Err(Failure::usage(format!("{name} needs a cluster, and none was selected")).hint(SELECT_A_CLUSTER))
 }

@@ -13,6 +13,7 @@ use view::logs::LogName;
 pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Result<Vec<View>, Failure> {
     let all = &cluster.loaded.view;
     let mut wanted = rules::logs_to_read(all, |pod| cluster.scope.has_object(pod));
+    let mut gaps = Vec::new();
 
     let logs = if let Some(access) = cluster.input.live() {
         // The API server asks the kubelet for a log, and waits in vain if the node is down.
@@ -22,21 +23,13 @@ pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Resul
         };
         let down = wanted.extract_if(.., is_down).count();
         if down > 0 {
-            draft.gaps.push(Gap::new(
-                GapKind::Unreadable,
-                plural(down, "container log"),
-                "the node is NotReady",
-            ));
+            gaps.push(Gap::new(GapKind::Unreadable, plural(down, "container log"), "the node is NotReady"));
         }
 
         let limit = rules::logs_max(&cluster.pipeline.config.parameters);
         if wanted.len() > limit {
             let subject = plural(wanted.split_off(limit).len(), "container log");
-            draft.gaps.push(Gap::new(
-                GapKind::Excluded,
-                subject,
-                format!("log-health.containers is {limit}"),
-            ));
+            gaps.push(Gap::new(GapKind::Excluded, subject, format!("log-health.containers is {limit}")));
         }
 
         let read = cluster.frontend.block_on(async {
@@ -48,14 +41,13 @@ pub(super) fn views_with_logs(cluster: &Cluster<'_>, draft: &mut Draft) -> Resul
         let logs = all.logs().cloned().unwrap_or_default();
         let missing = wanted.iter().filter(|name| !name.is_previous && !logs.contains_key(name)).count();
         if missing > 0 {
-            draft.gaps.push(Gap::new(
-                GapKind::NotInInput,
-                plural(missing, "container log"),
-                "the dump lacks them",
-            ));
+            gaps.push(Gap::new(GapKind::NotInInput, plural(missing, "container log"), "the dump lacks them"));
         }
         logs
     };
+
+    // No simulation uses the logs.
+    draft.gaps.extend(gaps.into_iter().map(Gap::affecting_no_claim));
 
     Ok(cluster.views.iter().map(|view| view.clone().with_logs(logs.clone())).collect())
 }

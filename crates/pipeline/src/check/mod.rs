@@ -1,5 +1,6 @@
 //! The job of `check`: the health checks, and optionally the probes and the active checks.
 
+mod in_trial;
 mod logs;
 mod only;
 mod probes;
@@ -11,7 +12,7 @@ use crate::load::namespaces;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use active_checks::dependencies::{self, Reach};
 use object::Time;
-use report::{Chapter, Draft, Gap, GapKind, Problem, ProblemKind, Table};
+use report::{Chapter, CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Table};
 use rules::baseline::{Baseline, FindingChange};
 use rules::calls::CallGraph;
 use rules::manifests::CHECK as MANIFESTS;
@@ -62,6 +63,8 @@ pub struct Checks<'a> {
     pub user_rules: Vec<&'a FileRule>,
     /// The checks that run completely, and the selected codes of the others.
     pub names: Vec<&'a str>,
+    /// The codes of the user's rules that are not selected.
+    other_user_codes: Vec<&'a str>,
 }
 
 impl<'a> Checks<'a> {
@@ -98,7 +101,10 @@ impl<'a> Checks<'a> {
             .hint("remove --without-secrets, or select other rules with --only"));
         }
 
-        Ok(Self { options, built_in: selected.checks, user_rules, names })
+        let mut other_user_codes = rules.codes();
+        other_user_codes.retain(|code| !selected.user_codes.contains(code));
+
+        Ok(Self { options, built_in: selected.checks, user_rules, names, other_user_codes })
     }
 
     /// `--only log-health` needs no `--logs`, and with `--layer compute` the logs still explain the findings of pods.
@@ -120,27 +126,81 @@ impl<'a> Checks<'a> {
         named.into_iter().map(str::to_owned).collect()
     }
 
-    /// Records what the flags leave out.
-    fn note_omissions(&self, draft: &mut Draft) {
-        let CheckOptions { only, layer, stage, without_secrets, .. } = &self.options;
+    /// Returns a gap for each flag that selects checks.
+    fn filter_gaps(&self, kind: GapKind) -> Vec<Gap> {
+        let CheckOptions { only, layer, stage, .. } = &self.options;
 
         let filters: [(&str, Vec<&str>); 3] = [
             ("--only", only.iter().map(String::as_str).collect()),
             ("--layer", layer.iter().map(|layer| layer.as_str()).collect()),
             ("--stage", stage.iter().map(|stage| stage.as_str()).collect()),
         ];
-        for (flag, values) in filters.iter().filter(|(_, values)| !values.is_empty()) {
-            draft.gaps.push(Gap::new(
-                GapKind::Excluded,
-                "other checks",
-                format!("set by {flag} {}", values.join(",")),
-            ));
-        }
 
-        if *without_secrets {
+        let mut gaps = Vec::new();
+        for (flag, values) in filters.iter().filter(|(_, values)| !values.is_empty()) {
+            gaps.push(Gap::new(kind, "other checks", format!("set by {flag} {}", values.join(","))));
+        }
+        gaps
+    }
+
+    /// Runs the checks that only read the cluster.
+    fn results(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<Vec<CheckResult>, Failure> {
+        if self.options.without_secrets {
             draft.omission.get_or_insert_with(|| "Secrets were not read".to_owned());
             draft.gaps.push(Gap::new(GapKind::Excluded, "secrets", "set by --without-secrets"));
         }
+
+        let secrets = cluster.loaded.view.listed("secrets").err().filter(|unread| !unread.is_not_given);
+        if let Some(unread) = secrets.filter(|_| self.options.require_secrets == Some(true)) {
+            draft
+                .problems
+                .push(Failure::unchecked(format!("--require-secrets is set, but {unread}")).problem());
+        }
+
+        let options = source::Options { namespace: cluster.input.namespace(), ..source::Options::default() };
+        let previous =
+            self.options.previous.as_deref().map(|path| source::read_path(path, &options)).transpose()?;
+        if let Some(previous) = &previous {
+            note_previous(draft, previous);
+        }
+
+        let earlier = previous.as_ref().map(|loaded| &loaded.view);
+        let parameters = &cluster.pipeline.config.parameters;
+        let views =
+            if self.reads_logs() { logs::views_with_logs(cluster, draft)? } else { cluster.views.to_vec() };
+        let results = views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
+
+        let mut results = match &cluster.confirmed {
+            Some(confirmed) if earlier.is_none() && !self.reads_logs() => confirmed.clone(),
+            _ => namespaces::merge(results, &cluster.loaded.view),
+        };
+        if !self.reads_logs() {
+            rules::suggest_logs(&mut results);
+        }
+
+        if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
+            match input::manifests(cluster.loaded) {
+                Some(validated) => results[at] = validated,
+                // A dump has no manifests, which is worth a line only if the check was requested by name.
+                None if self.options.only.is_empty() => _ = results.remove(at),
+                None => {}
+            }
+        }
+
+        Ok(results)
+    }
+
+    /// Lists the calls of the selected workloads, if `--only` asks for them.
+    fn calls_table(&self, cluster: &Cluster<'_>) -> Option<Table> {
+        if !self.options.only.iter().any(|name| name == CALL_HEALTH) {
+            return None;
+        }
+
+        let graph = CallGraph::of(&cluster.loaded.view);
+        let selected = graph.callers().iter().filter(|caller| cluster.scope.has_object(caller.object));
+        let selected: BTreeSet<_> = selected.map(|caller| &caller.workload).collect();
+
+        Some(graph.table(|workload| selected.contains(workload)))
     }
 
     fn run_active(&self, cluster: &Cluster<'_>) -> Result<Chapter, Failure> {
@@ -200,52 +260,14 @@ impl Job for Checks<'_> {
     }
 
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
-        self.note_omissions(draft);
+        draft.gaps.extend(self.filter_gaps(GapKind::Excluded));
 
-        let secrets = cluster.loaded.view.listed("secrets").err().filter(|unread| !unread.is_not_given);
-        if let Some(unread) = secrets.filter(|_| self.options.require_secrets == Some(true)) {
-            draft
-                .problems
-                .push(Failure::unchecked(format!("--require-secrets is set, but {unread}")).problem());
-        }
-
-        let options = source::Options { namespace: cluster.input.namespace(), ..source::Options::default() };
-        let previous =
-            self.options.previous.as_deref().map(|path| source::read_path(path, &options)).transpose()?;
-        if let Some(previous) = &previous {
-            note_previous(draft, previous);
-        }
-
-        let earlier = previous.as_ref().map(|loaded| &loaded.view);
-        let parameters = &cluster.pipeline.config.parameters;
-        let views =
-            if self.reads_logs() { logs::views_with_logs(cluster, draft)? } else { cluster.views.to_vec() };
-        let results = views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
-
-        let mut results = match &cluster.confirmed {
-            Some(confirmed) if earlier.is_none() && !self.reads_logs() => confirmed.clone(),
-            _ => namespaces::merge(results, &cluster.loaded.view),
-        };
-        if !self.reads_logs() {
-            rules::suggest_logs(&mut results);
-        }
-
-        if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
-            match input::manifests(cluster.loaded) {
-                Some(validated) => results[at] = validated,
-                // A dump has no manifests, which is worth a line only if the check was requested by name.
-                None if self.options.only.is_empty() => _ = results.remove(at),
-                None => {}
-            }
-        }
-
+        let mut results = self.results(cluster, draft)?;
         let probed = self.options.probe.map(|reach| probes::run(cluster, reach, &self.options, &mut results));
         let planned = probed.transpose()?.flatten();
 
         let mut chapter = Chapter::of_checks("check", "Health checks", results);
-        if self.options.only.iter().any(|name| name == CALL_HEALTH) {
-            chapter.tables.push(calls_table(cluster));
-        }
+        chapter.tables.extend(self.calls_table(cluster));
         draft.chapters.push(chapter);
         draft.chapters.extend(planned);
 
@@ -290,15 +312,6 @@ fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -
         rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code.as_str()).collect()
     };
     wanted.iter().flat_map(of_check).collect()
-}
-
-/// Lists the calls of the selected workloads.
-fn calls_table(cluster: &Cluster<'_>) -> Table {
-    let graph = CallGraph::of(&cluster.loaded.view);
-    let selected = graph.callers().iter().filter(|caller| cluster.scope.has_object(caller.object));
-    let selected: BTreeSet<_> = selected.map(|caller| &caller.workload).collect();
-
-    graph.table(|workload| selected.contains(workload))
 }
 
 /// Adds a note about the `--previous` input, and its read errors.

@@ -17,6 +17,7 @@ use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::ControllerManagerLookup;
 use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use trial::{ClusterOrigin, Destination, FixSearch, TrialRun, UpgradeTest};
 use view::View;
 
@@ -29,14 +30,15 @@ struct RepeatedTrial<'a> {
     /// `None` tests the next minor version.
     plan: Option<&'a Plan>,
     is_full: bool,
-    seed: u64,
+    seeds: &'a Range<u64>,
     managers: ControllerManagerLookup<'a>,
     bar: &'a ProgressBar,
 }
 
 impl RepeatedTrial<'_> {
     fn run(&self, view: &View, copy: &InitialState) -> Result<TrialRun, String> {
-        let Self { parameters, plan, is_full, seed, managers, bar } = *self;
+        let Self { parameters, plan, is_full, seeds, managers, bar } = *self;
+        let seed = seeds.start;
         bar.unset_length();
         bar.set_position(0);
 
@@ -48,7 +50,7 @@ impl RepeatedTrial<'_> {
         let test = UpgradeTest {
             view,
             copy,
-            seed,
+            seeds,
             context: None,
             managers,
             progress: &|stage| show_stage(bar, stage),
@@ -84,8 +86,9 @@ pub(crate) fn add(
     let managers = &|release| upgrade.options.controllers.find(release, cluster.frontend, &notes);
     let bar = &cluster.frontend.progress("testing fixes");
     let is_full = upgrade.options.full_simulation;
+    let seeds = &upgrade.options.seeds;
     let repeated =
-        RepeatedTrial { parameters: &config.parameters, plan: plan.as_ref(), is_full, seed, managers, bar };
+        RepeatedTrial { parameters: &config.parameters, plan: plan.as_ref(), is_full, seeds, managers, bar };
 
     let trials = Cell::new(0);
     let trial = |patched: &View, copy: &InitialState| -> Result<TrialRun, String> {

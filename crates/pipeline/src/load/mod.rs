@@ -112,7 +112,13 @@ impl Pipeline {
         frontend: &dyn Frontend,
     ) -> Result<(Loaded, Vec<View>), Failure> {
         let mut requested = [needs.reads(), optional_reads(needs)].concat();
-        requested.extend(needs.copy.then_some(source::BUILT_IN));
+        let built_in;
+        if needs.copy && needs.secrets {
+            requested.push(source::BUILT_IN);
+        } else if needs.copy {
+            built_in = crate::rbac::built_in_resources();
+            requested.extend(built_in.iter().map(String::as_str).filter(|resource| *resource != "secrets"));
+        }
 
         let select: &dyn Fn(&[Value]) -> Vec<&Value> =
             &|objects| bodies::used(objects, needs, is_narrow.then_some(&self.selection));

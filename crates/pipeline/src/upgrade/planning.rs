@@ -1,17 +1,21 @@
 //! Which upgrade `rehearse` and `trial` test, and with which controllers.
 
+use super::real::RealControlPlane;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::files;
 use crate::frontend::Frontend;
-use rehearse::{Plan, Release};
+use rehearse::{Plan, Release, SmokeTest};
+use report::{Basis, Chapter, Finding};
 use scenario::simulation::RealControllerManager;
 use schema::{ClusterVersion, KubernetesVersion};
 use std::cell::RefCell;
+use std::ops::Range;
 use std::path::PathBuf;
 use view::View;
 
 const PLAN_BYTES_MAX: u64 = 4 << 20;
+const SEEDS_MAX: u64 = 1000;
 
 /// Which controllers run in a simulated upgrade.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,6 +54,15 @@ pub struct UpgradeOptions {
     pub emulate: bool,
     pub full_simulation: bool,
     pub controllers: Controllers,
+    /// The shell command for the steps of a generated plan.
+    pub command: Option<String>,
+    /// The user's tests, which follow those of a generated plan.
+    pub tests: Vec<SmokeTest>,
+    pub seeds: Range<u64>,
+    /// The directory with the binaries of a real control plane.
+    pub binaries: Option<PathBuf>,
+    /// Whether the user asks for a runbook, which needs the simulation.
+    pub needs_runbook: bool,
 }
 
 /// The options with the plan file, which is read before the cluster so that a mistake in it is reported at once.
@@ -60,6 +73,10 @@ pub struct Upgrade {
 
 impl Upgrade {
     pub fn read(options: UpgradeOptions, config: &Config) -> Result<Self, Failure> {
+        if options.seeds.end - options.seeds.start > SEEDS_MAX {
+            return Err(Failure::usage(format!("--seeds: too many seeds; the limit is {SEEDS_MAX}")));
+        }
+
         let Some(path) = &options.plan else { return Ok(Self { options, given: None }) };
 
         let text = files::read(path, PLAN_BYTES_MAX)?;
@@ -69,8 +86,37 @@ impl Upgrade {
 
     /// Returns whether an option changes the plan from the default, which is the next minor version.
     pub(crate) fn is_chosen(&self) -> bool {
-        let UpgradeOptions { to, from, platform, plan, emulate, .. } = &self.options;
-        to.is_some() || from.is_some() || platform.is_some() || plan.is_some() || *emulate
+        let UpgradeOptions { to, from, platform, plan, emulate, command, tests, .. } = &self.options;
+        let adds_commands = command.is_some() || !tests.is_empty();
+
+        to.is_some() || from.is_some() || platform.is_some() || plan.is_some() || *emulate || adds_commands
+    }
+
+    /// Returns how many simulations run at the same time.
+    pub(crate) fn parallel_runs(&self) -> u64 {
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+        cores.min(self.options.seeds.end - self.options.seeds.start)
+    }
+
+    /// Prepares the test on real binaries, if the user asks for one.
+    pub(crate) fn real_control_plane(
+        &self,
+        view: &View,
+        has_change: bool,
+    ) -> Result<Option<RealControlPlane>, Failure> {
+        let Some(directory) = &self.options.binaries else { return Ok(None) };
+        if has_change {
+            return Err(Failure::usage("--control-plane real cannot test a chart or manifests")
+                .hint("test the add-on and the real control plane in separate runs"));
+        }
+
+        let (from, to) = self.versions(view)?;
+        RealControlPlane::prepare(directory, view, from.as_deref(), &to).map(Some)
+    }
+
+    /// Returns false for a finding of real binaries, if none of the chapters ran any.
+    pub(crate) fn could_find(chapters: &[Chapter], earlier: &Finding) -> bool {
+        earlier.basis != Some(Basis::RealBinaries) || rehearse::could_find(chapters, earlier)
     }
 
     /// Returns the starting version, if the user gave one, and the target version.
@@ -102,10 +148,18 @@ impl Upgrade {
         }
 
         let (from, to) = self.versions(view)?;
-        let plan = Plan::new(view, from.as_deref(), &to)
+        let mut plan = Plan::new(view, from.as_deref(), &to)
             .and_then(|plan| plan.with_parameters(view, parameters))
             .map_err(refuse)?;
-        if self.options.emulate { plan.emulating_on(view).map_err(refuse) } else { Ok(plan) }
+        if self.options.emulate {
+            plan = plan.emulating_on(view).map_err(refuse)?;
+        }
+
+        plan.tests.extend(self.options.tests.iter().cloned());
+        Ok(match &self.options.command {
+            Some(command) => plan.run_by(command),
+            None => plan,
+        })
     }
 
     /// Says where the simulation of a plan differs from what the user asked for.

@@ -74,7 +74,10 @@ impl RealControlPlane {
             draft.chapters.push(simulation);
         }
         match result {
-            Ok(chapters) => draft.chapters.extend(chapters),
+            Ok(mut chapters) => {
+                rehearse::set_basis(&mut chapters);
+                draft.chapters.extend(chapters);
+            }
             Err(error) => draft.problems.push(Problem::new(
                 ProblemKind::CouldNotLook,
                 format!("the upgrade was not tested on a real control plane: {error}"),

@@ -158,7 +158,7 @@ fn rehearsed(demo: &DemoCluster, rollback: Outcome) -> Chapter {
     let upgrade = trial::UpgradeTest {
         view: &demo.view,
         copy,
-        seed: 1,
+        seeds: &(1..2),
         context: None,
         managers: &|_| None,
         progress: &|_| {},

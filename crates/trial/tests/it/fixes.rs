@@ -59,7 +59,7 @@ fn whole_trial(view: &View, copy: &InitialState) -> TrialRun {
         false,
     ));
 
-    let test = UpgradeTest { view, copy, seed: 1, context: None, managers, progress: &|_| {} };
+    let test = UpgradeTest { view, copy, seeds: &(1..2), context: None, managers, progress: &|_| {} };
     let (chapters, runbook) = test.next_version(parameters, false);
     run.chapters.extend(chapters);
     run.runbook = runbook;

@@ -20,7 +20,7 @@ pub(super) struct ActiveArgs {
         require_equals = true,
         default_missing_value = "all",
         value_delimiter = ',',
-        conflicts_with_all = ["manifests", "watch", "list"]
+        conflicts_with_all = ["manifests", "watch", "list", "objects", "selector"]
     )]
     active: Vec<String>,
 
