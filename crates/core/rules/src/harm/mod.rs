@@ -12,7 +12,9 @@ mod workloads;
 pub use availability::{Availability, Recovery, has_ready_pod};
 pub use data::host_data;
 pub use observer::Observer;
-pub use workloads::{RunningWorkload, belongs_to_node, is_serving};
+pub use workloads::{
+    RunningWorkload, belongs_to_node, by_workload, is_serving, object_of, runs_continuously,
+};
 
 use object::Value;
 use report::ObjectRef;

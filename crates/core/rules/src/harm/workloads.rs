@@ -74,7 +74,7 @@ impl<'a> RunningWorkload<'a> {
 }
 
 /// Groups the unfinished pods by workload.
-pub(super) fn by_workload<'a>(
+pub fn by_workload<'a>(
     view: &View,
     pods: impl Iterator<Item = &'a Value>,
 ) -> BTreeMap<ObjectRef, Vec<&'a Value>> {
@@ -95,7 +95,7 @@ pub(super) fn by_workload<'a>(
 }
 
 /// Returns the object of a workload. Harm is judged by the pods, so it does not matter if that object was not read.
-pub(super) fn object_of<'a>(view: &'a View, workload: &ObjectRef) -> Option<&'a Value> {
+pub fn object_of<'a>(view: &'a View, workload: &ObjectRef) -> Option<&'a Value> {
     let (group, _) = schema::split_api_version(&workload.api_version);
     view.snapshot().get(&view.resource_of(group, &workload.kind), &workload.namespace, &workload.name)
 }
@@ -115,7 +115,8 @@ fn majority(members: usize) -> usize {
     if members < VOTERS_MIN { 1 } else { members / 2 + 1 }
 }
 
-fn runs_continuously(pod: &Value) -> bool {
+/// Returns whether a pod is meant to keep running, unlike that of a Job.
+pub fn runs_continuously(pod: &Value) -> bool {
     // Some operators restart containers themselves, but a pod with a readiness probe is still a server.
     let is_server = || {
         let has_probe = |container: &Value| !container["readinessProbe"].is_null();

@@ -2,6 +2,7 @@
 //! `rehearse`.
 
 mod assumptions;
+pub mod claims;
 mod ignored;
 mod known_failures;
 mod release;
