@@ -22,6 +22,9 @@ outputs:
   exit-code:
     description: 0 no problems, 1 problems found, 2 invalid usage, 3 incomplete checks, 4 internal error.
     value: ${{ steps.run.outputs.exit-code }}
+  decision:
+    description: go, no_go or unknown (Undecided). It is empty if the command made no decision.
+    value: ${{ steps.run.outputs.decision }}
 
 runs:
   using: composite

@@ -45,5 +45,10 @@ printf '\n::%s::\n' "$token"
 if [[ -f $INPUT_REPORT_DIRECTORY/report.md ]]; then
   cat -- "$INPUT_REPORT_DIRECTORY/report.md" >>"$GITHUB_STEP_SUMMARY"
 fi
+
 echo "exit-code=$status" >>"$GITHUB_OUTPUT"
+if [[ -f $INPUT_REPORT_DIRECTORY/report.json ]]; then
+  # A runner may lack jq. The report is indented, so only its own fields start with two spaces.
+  sed -n 's/^  "decision": "\([a-z_]*\)",$/decision=\1/p' <"$INPUT_REPORT_DIRECTORY/report.json" >>"$GITHUB_OUTPUT"
+fi
 exit "$status"

@@ -1,5 +1,6 @@
 //! The configuration file `seaworthy.yaml`, and `--rules`.
 
+use crate::accepted_gaps::{self, AcceptedGap};
 use crate::failure::Failure;
 use crate::waivers::{code_and_value, code_hint};
 use crate::{files, rule_files};
@@ -17,8 +18,8 @@ const SIMILAR_FILES: [&str; 3] = ["seaworthy.yml", ".seaworthy.yaml", ".seaworth
 const KIND: &str = "Config";
 const BYTES_MAX: u64 = 16 << 20;
 /// The fields of the file, without `apiVersion` and `kind`.
-const FIELDS: [&str; 6] =
-    ["rules", "parameters", "severities", "waivers", "excludeNamespaces", "annotationWaivers"];
+const FIELDS: [&str; 7] =
+    ["rules", "parameters", "severities", "waivers", "excludeNamespaces", "annotationWaivers", "accept"];
 
 /// Where the settings come from. The fields are the flags of the same names, which override the file.
 #[derive(Clone, Debug, Default)]
@@ -42,6 +43,7 @@ pub struct Config {
     pub severities: Vec<(String, Outcome)>,
     pub waivers: Waivers,
     pub excluded_namespaces: Vec<String>,
+    pub(crate) accepted_gaps: Vec<AcceptedGap>,
     ignores_annotations: bool,
     /// The file that was read.
     file: Option<String>,
@@ -172,11 +174,12 @@ impl Config {
             version.word_for("apiVersion", &[(document::API_VERSION, ())])?;
         }
 
-        let [rules, parameters, severities, waivers, excluded, annotations] =
+        let [rules, parameters, severities, waivers, excluded, annotations, accept] =
             FIELDS.map(|name| fields.get(name));
         fields.finish()?;
         let mut config = Self {
             excluded_namespaces: excluded.as_ref().map(texts).transpose()?.unwrap_or_default(),
+            accepted_gaps: accept.as_ref().map(accepted_gaps::read).transpose()?.unwrap_or_default(),
             ignores_annotations: annotations.as_ref().map(Node::bool).transpose()? == Some(false),
             ..Self::default()
         };
@@ -242,7 +245,7 @@ impl Config {
         if self.is_file_ignored {
             let reason = "it is not a Seaworthy configuration file";
             draft.notes.push(format!("{DEFAULT_FILE} was ignored, because {reason}"));
-            draft.gaps.push(Gap::new(GapKind::Unreadable, DEFAULT_FILE, reason));
+            draft.gaps.push(Gap::new(GapKind::Unreadable, DEFAULT_FILE, reason).affecting_no_claim());
         }
     }
 }

@@ -76,6 +76,7 @@ pub fn run(
     // The self-test is about Seaworthy, so it has no decision on the upgrade.
     self_test.chapters.extend(trial::expect_demo_upgrade(&demo, chapters.clone()));
     self_test.take_gaps();
+    self_test.chapters.iter_mut().for_each(report::Chapter::drop_claims);
 
     report.chapters.extend(chapters);
     report.runbook = runbook;

@@ -260,7 +260,8 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
         };
         if !unread.is_not_given && is_optional(&unread.resource, reads, &loaded.view) {
             let kind = if entry.forbidden { GapKind::Forbidden } else { GapKind::Unreadable };
-            draft.gaps.push(Gap::new(kind, resource, entry.reason));
+            // The record of accesses says whether a claim depends on it.
+            draft.gaps.push(Gap::new(kind, resource, entry.reason).affecting_no_claim());
         } else if !unread.is_not_given {
             draft.unread.push(entry);
         } else if reads.contains(&resource.as_str()) {

@@ -12,6 +12,7 @@
 //! - Rules and simulations see every object that was loaded. A selection only filters their findings.
 //! - This crate neither parses arguments nor prints. It reaches the user through a [`Frontend`].
 
+mod accepted_gaps;
 mod baseline;
 pub mod change;
 pub mod check;
@@ -22,6 +23,7 @@ pub mod copies;
 pub mod corpus;
 pub mod demo;
 pub mod drift;
+mod dumps;
 pub mod failure;
 pub mod files;
 pub mod fixes;

@@ -8,7 +8,7 @@ use crate::load::LoadedCluster;
 use crate::publish::Destinations;
 use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
-use crate::{baseline, clusters, files, rbac, unknown};
+use crate::{accepted_gaps, baseline, clusters, files, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
 use report::{Chapter, CheckResult, Code, Draft, Finding, Report};
@@ -388,6 +388,7 @@ impl Pipeline {
         }
         let changes = baseline.map(|baseline| job.compare(&baseline, &loaded.view, &mut draft));
 
+        accepted_gaps::apply(&self.config.accepted_gaps, &mut draft);
         loaded.origins.locate(&mut draft.chapters);
         job.follow_up(&cluster, &mut draft)?;
 

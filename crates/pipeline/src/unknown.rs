@@ -1,5 +1,6 @@
 //! Brings what a job needed, and did not get, into its verdict. No job has code for this.
 
+use crate::dumps;
 use report::{Draft, Gap, GapKind, NoteKind, Outcome, abbreviate};
 use source::Loaded;
 use std::collections::BTreeSet;
@@ -10,26 +11,33 @@ const NAMED_MAX: usize = 2;
 
 /// Keeps the result from being called `proven`, "Go" or safe if anything is unknown. The exit code stays.
 pub(crate) fn record(unknown: &BTreeSet<Unknown>, loaded: &Loaded, draft: &mut Draft) {
-    let is_upgrade = draft.runbook.is_some();
+    let has_claims = draft.has_claims();
     let mut gaps = Vec::new();
 
     // That a dump has no object of a kind does not prove that the cluster has none.
-    let mut is_dump = loaded.is_assumed_complete;
-    draft.is_partial |= is_dump;
+    draft.is_partial |= loaded.is_assumed_complete;
 
+    let mut uncovered = BTreeSet::new();
     let mut failed = BTreeSet::new();
     let mut in_other_namespaces = BTreeSet::new();
     for unknown in unknown {
         match unknown.cause {
+            // A simulation requests every built-in resource, so the user has left this one out.
+            UnreadCause::NotRequested if has_claims && !source::is_custom_group(&unknown.resource.group) => {
+                let gap = Gap::new(GapKind::NotVerified, short_name(unknown), "a check needs them");
+                gaps.push(gap.remedy("remove the flag that leaves them out"));
+            }
             // A check that declares such a resource is partial already, and other code only uses it if it is there.
             UnreadCause::NotRequested => continue,
-            UnreadCause::NotInInput => is_dump = true,
+            UnreadCause::NotInInput => _ = uncovered.insert(&unknown.resource),
             UnreadCause::OtherNamespace => _ = in_other_namespaces.insert(&*unknown.resource.resource),
             UnreadCause::Forbidden | UnreadCause::TooLarge | UnreadCause::Other => {
                 failed.insert(short_name(unknown));
 
                 // The coverage already has the lists that count as errors, and a summary of what a small role lacks.
-                if is_upgrade || unknown.is_not_given && !has_gap(draft, GapKind::Forbidden) {
+                if has_claims {
+                    gaps.push(of_failed_list(unknown).remedy(remedy(unknown, &draft.command)));
+                } else if unknown.is_not_given && !has_gap(draft, GapKind::Forbidden) {
                     gaps.push(of_failed_list(unknown));
                 }
             }
@@ -39,16 +47,19 @@ pub(crate) fn record(unknown: &BTreeSet<Unknown>, loaded: &Loaded, draft: &mut D
 
     let mut checks = draft.chapters.iter().flat_map(|chapter| &chapter.checks);
     let names_omissions = checks.any(|check| !check.not_given.is_empty());
-    if is_upgrade && !in_other_namespaces.is_empty() {
-        let reason = "their pods and PDBs can block a drain too";
-        gaps.push(Gap::new(GapKind::NotSimulated, "other namespaces", reason));
-    } else if is_dump && (is_upgrade || !names_omissions) {
-        let what = if is_upgrade { "PDBs" } else { "objects" };
-        let reason =
-            format!("files may lack {what}; test the cluster itself, or an archive of `seaworthy copy take`");
-        gaps.push(Gap::new(GapKind::NotInInput, "the rest of the cluster", reason));
+    let is_dump = loaded.is_assumed_complete || !uncovered.is_empty();
+
+    if has_claims {
+        dumps::record(&uncovered, loaded, draft);
+    } else if is_dump && !names_omissions {
+        gaps.push(dumps::rest_of_the_cluster());
     }
 
+    if has_claims && !in_other_namespaces.is_empty() {
+        let gap =
+            Gap::new(GapKind::NotSimulated, "other namespaces", "their pods and PDBs can block a drain too");
+        gaps.push(gap.remedy("test the whole cluster, and hide findings with --exclude-namespace"));
+    }
     draft.gaps.extend(gaps);
 
     if draft.omission.is_none() && !is_dump {
@@ -84,6 +95,16 @@ fn describe(failed: &BTreeSet<String>, in_other_namespaces: &BTreeSet<&str>) -> 
         None
     } else {
         Some(format!("{} outside the namespace were not read", abbreviate(in_other_namespaces, NAMED_MAX)))
+    }
+}
+
+fn remedy(unknown: &Unknown, command: &str) -> String {
+    match unknown.cause {
+        UnreadCause::Forbidden if source::is_custom_group(&unknown.resource.group) => {
+            format!("grant the role of `seaworthy {command} --rbac --operators`")
+        }
+        UnreadCause::Forbidden => format!("grant the role of `seaworthy {command} --rbac`"),
+        _ => "read the cluster again when the list works".to_owned(),
     }
 }
 

@@ -52,6 +52,7 @@ fn the_action_runs_a_trial_but_never_the_demo() {
     let step =
         action(&format!("trial -f '{ROOT}/crates/cli/tests/fixtures/blocked-sandbox.yaml'"), &slack.url());
     step.run([&script]).exits(1);
+    assert_eq!(step.read("outputs"), "exit-code=1\ndecision=no_go\n");
     assert!(step.read("summary.md").contains("Decision: No-go"));
     assert!(!step.read("reports/report.sarif").contains("automationDetails"));
     assert_eq!(slack.requests().len(), 1);
@@ -163,10 +164,15 @@ fn the_workflows_and_scripts_pass_their_linters() {
         }
 
         let guide = read("docs/guides/ci.md");
-        let example =
-            guide.split("```").find_map(|block| block.strip_prefix("yaml\nname:")).expect("a workflow");
-        let example = regex::Regex::new(r"OWNER/seaworthy@\S+").unwrap().replace_all(example, "./seaworthy");
-        actionlint.write(".github/workflows/example.yml", format!("name:{example}"));
+        let examples: Vec<&str> =
+            guide.split("```").filter_map(|block| block.strip_prefix("yaml\nname:")).collect();
+        assert_eq!(examples.len(), 2);
+
+        let action = regex::Regex::new(r"OWNER/seaworthy@\S+").unwrap();
+        for (number, example) in examples.into_iter().enumerate() {
+            let example = action.replace_all(example, "./seaworthy");
+            actionlint.write(&format!(".github/workflows/example-{number}.yml"), format!("name:{example}"));
+        }
 
         actionlint.run([format!("-shellcheck={}", shellcheck.display())]).exits(0);
         Ok(())

@@ -298,6 +298,15 @@ impl Chapter {
         self.headline = clauses.join("; ");
     }
 
+    /// Keeps the headline of the claims, but leaves nothing to decide.
+    pub fn drop_claims(&mut self) {
+        self.summarize_claims();
+
+        if let Some(claims) = self.claims.take() {
+            self.examined = Examined::count(claims.iter().len(), "workload");
+        }
+    }
+
     /// Takes the pass from a chapter that has an unknown claim, or that found nothing to examine.
     pub(crate) fn skip_if_unsettled(&mut self) {
         let claims = || self.claims.iter().flat_map(Claims::iter);

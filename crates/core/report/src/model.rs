@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::claims::implied_gaps;
+use crate::coverage::Reach;
 use crate::decision::Settlement;
 use crate::headline::Terms;
 use crate::runbook::Runbook;
@@ -273,14 +274,17 @@ impl Draft {
         gaps
     }
 
+    /// Returns whether the report will have a decision.
+    pub fn has_claims(&self) -> bool {
+        self.chapters.iter().any(|chapter| chapter.claims.is_some())
+    }
+
     /// Returns the names by which the user can accept what leaves a claim unknown.
     pub fn gap_subjects(&self) -> BTreeSet<String> {
         let mut gaps = implied_gaps(&self.chapters, &[]);
+        gaps.extend(self.clone().take_gaps());
 
-        for chapter in self.chapters.iter().filter(|chapter| chapter.claims.is_some()) {
-            let of_checks = chapter.checks.iter().flat_map(|check| &check.gaps);
-            gaps.extend(self.gaps.iter().chain(&chapter.gaps).chain(of_checks).cloned());
-        }
+        gaps.retain(|gap| gap.reach != Reach::NoClaim);
         gaps.into_iter().map(|gap| gap.subject).collect()
     }
 

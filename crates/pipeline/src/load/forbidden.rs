@@ -122,7 +122,8 @@ pub(super) fn record(view: &View, optional: &[&str], draft: &mut Draft) {
     ];
     for (resources, subject) in subjects.into_iter().filter(|(resources, _)| !resources.is_empty()) {
         let reason = format!("RBAC does not allow list on {}", abbreviate(resources, NAMED_MAX));
-        draft.gaps.push(Gap::new(GapKind::Forbidden, subject, reason));
+        // The record of accesses names each resource on which a claim depends.
+        draft.gaps.push(Gap::new(GapKind::Forbidden, subject, reason).affecting_no_claim());
         draft.omission = Some("some resources were forbidden".to_owned());
     }
 }

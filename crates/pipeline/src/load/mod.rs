@@ -98,7 +98,8 @@ impl Pipeline {
 
         if let Some(reason) = views[0].requested_deprecated_apis().err().filter(|_| needs.releases) {
             let kind = if input.live().is_some() { GapKind::Unreadable } else { GapKind::NotInInput };
-            draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason));
+            // Claims are about pods and objects, and not about the clients of the API.
+            draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason).affecting_no_claim());
         }
         Ok(LoadedCluster { input, loaded, views, draft })
     }

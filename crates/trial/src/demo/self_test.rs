@@ -205,6 +205,7 @@ pub fn expect_demo_upgrade(demo: &DemoCluster, mut chapters: Vec<Chapter>) -> Ve
                 own += 1;
             }
         }
+        chapter.drop_claims();
         chapter.judge();
         if planned + own > 0 {
             chapter.headline = format!(

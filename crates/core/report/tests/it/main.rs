@@ -1,5 +1,6 @@
 //! The integration tests of `report`.
 
+mod claims;
 mod codes;
 mod common;
 mod ranking;

@@ -172,7 +172,11 @@ fn samples() -> Vec<Value> {
     draft.gaps.extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason")));
     draft.unread.push(report::Unread::new("secrets", "forbidden"));
     draft.unread[0].forbidden = true;
-    vec![whole, serde_json::to_value(draft.conclude()).unwrap()]
+    vec![
+        whole,
+        serde_json::to_value(crate::claims::sample()).unwrap(),
+        serde_json::to_value(draft.conclude()).unwrap(),
+    ]
 }
 
 #[test]
