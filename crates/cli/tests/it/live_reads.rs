@@ -6,14 +6,16 @@ use testkit::{Cli, HttpReply, HttpRequest, HttpServer, RunOutput};
 
 const NOW: &str = "Mon, 02 Mar 2026 12:00:00 GMT";
 const LONG_AGO: &str = "2026-03-01T12:00:00Z";
+const WEBHOOKS: &str = "ValidatingWebhookConfiguration";
 
 /// The API group and the kind of each served resource.
-const KINDS: [(&str, &str); 8] = [
+const KINDS: [(&str, &str); 9] = [
     ("", "ConfigMap"),
     ("", "Namespace"),
     ("", "Node"),
     ("", "Pod"),
     ("", "Service"),
+    ("admissionregistration.k8s.io", WEBHOOKS),
     ("apps", "ReplicaSet"),
     ("coordination.k8s.io", "Lease"),
     ("discovery.k8s.io", "EndpointSlice"),
@@ -92,7 +94,7 @@ fn discovery(is_core: bool) -> Value {
     for kinds in KINDS.chunk_by(|a, b| a.0 == b.0).filter(|kinds| kinds[0].0.is_empty() == is_core) {
         let mut resources = Vec::new();
         for (_, kind) in kinds {
-            let scope = if ["Namespace", "Node"].contains(kind) { "Cluster" } else { "Namespaced" };
+            let scope = if ["Namespace", "Node", WEBHOOKS].contains(kind) { "Cluster" } else { "Namespaced" };
             resources.push(value!({
                 "resource": plural(kind), "responseKind": {"kind": *kind}, "scope": scope, "verbs": ["list", "watch"],
             }));
@@ -189,6 +191,49 @@ fn failures_are_confirmed_in_each_selected_namespace() {
 fn trial_confirms_its_failures() {
     let ran = run(&changing("endpointslices", 3, 2), &["trial", "--format=json"]);
     assert_eq!(json(&ran.stdout)["chapters"][0]["outcome"], "pass", "{}", ran.transcript());
+}
+
+/// Starts a server with a webhook, whose Service and EndpointSlice are not in the first lists.
+fn with_late_service(second_read: fn(&HttpRequest, &[Value]) -> HttpReply) -> HttpServer {
+    HttpServer::start(move |request| {
+        let mut objects = cluster(2);
+        objects.push(value!({
+            "kind": WEBHOOKS, "metadata": {"name": "policy", "creationTimestamp": LONG_AGO},
+            "webhooks": [{"name": "policy.example.com", "clientConfig": {"service": {"namespace": "shop", "name": "web", "port": 80}}}],
+        }));
+        if is_second_read(request) && request.path().contains("/shop/") {
+            return second_read(request, &objects);
+        }
+
+        objects.retain(|object| !["Service", "EndpointSlice"].contains(&object.kind()));
+        respond(request, &objects)
+    })
+}
+
+#[test]
+fn a_missing_object_is_read_again_although_the_finding_does_not_name_it() {
+    let arguments = ["check", "--only=WEBHOOK_DOWN", "--format=json"];
+    run(&with_late_service(respond), &arguments).exits(0);
+
+    let still_missing = run(&with_late_service(|request, _| respond(request, &[])), &arguments);
+    assert!(still_missing.exits(1).contains("Service shop/web not found"));
+
+    let denied = run(&with_late_service(|_, _| HttpReply::json(403, "{}")), &arguments);
+    assert!(denied.exits(1).contains("1 finding could not be confirmed"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn rehearse_confirms_its_failures() {
+    let arguments = ["rehearse", "--controllers=model", "--seeds=1", "--format=json"];
+    let late = with_late_service(respond);
+    let missing = with_late_service(|request, _| respond(request, &[]));
+
+    for (server, is_down) in [(late, false), (missing, true)] {
+        let ran = run(&server, &arguments);
+        assert!(json(&ran.stdout)["decision"].is_string(), "{}", ran.transcript());
+        assert_eq!(ran.stdout.contains("is unreachable"), is_down, "{}", ran.transcript());
+    }
 }
 
 #[test]

@@ -195,7 +195,8 @@ fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget:
     if replicas < 2 || template.wants != DesiredState::Pods {
         return;
     }
-    if context.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
+    if context.view().readable_in("poddisruptionbudgets.policy", workload.namespace()).is_ok() && !has_budget
+    {
         let title = format!("workload has {replicas} replicas but no PodDisruptionBudget (PDB)");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
         context.report(context.finding(codes::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
@@ -219,7 +220,7 @@ fn binding(context: &mut CheckContext<'_>, binding: &Value) {
     let is_missing = |subject: &Value| {
         let namespace = subject["namespace"].as_str().unwrap_or(binding.namespace());
         subject["kind"] == "ServiceAccount"
-            && context.has_all_in("serviceaccounts", namespace)
+            && context.view().readable_in("serviceaccounts", namespace).is_ok()
             && context.view().get("serviceaccounts", namespace, subject["name"].str()).is_none()
     };
     // Built-in bindings name ServiceAccounts of controllers that not every cluster runs.

@@ -67,11 +67,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
         self::quota(context, quota);
     }
 
-    let is_known = context.has_all("pods");
-    if !is_known && context.view().namespace().is_none() {
-        context.knows("pods", "", || "could not compute the free capacity of the nodes".to_owned());
-    }
-    if is_known {
+    let consequence = || "could not compute the free capacity of the nodes".to_owned();
+    if context.knows("pods", "", consequence) && context.view().readable("pods").is_ok() {
         if let Some(who) = grows(context.view()) {
             context.note(format!("spare capacity was not checked, because {who} adds nodes on demand"));
         } else {

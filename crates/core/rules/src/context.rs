@@ -201,11 +201,17 @@ impl<'a> CheckContext<'a> {
         concerns: impl Fn(&str, &Value) -> bool,
     ) -> Vec<&'a Value> {
         let mut objects = self.list_related(resource);
+        self.retain_selected(&mut objects, concerns);
+        self.looked_at.insert(resource.to_owned(), ResourceCount::new(resource, objects.len()).judged());
+        objects
+    }
+
+    /// Keeps the cluster-scoped objects that concern the selected namespace, if there is one. The others are known, but
+    /// the user has not asked about them.
+    pub(crate) fn retain_selected(&self, objects: &mut Vec<&Value>, concerns: impl Fn(&str, &Value) -> bool) {
         if let Some(namespace) = self.view.namespace() {
             objects.retain(|object| concerns(namespace, object));
         }
-        self.looked_at.insert(resource.to_owned(), ResourceCount::new(resource, objects.len()).judged());
-        objects
     }
 
     /// Lists a supporting resource. It is an error only where [`CheckContext::knows`] needs it.
@@ -224,7 +230,7 @@ impl<'a> CheckContext<'a> {
         name: &str,
         consequence: impl FnOnce() -> String,
     ) -> Lookup<'a> {
-        let lookup = self.view.look_up(resource, namespace, name);
+        let lookup = self.indexes.look_up(resource, namespace, name);
         if matches!(lookup, Lookup::Unknown) {
             self.knows_of(resource, namespace, name, consequence);
         }
@@ -251,42 +257,25 @@ impl<'a> CheckContext<'a> {
     ) -> bool {
         let Err(unread) = self.view.would_have(resource, namespace, name) else { return true };
         if unread.is_not_given {
-            self.misses(resource, namespace, name);
+            self.suggest_input(resource, namespace, name);
         } else {
             miss(&mut self.gaps, unread).questions.insert(consequence());
         }
         false
     }
 
-    /// Records that an optional resource is missing from the input files.
-    pub(crate) fn misses(&mut self, resource: &str, namespace: &str, name: &str) {
+    /// Tells the user to add an object, or a whole resource if `name` is empty, in case the input files omit it.
+    pub(crate) fn suggest_input(&mut self, resource: &str, namespace: &str, name: &str) {
+        let Err(unread) = self.view.listed(resource) else { return };
         // A resource outside the role is in the coverage record instead.
-        if self.view.listed(resource).is_err_and(|unread| unread.is_not_given && !unread.is_outside_role()) {
-            self.lacks(resource, namespace, name);
+        if !unread.is_not_given || unread.is_outside_role() {
+            return;
         }
-    }
 
-    /// Records that the input files lack a needed object, or a whole resource if `name` is empty.
-    fn lacks(&mut self, resource: &str, namespace: &str, name: &str) {
         let named = self.not_given.entry(resource.to_owned()).or_default();
         if !name.is_empty() && named.len() < NAMED_MAX {
             named.insert(if namespace.is_empty() { name.to_owned() } else { format!("{namespace}/{name}") });
         }
-    }
-
-    /// Returns whether a resource was read in the whole cluster.
-    pub(crate) fn has_all(&self, resource: &str) -> bool {
-        self.view.readable(resource).is_ok()
-    }
-
-    pub(crate) fn has_all_in(&self, resource: &str, namespace: &str) -> bool {
-        self.view.readable_in(resource, namespace).is_ok()
-    }
-
-    /// Returns whether a node is known not to exist. A view without any nodes is assumed to omit them.
-    pub(crate) fn lacks_node(&self, name: &str) -> bool {
-        let view = self.view;
-        view.count("nodes") > 0 && self.has_all("nodes") && view.get("nodes", "", name).is_none()
     }
 
     pub(crate) fn error(&mut self, error: String) {

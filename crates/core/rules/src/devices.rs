@@ -205,7 +205,7 @@ fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
 /// total.
 fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     let view = context.view();
-    if !context.has_all("pods") {
+    if context.view().readable("pods").is_err() {
         return;
     }
 

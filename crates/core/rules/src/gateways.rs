@@ -185,7 +185,7 @@ fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) 
     let namespace = parent["namespace"].as_str().unwrap_or(route.namespace());
     let name = parent["name"].str();
     let is_gateway = parent["kind"].as_str().unwrap_or("Gateway") == "Gateway";
-    if !is_gateway || context.view().look_up(GATEWAYS, namespace, name) != Lookup::Absent {
+    if !is_gateway || context.indexes().look_up(GATEWAYS, namespace, name) != Lookup::Absent {
         return;
     }
     let title = format!("parent Gateway {namespace}/{name} not found");

@@ -1,12 +1,14 @@
 //! Indexes over a view that several rules need. Each is computed once, on first use.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, OrderBy, Selector, Value};
+use store::ResourceName;
 use view::placement::SchedulerCache;
-use view::{Unknown, View};
+use view::{Lookup, Unknown, View};
 
+use crate::absent::AbsentObject;
 use crate::attempts::Successes;
 use crate::calls::CallGraph;
 use crate::workload::{self, Template};
@@ -26,6 +28,7 @@ pub(crate) struct ViewIndexes<'a> {
     events: Cached<BTreeMap<Named<'a>, Vec<&'a Value>>>,
     scheduler: Cached<SchedulerCache>,
     ready_nodes: Cached<BTreeSet<&'a str>>,
+    absent: RefCell<BTreeSet<AbsentObject>>,
 }
 
 impl<'a> ViewIndexes<'a> {
@@ -41,6 +44,7 @@ impl<'a> ViewIndexes<'a> {
             events: Cached::new(),
             scheduler: Cached::new(),
             ready_nodes: Cached::new(),
+            absent: RefCell::default(),
         }
     }
 
@@ -49,6 +53,32 @@ impl<'a> ViewIndexes<'a> {
         self.check.update(|number| number + 1);
         self.view.take_unknown();
         self.view
+    }
+
+    /// Like [`View::look_up`], but remembers an absent object, so that a live cluster can be asked for it again.
+    pub(crate) fn look_up<'r>(
+        &self,
+        resource: impl Into<ResourceName<'r>>,
+        namespace: &str,
+        name: &str,
+    ) -> Lookup<'a> {
+        let resource = resource.into();
+        let lookup = self.view.look_up(resource, namespace, name);
+
+        if lookup == Lookup::Absent && !name.is_empty() {
+            let object = AbsentObject {
+                resource: resource.into(),
+                namespace: namespace.to_owned(),
+                name: name.to_owned(),
+            };
+            self.absent.borrow_mut().insert(object);
+        }
+        lookup
+    }
+
+    /// Returns the absent objects that were looked up since the last call.
+    pub(crate) fn take_absent(&self) -> BTreeSet<AbsentObject> {
+        self.absent.take()
     }
 
     /// Returns the pods of a namespace that match a selector.

@@ -38,6 +38,7 @@
 //!   ten virtual seconds.
 //! - A property that was never exercised does not pass.
 
+mod absent;
 mod advice;
 mod age;
 mod api;
@@ -85,6 +86,7 @@ mod words;
 mod workload;
 mod workloads;
 
+pub use absent::{AbsentByCheck, AbsentObject};
 pub use call_health::{CALL_READS, callers_without_dns};
 pub use check::{Check, Layer, Stage};
 pub use diagnosis::{DIAGNOSIS_READS, mismatched_label, suggest_logs};
@@ -95,7 +97,7 @@ pub use parameters::{
 };
 pub use pods::config_maps_used_by_key;
 pub use policies::dns::server::is_cluster_dns;
-pub use registry::{ALL, find, find_rule, run_all};
+pub use registry::{ALL, find, find_rule, run_all, run_all_recording};
 pub use report::Rule;
 pub use rule_file::upgrade_data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row};
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};

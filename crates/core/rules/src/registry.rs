@@ -7,6 +7,7 @@ use document::DocumentError;
 use report::{CheckResult, Finding, Note, ObjectRef, Rule};
 use view::View;
 
+use crate::absent::AbsentByCheck;
 use crate::check::Check;
 use crate::indexes::ViewIndexes;
 use crate::parameters::{GracePeriods, ParameterError, Parameters};
@@ -98,6 +99,17 @@ pub fn run_all(
     parameters: &Parameters,
     wanted: &[&str],
 ) -> Vec<CheckResult> {
+    run_all_recording(input, previous, parameters, wanted, &mut AbsentByCheck::new())
+}
+
+/// Like [`run_all`], and adds to `absent` what each check has looked up and not found.
+pub fn run_all_recording(
+    input: &View,
+    previous: Option<&View>,
+    parameters: &Parameters,
+    wanted: &[&str],
+    absent: &mut AbsentByCheck,
+) -> Vec<CheckResult> {
     let names = |check: &Check, wanted: &str| {
         wanted == check.name || !check.waits_to_be_named() && wanted == check.layer.as_str()
     };
@@ -109,8 +121,12 @@ pub fn run_all(
 
     let view = &input.recording();
     let indexes = Rc::new(ViewIndexes::of(view));
-    let mut results: Vec<CheckResult> =
-        checks.iter().map(|check| check.judge(input, indexes.clone(), previous, parameters)).collect();
+    let mut record = |result: &CheckResult| {
+        absent.entry(result.name.clone()).or_default().extend(indexes.take_absent());
+    };
+
+    let results = checks.iter().map(|check| check.judge(input, indexes.clone(), previous, parameters));
+    let mut results: Vec<CheckResult> = results.inspect(&mut record).collect();
     explain(&mut results);
 
     for (check, result) in checks.iter().zip(&mut results) {
@@ -120,7 +136,8 @@ pub fn run_all(
         }
     }
 
-    let mut of_user = parameters.rules().run_wanted(view, &indexes, parameters, wanted);
+    let mut of_user: Vec<CheckResult> =
+        parameters.rules().run_wanted(view, &indexes, parameters, wanted).inspect(record).collect();
     // A user's rule may repeat a built-in operator rule.
     let built_in = results.iter().flat_map(|result| &result.findings);
     let known: BTreeSet<&str> = built_in.map(|finding| finding.identity.as_str()).collect();

@@ -214,7 +214,7 @@ fn role(context: &mut CheckContext<'_>, binding: &Value) {
 /// Reports selectors that use a removed label which no node has.
 fn labels(context: &mut CheckContext<'_>) {
     let view = context.view();
-    if view.count("nodes") == 0 || !context.has_all("nodes") {
+    if view.count("nodes") == 0 || view.readable("nodes").is_err() {
         return;
     }
     let is_carried = |label: &str| view.list("nodes").any(|node| node.label(label).is_some());

@@ -5,37 +5,22 @@
 //! finding itself: it updates the views, and the checks run again if an object has changed.
 
 mod queries;
+mod round;
 
 use crate::frontend::Frontend;
 use crate::load::{LoadedCluster, namespaces};
 use crate::stages::Pipeline;
-use object::{ObjectExt, OrderBy, Value};
+use object::ObjectExt;
+use queries::MissingObjects;
 use report::{Chapter, CheckResult, Draft, Finding, Outcome, Source, plural};
-use source::{Query, Rereader};
+use round::{Group, Round, Unconfirmed, Update};
+use rules::AbsentByCheck;
 use std::collections::BTreeSet;
 use store::Indexes;
 use view::View;
 
 /// An updated object can disagree with a third one, which the next round reads.
 const ROUNDS_MAX: usize = 3;
-/// The limit for the findings of one round.
-const FINDINGS_MAX: usize = 50;
-/// The limit for the queries of one round. It is the client's burst, and more than the pods of a node.
-const QUERIES_MAX: usize = 300;
-
-/// The current objects of a query whose result has changed.
-struct Update {
-    query: Query,
-    objects: Vec<Value>,
-}
-
-/// The result of one round.
-#[derive(Default)]
-struct SecondRead {
-    updates: Vec<Update>,
-    /// One reason for each finding whose objects were not read again.
-    errors: Vec<String>,
-}
 
 impl Pipeline {
     /// Runs the checks on a live cluster, and updates the objects of their failures. Returns the results for the
@@ -48,43 +33,61 @@ impl Pipeline {
     ) -> Option<Vec<CheckResult>> {
         let LoadedCluster { loaded, views, draft, .. } = cluster;
         let rereader = loaded.rereader.as_ref()?;
-        let run_checks = |views: &[View], all: &View| {
+        let run_checks = |views: &[View], all: &View, absent: &mut AbsentByCheck| {
+            let parameters = &self.config.parameters;
             let results =
-                views.iter().map(|view| rules::run_all(view, None, &self.config.parameters, checks));
+                views.iter().map(|view| rules::run_all_recording(view, None, parameters, checks, absent));
             namespaces::merge(results, all)
         };
 
-        let mut results = run_checks(views, &loaded.view);
+        let mut absent = AbsentByCheck::new();
+        let mut results = run_checks(views, &loaded.view, &mut absent);
         let mut seen = BTreeSet::new();
-        let mut errors = Vec::new();
+        let mut missing = MissingObjects::default();
+        let mut unconfirmed = Unconfirmed::new();
 
-        for round in 0..ROUNDS_MAX {
-            let mut findings = self.reported(&results, &loaded.view);
+        for number in 0..ROUNDS_MAX {
+            let view = &loaded.view;
+            let is_failure = |finding: &Finding| finding.outcome == Outcome::Fail || self.options.strict;
+            let reported = self.reported(&results, view);
+
+            let mut findings: Vec<&Finding> = reported.iter().flat_map(|result| &result.findings).collect();
             findings.retain(|finding| seen.insert((finding.identity.clone(), finding.outcome)));
             // A warning that appears in a later round may be caused by the update itself.
-            findings.retain(|finding| finding.outcome == Outcome::Fail || self.options.strict || round > 0);
+            findings.retain(|finding| is_failure(finding) || number > 0);
+            let mut round = Round::of(&findings, view, rereader, &mut unconfirmed);
 
-            let read = read_again(&findings, &loaded.view, rereader, frontend);
-            errors.extend(read.errors);
-            if read.updates.is_empty() {
+            for result in &reported {
+                let failures = result.findings.iter().filter(|finding| is_failure(finding));
+                let findings: Vec<String> = failures.map(|finding| finding.identity.clone()).collect();
+
+                if let Some(objects) = absent.get(&result.name).filter(|_| !findings.is_empty()) {
+                    let mut queries = missing.next_queries(objects, view, rereader);
+                    queries.retain(|query| !round.all.contains(query));
+                    round.add(Group { findings, queries }, &mut unconfirmed);
+                }
+            }
+
+            let updates = round.read(view, rereader, frontend, &mut unconfirmed);
+            if updates.is_empty() {
                 break;
             }
 
             for view in views.iter_mut().chain([&mut loaded.view]) {
-                *view = updated(view, &read.updates);
+                *view = updated(view, &updates);
             }
-            results = run_checks(views, &loaded.view);
+            results = run_checks(views, &loaded.view, &mut absent);
         }
 
-        if let Some(reason) = errors.first() {
-            let findings = plural(errors.len(), "finding");
+        if let Some(reason) = unconfirmed.values().next() {
+            let findings = plural(unconfirmed.len(), "finding");
             draft.notes.push(format!("{findings} could not be confirmed by a second read: {reason}"));
         }
         Some(results)
     }
 
-    /// Returns the findings that the selection covers, with the user's severities.
-    fn reported(&self, results: &[CheckResult], view: &View) -> Vec<Finding> {
+    /// Returns the results with the findings that the selection covers, and with the user's severities.
+    fn reported(&self, results: &[CheckResult], view: &View) -> Vec<CheckResult> {
         let with_findings = results.iter().filter(|result| !result.findings.is_empty());
         let mut chapter = Chapter::of_checks("", "", with_findings.cloned());
         if chapter.checks.is_empty() {
@@ -97,67 +100,8 @@ impl Pipeline {
         };
         scope.filter(&mut chapter);
         self.config.set_severities(&mut chapter);
-        chapter.checks.into_iter().flat_map(|result| result.findings).collect()
+        chapter.checks
     }
-}
-
-/// Returns the findings that may compare two lists, and first those that are known to.
-fn comparisons<'f>(findings: &'f [Finding], view: &View) -> Vec<&'f Finding> {
-    let (mut known, others): (Vec<_>, Vec<_>) =
-        findings.iter().partition(|finding| !queries::counterparts(finding, view).is_empty());
-    known.order_by_key(|finding| finding.affected.len());
-
-    // A pod's own status needs no confirmation, and a second read could catch a crash loop between two crashes.
-    known.extend(others.into_iter().filter(|finding| finding.object.kind != "Pod"));
-    known
-}
-
-fn read_again(findings: &[Finding], view: &View, rereader: &Rereader, frontend: &dyn Frontend) -> SecondRead {
-    let mut read = SecondRead::default();
-    let mut all: Vec<Query> = Vec::new();
-    let mut by_finding = Vec::new();
-
-    for (at, finding) in comparisons(findings, view).into_iter().enumerate() {
-        let queries = (at < FINDINGS_MAX).then(|| queries::of(finding, view, rereader));
-        let Some(queries) = queries.filter(|queries| all.len() + queries.len() <= QUERIES_MAX) else {
-            read.errors.push(format!("it is limited to {FINDINGS_MAX} findings and {QUERIES_MAX} requests"));
-            continue;
-        };
-
-        for query in &queries {
-            if !all.contains(query) {
-                all.push(query.clone());
-            }
-        }
-        by_finding.push(queries);
-    }
-    if all.is_empty() {
-        return read;
-    }
-
-    let count = plural(by_finding.len(), "finding");
-    frontend.detail(&format!("confirming {count} with {}", plural(all.len(), "request")));
-    let responses = frontend.block_on(rereader.read(&all, view));
-
-    // Half of a second read could hide a real failure, so a finding with a failed query keeps all its objects.
-    let mut withheld: Vec<&Query> = Vec::new();
-    for queries in &by_finding {
-        let mut own = all.iter().zip(&responses).filter(|(query, _)| queries.contains(query));
-        if let Some(reason) = own.find_map(|(_, response)| response.as_ref().err()) {
-            read.errors.push(reason.clone());
-            withheld.extend(queries);
-        }
-    }
-
-    for (query, response) in all.into_iter().zip(responses) {
-        let Ok(mut objects) = response else { continue };
-        objects.order_by(|a, b| a.name().cmp(b.name()));
-
-        if !withheld.contains(&&query) && !query.select(view).into_iter().eq(&objects) {
-            read.updates.push(Update { query, objects });
-        }
-    }
-    read
 }
 
 fn updated(view: &View, updates: &[Update]) -> View {

@@ -1,7 +1,9 @@
-//! Which objects a finding compares. This follows from the objects that it names, whatever its code.
+//! Which objects a finding compares. This follows from the objects that it names and from those that its check has
+//! not found, whatever its code.
 
 use object::{ObjectExt, Selector, Value, value};
 use report::{Finding, ObjectRef};
+use rules::AbsentObject;
 use source::{Filter, PAGE_OBJECTS, Query, Rereader};
 use std::collections::BTreeSet;
 use view::View;
@@ -50,6 +52,59 @@ pub(super) fn of(finding: &Finding, view: &View, rereader: &Rereader) -> Vec<Que
     }
 
     // Without these, a deleted pod would be noticed but its equally broken replacement would not.
+    let by_labels = of_selected(&by_name, view, rereader);
+
+    by_name.retain(|query| {
+        let Some(object) = query.select(view).pop() else { return true };
+        !by_labels.iter().any(|wider| wider.resource == query.resource && wider.matches(object))
+    });
+    [by_name, by_labels].concat()
+}
+
+/// How far the rounds have followed the objects that checks have not found.
+#[derive(Default)]
+pub(super) struct MissingObjects {
+    requested: BTreeSet<AbsentObject>,
+    appeared: BTreeSet<AbsentObject>,
+}
+
+impl MissingObjects {
+    /// Asks once for each object, and once for what it selects if it has appeared. Without the latter, a new Service
+    /// would seem to have no endpoints.
+    pub(super) fn next_queries(
+        &mut self,
+        objects: &BTreeSet<AbsentObject>,
+        view: &View,
+        rereader: &Rereader,
+    ) -> Vec<Query> {
+        let mut queries = Vec::new();
+
+        for object in objects {
+            let Some(query) = of_absent(object, view, rereader) else { continue };
+            let exists = !query.select(view).is_empty();
+
+            if exists && self.appeared.insert(object.clone()) {
+                queries.extend(of_selected(&[query], view, rereader));
+            } else if !exists && self.requested.insert(object.clone()) {
+                queries.push(query);
+            }
+        }
+        queries
+    }
+}
+
+fn of_absent(object: &AbsentObject, view: &View, rereader: &Rereader) -> Option<Query> {
+    // A reference can hold any text, and the namespace becomes part of a URL.
+    if !object.namespace.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
+        return None;
+    }
+
+    let known = view.known_kinds().find(|known| known.resource == object.resource)?;
+    rereader.query(&object.resource.group, &known.kind, &object.namespace, Filter::Name(object.name.clone()))
+}
+
+/// Returns the queries for what the objects of other queries select.
+fn of_selected(by_name: &[Query], view: &View, rereader: &Rereader) -> Vec<Query> {
     let mut by_labels: Vec<Query> = Vec::new();
     for object in by_name.iter().flat_map(|query| query.select(view)) {
         for query in selected_by(object, rereader) {
@@ -58,12 +113,7 @@ pub(super) fn of(finding: &Finding, view: &View, rereader: &Rereader) -> Vec<Que
             }
         }
     }
-
-    by_name.retain(|query| {
-        let Some(object) = query.select(view).pop() else { return true };
-        !by_labels.iter().any(|wider| wider.resource == query.resource && wider.matches(object))
-    });
-    [by_name, by_labels].concat()
+    by_labels
 }
 
 /// Returns the queries for the pods that an object selects, and for the objects between it and them.

@@ -92,6 +92,11 @@ impl Job for Rehearsal {
         needs
     }
 
+    fn checks(&self) -> Option<&[&str]> {
+        // The preflight repeats some default checks, and the copy would inherit what the others find.
+        Some(&[])
+    }
+
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         sim::quiet_panics();
         let view = &cluster.loaded.view;

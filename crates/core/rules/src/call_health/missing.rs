@@ -97,7 +97,10 @@ pub(super) fn judge(
         );
     }
 
-    let absent = if is_complete { "does not exist" } else { "is not in the input" };
+    let absent = match context.indexes().look_up("services", namespace, name) {
+        view::Lookup::Unknown => "is not in the input",
+        _ => "does not exist",
+    };
     let title = format!("calls {}, which {absent}", call.service().unwrap_or_default());
     let steps = vec![
         format!("create the Service, or correct the address in {}", call.origin),

@@ -61,12 +61,15 @@ pub(crate) const LEASE_LAG_MAX: Duration = Duration::from_mins(1);
 /// How many minor versions a kubelet may be behind its API server (kubernetes.io, Version Skew Policy).
 pub(crate) const BEHIND_MAX: u64 = 3;
 
+/// Returns whether a node has been deleted. Input without any node is assumed to omit them.
+pub(crate) fn is_gone(context: &CheckContext<'_>, name: &str) -> bool {
+    context.view().count("nodes") > 0 && context.indexes().look_up("nodes", "", name) == view::Lookup::Absent
+}
+
 fn evaluate(context: &mut CheckContext<'_>) {
     let mut nodes = context.subjects("nodes");
     let view = context.view();
-    if view.namespace().is_some() {
-        nodes.retain(|node| view.pods_on_node(node.name()).next().is_some());
-    }
+    context.retain_selected(&mut nodes, |_, node| view.pods_on_node(node.name()).next().is_some());
     nodes.retain(|node| !node["status"]["conditions"].is_empty());
     if nodes.is_empty() {
         return context.skip_without("nodes", "nodes");

@@ -305,7 +305,7 @@ fn stuck_creating<'a>(
         format!("pod has been in ContainerCreating {}", waited.lasted())
     };
     if event.is_none() {
-        context.misses("events", "", "");
+        context.suggest_input("events", "", "");
     }
     let mut symptom = Symptom::new(pod, STUCK_CREATING, outcome, owner, title)
         .detail(detail)

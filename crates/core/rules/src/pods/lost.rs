@@ -9,7 +9,7 @@ use crate::codes;
 use crate::container;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
-use crate::nodes::is_unreachable;
+use crate::nodes::{is_gone, is_unreachable};
 use crate::workload;
 
 /// Checks whether the pod's node still reports its status. All pods of a node become one finding.
@@ -29,11 +29,11 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
     let node_ref = || ObjectRef::new("v1", "Node", "", node_name);
     let node = view.get("nodes", "", node_name);
     if node.is_none() {
-        context.misses("nodes", "", node_name);
+        context.suggest_input("nodes", "", node_name);
     }
 
     let (code, title, since, evidence) = match node {
-        None if context.lacks_node(node_name) => {
+        None if is_gone(context, node_name) => {
             let since = container::unready_since(pod).max(last_seen(context, node_name));
             let title = format!("pod is bound to node {node_name}, which does not exist");
             let evidence = Evidence::new("/spec/nodeName", node_name).expected("an existing node");

@@ -74,7 +74,7 @@ impl<'a> Rollouts<'a> {
             rollout.terminating.iter().copied().find(|old| match scheduler.node(old.node_name()) {
                 Some(info) => info.node.is_ready() && pending.fits_instead_of(old, info),
                 // Without the Node, only the old pod shows what fits there.
-                None => !context.lacks_node(old.node_name()) && demands_no_more(pod, old),
+                None => !crate::nodes::is_gone(context, old.node_name()) && demands_no_more(pod, old),
             })
         })
     }

@@ -56,8 +56,6 @@ struct Related<'a> {
     /// The same resource, if the view has objects of it.
     in_view: Option<&'a GroupResource>,
     is_cluster_scoped: bool,
-    /// Whether the whole resource was read, which saves a search for each query.
-    is_complete: bool,
 }
 
 /// A view, with the kinds that one rule reads.
@@ -85,9 +83,8 @@ impl<'a, 'i> Cluster<'a, 'i> {
             let resource = name.resource_in(view);
             let is_cluster_scoped =
                 view.list(&resource).next().is_some_and(|first| first.namespace().is_empty());
-            let is_complete = Gap::all_of(view, &resource, |_| true).next().is_none();
             let in_view = view.resources().find(|known| **known == resource);
-            (written.as_str(), Related { name, resource, in_view, is_cluster_scoped, is_complete })
+            (written.as_str(), Related { name, resource, in_view, is_cluster_scoped })
         };
         Self {
             view,
@@ -122,13 +119,16 @@ impl<'a, 'i> Cluster<'a, 'i> {
 
     /// Records the gaps of a kind in a namespace, or in all namespaces if `namespace` is empty.
     fn require_complete(&self, kind: &Related<'a>, namespace: &str) {
+        let readable = match namespace {
+            "" => self.view.readable(&kind.resource),
+            _ => self.view.readable_in(&kind.resource, namespace),
+        };
+        let Err(unread) = readable else { return };
+
         let mut gaps = self.gaps.borrow_mut();
-        // A view of one namespace has only that Namespace.
-        let is_narrowed = !kind.is_cluster_scoped || kind.name.matches("", "Namespace");
-        if is_narrowed && self.view.namespace().is_some_and(|only| only != namespace) {
+        if unread.cause == view::UnreadCause::OtherNamespace {
             gaps.insert(Gap::OtherNamespaces(kind.resource.clone()));
-        }
-        if !kind.is_complete {
+        } else {
             let is_relevant = |unread: &Unread| namespace.is_empty() || unread.concerns(namespace);
             gaps.extend(Gap::all_of(self.view, &kind.resource, is_relevant));
         }
@@ -172,11 +172,14 @@ impl<'a, 'i> Cluster<'a, 'i> {
     pub(super) fn get(&self, kind: &str, namespace: &str, name: &str) -> Option<&'a Value> {
         let kind = self.related(kind);
         let namespace = if kind.is_cluster_scoped { "" } else { namespace };
-        let found = self.view.get(&kind.resource, namespace, name);
-        if found.is_none() && !name.is_empty() {
+        if let view::Lookup::Found(object) = self.indexes.look_up(&kind.resource, namespace, name) {
+            return Some(object);
+        }
+
+        if !name.is_empty() {
             self.require_complete(kind, namespace);
         }
-        found
+        None
     }
 
     pub(super) fn events(&self, object: &Value) -> Vec<&'a Value> {

@@ -231,13 +231,13 @@ impl RuleSet {
         indexes: &ViewIndexes<'a>,
         parameters: &Parameters,
         wanted: &[&str],
-    ) -> Vec<CheckResult> {
-        let is_wanted = |code: &&str| {
+    ) -> impl Iterator<Item = CheckResult> {
+        let is_wanted = move |code: &&str| {
             let layer = self.rule(code).map_or("", |rule| rule.layer.as_str());
             wanted.is_empty() || wanted.iter().any(|name| [*code, layer, USER_RULES].contains(name))
         };
         let codes = self.codes().into_iter().filter(is_wanted);
-        codes.map(|code| self.check(code, view, indexes, GraceSettings::of(parameters))).collect()
+        codes.map(move |code| self.check(code, view, indexes, GraceSettings::of(parameters)))
     }
 
     fn check<'a>(

@@ -179,7 +179,7 @@ fn without_endpoints(
     }
     let consequence = || format!("cannot check which pods Service {name} selects");
     if !context.knows("pods", namespace, consequence)
-        || WITH_TEMPLATES.iter().any(|resource| !context.has_all_in(resource, namespace))
+        || WITH_TEMPLATES.iter().any(|resource| context.view().readable_in(*resource, namespace).is_err())
     {
         return;
     }
@@ -216,7 +216,10 @@ fn selects_pods(context: &mut CheckContext<'_>, policy: &Value) {
         || context.age(policy).is_within(context.duration(&GRACE))
         || !context.indexes().pods(namespace, &selects).is_empty()
         || !context.indexes().templates(namespace, &selects).is_empty()
-        || ["pods"].iter().chain(&WITH_TEMPLATES).any(|resource| !context.has_all_in(resource, namespace))
+        || ["pods"]
+            .iter()
+            .chain(&WITH_TEMPLATES)
+            .any(|resource| context.view().readable_in(*resource, namespace).is_err())
     {
         return;
     }

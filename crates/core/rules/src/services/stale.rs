@@ -59,7 +59,7 @@ fn left_behind(context: &mut CheckContext<'_>, service: &Value, pods: &[&Value])
 
         controller.is_none_or(|name| CONTROLLERS.contains(&name)) && context.since(changed).has_reached(grace)
     };
-    if !context.has_all_in("pods", service.namespace())
+    if context.view().readable_in("pods", service.namespace()).is_err()
         || pods.iter().any(|pod| context.age(pod).may_be_within(grace))
     {
         return;

@@ -88,8 +88,9 @@ fn attach_failed(
 
     // An attachment is known to be unused only if all pods of the PVC's namespace were read.
     let namespace = served.claim.as_ref().map_or("", |claim| &claim.namespace);
-    let is_unused =
-        pods.is_empty() && context.has_all_in("pods", namespace) && context.has_all("persistentvolumes");
+    let is_unused = pods.is_empty()
+        && context.view().readable_in("pods", namespace).is_ok()
+        && context.view().readable("persistentvolumes").is_ok();
     let outcome = if is_unused { Outcome::Warn } else { Outcome::Fail };
 
     let (kind, name) = match &served.claim {
@@ -132,7 +133,7 @@ fn attach_failed(
 }
 
 fn is_of_lost_node(context: &CheckContext<'_>, attachment: &Value) -> bool {
-    context.lacks_node(attachment.node_name())
+    crate::nodes::is_gone(context, attachment.node_name())
         && !context.age(attachment).is_within(context.duration(&LOST_NODE_GRACE))
 }
 

@@ -20,6 +20,10 @@ const MIGRATED: [(&str, &str); 7] = [
     ("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"),
 ];
 
+/// The resources that show an installed provisioner.
+const MAIN_SIGNS: [&str; 2] = ["csidrivers.storage.k8s.io", "pods"];
+const OTHER_SIGNS: [&str; 3] = ["csinodes.storage.k8s.io", "leases.coordination.k8s.io", "persistentvolumes"];
+
 /// The provisioner of manually created PVs.
 pub(super) const NONE: &str = "kubernetes.io/no-provisioner";
 
@@ -76,8 +80,13 @@ fn driver(view: &View, class: &Value) -> Driver {
         || is_named_by_pod(view, provisioner)
         || has_own_pod(view, provisioner);
     if is_installed {
-        Driver::Installed
-    } else if ["csidrivers.storage.k8s.io", "pods"].iter().all(|resource| view.listed(*resource).is_ok()) {
+        return Driver::Installed;
+    }
+
+    // A provisioner may run in any namespace. Most dumps omit the other signs, so only a failed list of those counts.
+    let is_read = |resource| view.readable(resource).is_ok();
+    let has_failed = |resource| view.readable(resource).is_err_and(|unread| !unread.is_not_given);
+    if MAIN_SIGNS.into_iter().all(is_read) && !OTHER_SIGNS.into_iter().any(has_failed) {
         Driver::Missing
     } else {
         Driver::Unknown

@@ -49,11 +49,8 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claims: &[&'a Value], us
     let used_classes: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
     let classes = context
         .list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| used_classes.contains(class.name()));
-    // A driver may run in any namespace, so a view of one namespace cannot show that it is missing.
-    if context.view().namespace().is_none() {
-        for class in classes.into_iter().filter(|class| !reported.contains(class.name())) {
-            idle_class(context, class, &mut drivers);
-        }
+    for class in classes.into_iter().filter(|class| !reported.contains(class.name())) {
+        idle_class(context, class, &mut drivers);
     }
     for ((reason, _), claims) in &waiting {
         report(context, reason, claims, users);
@@ -309,13 +306,10 @@ fn driver_missing(
     let class_name = class::of_claim(claim).unwrap_or_default();
     let class = context.view().get("storageclasses.storage.k8s.io", "", class_name);
     let provisioner = class.map_or("", |class| class["provisioner"].str());
-    let missing = match context.view().namespace() {
-        None => "which is not installed",
-        Some(_) => "which was not found (other namespaces were not checked)",
-    };
 
-    let title =
-        format!("Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, {missing}");
+    let title = format!(
+        "Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, which is not installed"
+    );
     finding(codes::CLAIM_DRIVER_MISSING, title)
         .about(["StorageClass", class_name])
         .owned_by(class_ref.clone())

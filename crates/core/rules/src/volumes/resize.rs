@@ -43,10 +43,14 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
 pub(super) fn defaults(context: &mut CheckContext<'_>) {
     const DEFAULT: &str = "storageclass.kubernetes.io/is-default-class";
     let classes = context.view().list("storageclasses.storage.k8s.io");
-    let defaults: Vec<&Value> = classes.filter(|class| class.annotation(DEFAULT) == Some("true")).collect();
-    if defaults.len() < 2 || context.view().namespace().is_some() {
+    let mut defaults: Vec<&Value> =
+        classes.filter(|class| class.annotation(DEFAULT) == Some("true")).collect();
+    // The default is a setting of the whole cluster.
+    context.retain_selected(&mut defaults, |_, _| false);
+    if defaults.len() < 2 {
         return;
     }
+
     let names: Vec<&str> = defaults.iter().map(|class| class.name()).collect();
     let pointer = format!("/metadata/annotations/{}", DEFAULT.replace('/', "~1"));
     let finding = context

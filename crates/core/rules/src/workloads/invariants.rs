@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value, value};
 use report::{Evidence, ObjectRef};
+use view::Lookup;
 
 use super::PROGRESS_GRACE;
 use crate::codes;
@@ -33,7 +34,7 @@ fn miscounted(context: &mut CheckContext<'_>) {
     };
     for broken in judge_all(converge.rule_mut(), view).broken {
         let subject = &broken.subject;
-        if !context.has_all_in("pods", &subject.namespace) {
+        if context.view().readable_in("pods", &subject.namespace).is_err() {
             continue;
         }
         let resource =
@@ -81,13 +82,14 @@ fn orphans(context: &mut CheckContext<'_>) {
                     continue;
                 }
 
-                let existing = view.get(of_owner, object.namespace(), owner.name);
-                let is_gone =
-                    existing.is_none_or(|existing| !existing.uid().is_empty() && existing.uid() != owner.uid);
-                if !is_gone {
-                    found = owner.uid;
-                } else if context.has_all_in(of_owner, object.namespace()) {
-                    missing.entry((object.namespace(), owner.kind, owner.name)).or_default().push(object);
+                match context.indexes().look_up(of_owner, object.namespace(), owner.name) {
+                    Lookup::Found(existing) if ["", owner.uid].contains(&existing.uid()) => found = owner.uid,
+                    // A partial dump may combine objects from different moments.
+                    Lookup::Found(_) if view.readable_in(of_owner, object.namespace()).is_err() => {}
+                    Lookup::Unknown => {}
+                    Lookup::Found(_) | Lookup::Absent => {
+                        missing.entry((object.namespace(), owner.kind, owner.name)).or_default().push(object);
+                    }
                 }
             }
         }

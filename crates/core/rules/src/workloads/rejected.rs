@@ -72,7 +72,9 @@ pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> 
             continue;
         }
         // A workload that no longer exists needs no pods.
-        if object.is_none() && resource.is_none_or(|resource| context.has_all_in(resource, namespace)) {
+        if object.is_none()
+            && resource.is_none_or(|resource| context.view().readable_in(resource, namespace).is_ok())
+        {
             continue;
         }
 

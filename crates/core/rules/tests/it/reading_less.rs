@@ -3,7 +3,7 @@
 use crate::common::{brief, harbor};
 use object::{ObjectExt, Value};
 use report::{CheckResult, Finding};
-use rules::Parameters;
+use rules::{Parameters, codes};
 use std::collections::BTreeSet;
 use view::{Unread, UnreadCause, View};
 
@@ -55,7 +55,10 @@ fn fixtures() -> Vec<Fixture> {
 /// Returns whether the results have a finding, perhaps as part of one about several objects, or as the symptom of another.
 fn is_among(finding: &Finding, results: &[CheckResult]) -> bool {
     let is_same = |known: &Finding| {
-        known.code == finding.code
+        // One namespace shows that a PVC is Pending, but not that its provisioner runs nowhere.
+        let adds_cause = known.code == codes::CLAIM_DRIVER_MISSING && finding.code == codes::CLAIM_PENDING;
+
+        (known.code == finding.code || adds_cause)
             && known.outcome >= finding.outcome
             && (known.object == finding.object || known.affected.contains(&finding.object))
     };
@@ -144,4 +147,34 @@ fn an_unreadable_resource_concerns_only_the_checks_that_need_it() {
 
     assert_eq!(results[0].unknown, ["ingresses.networking.k8s.io"]);
     assert!(results[1].unknown.is_empty(), "{:?}", results[1].unknown);
+}
+
+#[test]
+fn a_provisioner_is_missing_only_if_every_sign_of_it_could_be_read() {
+    const PENDING: &str = "
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: nfs}, provisioner: example.com/nfs}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {namespace: data, name: stuck, creationTimestamp: '2026-02-01T00:00:00Z'}
+spec: {storageClassName: nfs}
+status: {phase: Pending}";
+    let now = object::Time::parse("2026-03-02T12:00:00Z").unwrap();
+    let whole = View::from_objects(object::yaml::parse_all(PENDING).unwrap(), now);
+    let run =
+        |view: &View| rules::run_all(view, None, &Parameters::default(), &["volume-attachment"]).remove(0);
+    assert_eq!(run(&whole).findings[0].code, codes::CLAIM_DRIVER_MISSING);
+
+    let mut partial = vec![("pods", whole.clone().with_namespace("data"))];
+    for resource in ["pods", "leases.coordination.k8s.io", "persistentvolumes", "csinodes.storage.k8s.io"] {
+        partial.push((resource, whole.clone().with_unread(Unread::new(resource, None, "timed out"))));
+    }
+
+    for (resource, view) in partial {
+        let result = run(&view);
+        let found: Vec<&str> = result.findings.iter().map(|finding| finding.code.as_str()).collect();
+
+        assert_eq!(found, ["CLAIM_PENDING"], "{resource}");
+        assert!(result.unknown.iter().any(|unknown| unknown == resource), "{:?}", result.unknown);
+    }
 }

@@ -40,7 +40,10 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
         return false;
     }
 
-    let is_complete = ["pods"].iter().chain(&WITH_TEMPLATES).all(|kind| context.has_all_in(kind, namespace));
+    let is_complete = ["pods"]
+        .iter()
+        .chain(&WITH_TEMPLATES)
+        .all(|kind| context.view().readable_in(*kind, namespace).is_ok());
     let workload = templates.first().map(|template| (ObjectRef::of(template.workload), template.wants));
     let reason = match &workload {
         Some((workload, wants)) => format!("{workload} {}", wants.words()),
