@@ -2,6 +2,7 @@
 
 use api::rbac::Role;
 use pipeline::demo::Demo;
+use pipeline::user_tests::TestSummary;
 use report::{Report, Verdict};
 
 /// The result of a command.
@@ -16,4 +17,10 @@ pub(crate) enum CommandOutput {
     Roles { text: String, roles: Vec<Role> },
     /// Output that is already in the requested format, with the verdict that determines the exit code.
     Rendered { text: String, verdict: Verdict },
+}
+
+impl From<TestSummary> for CommandOutput {
+    fn from(TestSummary { text, verdict }: TestSummary) -> Self {
+        Self::Rendered { text, verdict }
+    }
 }

@@ -4,7 +4,7 @@
 //! with a baseline and publishes the report. The commands differ only in their [`Job`]: [`check::Checks`],
 //! [`upgrade::Rehearsal`] or [`trial::Trial`].
 //!
-//! [`copies`], [`corpus`], [`mod@drift`] and [`search`] do the work of other commands, without those stages.
+//! [`copies`], [`corpus`], [`mod@drift`], [`search`] and [`user_tests`] do the work of other commands, without those stages.
 //!
 //! # Invariants
 //!
@@ -42,6 +42,7 @@ mod stages;
 pub mod trial;
 mod unknown;
 pub mod upgrade;
+pub mod user_tests;
 pub mod waivers;
 
 pub use frontend::Frontend;

@@ -146,6 +146,7 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         share: args.job.share()?,
         jobs: args.jobs,
     };
+    let job = job::requested(args, &options);
     let request = SearchRequest {
         file: &file,
         directory: &path,
@@ -160,8 +161,8 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     };
 
     let mut search = OpenSearch::prepare(request, settings, console)?;
-    if args.job.job {
-        return job::write(args, &search.directory, search.scenario()).map(CommandOutput::Text);
+    if let Some(job) = job {
+        return job.manifests(&search.directory, search.scenario()).map(CommandOutput::Text);
     }
 
     search.run(&mut draft)?;

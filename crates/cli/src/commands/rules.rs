@@ -4,8 +4,7 @@ use crate::outcome::CommandOutput;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use pipeline::failure::Failure;
-use pipeline::{files, rule_files};
-use report::{Verdict, plural};
+use pipeline::{files, user_tests};
 use rules::OPERATOR_FILES;
 use std::path::PathBuf;
 
@@ -106,31 +105,5 @@ fn new(args: &NewArgs) -> Result<CommandOutput, Failure> {
 }
 
 fn test(args: &TestArgs) -> Result<CommandOutput, Failure> {
-    let rules = rule_files::read(&args.paths)?;
-    let results = rules.run_tests();
-    let mut lines = Vec::new();
-    for result in &results {
-        let marker = if result.failures.is_empty() { "PASS" } else { "FAIL" };
-        lines.push(format!("{marker}  {}:{}  {}", result.file, result.line, result.name));
-        lines.extend(result.failures.iter().map(|failure| format!("      {failure}")));
-    }
-    lines.extend(rules.untested_rules().iter().map(|rule| {
-        format!(
-            "WARN  {}:{}  no test has an object that violates this {} rule",
-            rule.file, rule.line, rule.code
-        )
-    }));
-    let failed = results.iter().filter(|result| !result.failures.is_empty()).count();
-    let tests = plural(results.len(), "test");
-    let (verdict, last_line) = match failed {
-        0 if results.is_empty() => (
-            Verdict::CouldNotLook,
-            "No tests found; add example objects under `tests` in the rule file".to_owned(),
-        ),
-        0 => (Verdict::Proven, format!("{tests} passed")),
-        _ => (Verdict::Findings, format!("{failed} of {tests} failed")),
-    };
-    lines.push(last_line);
-    let text = redact::text(&(lines.join("\n") + "\n"));
-    Ok(CommandOutput::Rendered { text, verdict })
+    user_tests::of_rules(&args.paths).map(CommandOutput::from)
 }

@@ -113,10 +113,18 @@ fn a_search_whose_faults_never_fire_is_unknown() {
 #[ignore = "slow"]
 fn the_pods_of_a_job_search_other_seeds_and_their_logs_are_merged_once() {
     let cli = cli();
-    let manifests =
-        yaml::parse_all(&run(&cli, "explore k8s-134937 --runs 8 --job --pods 2 -q -o all", 0)).unwrap();
+    let manifests = yaml::parse_all(&run(
+        &cli,
+        "explore k8s-134937 --runs 8 --job --run-as-user 5000 --pods 2 -q -o all",
+        0,
+    ))
+    .unwrap();
     cli.write("scenario.yaml", manifests[0]["data"]["scenario.yaml"].str());
-    let args = manifests[1]["spec"]["template"]["spec"]["containers"][0]["args"].items();
+    let spec = &manifests[1]["spec"]["template"]["spec"];
+    assert_eq!(spec["securityContext"]["runAsUser"].int(), 5000);
+    assert_eq!(spec["nodeSelector"]["kubernetes.io/os"], "linux");
+
+    let args = spec["containers"][0]["args"].items();
     let line = args.iter().map(object::Value::str).collect::<Vec<_>>().join(" ").replace("/scenario/", "");
     let pod =
         |index| run(&cli, &line.replace("/tmp/search", index).replace("$(JOB_COMPLETION_INDEX)", index), 0);

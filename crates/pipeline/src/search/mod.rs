@@ -2,8 +2,10 @@
 
 mod budget;
 mod directory;
+mod job;
 
 pub use directory::SearchDirectory;
+pub use job::SearchJob;
 
 use crate::Frontend;
 use crate::failure::Failure;

@@ -11,7 +11,8 @@ use controlplane::{Hosting, Placeholder};
 use guest::go::Program;
 use guest::{Container, Library, LoadedProgram};
 use pipeline::failure::Failure;
-use scenario::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
+use pipeline::user_tests::GoTests;
+use scenario::{Campaign, ScenarioBuilder, ScenarioFile, Settings};
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
@@ -100,7 +101,13 @@ pub(super) fn run(
         Campaign { file: &file, settings, seeds: args.seeds.clone(), jobs, stop_at_violation: false };
     let result = campaign.run(&|_| bar.inc(1)).map_err(|error| Failure::usage(error.to_string()));
     bar.finish_and_clear();
-    Ok(answer(args, &result?.runs))
+
+    let tests = GoTests {
+        package: &args.package,
+        options: &repeated_options(args),
+        has_default_cluster: !args.no_controllers && args.scenario.is_none(),
+    };
+    Ok(tests.summarize(&result?.runs).into())
 }
 
 /// Returns the scenario for tests that name none: a cluster with the CRDs of the module.
@@ -153,30 +160,8 @@ fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Re
     library.program(container, "tests.wasm", scratch).map_err(|error| Failure::usage(error.to_string()))
 }
 
-/// Returns the failures of a run. An aborted run counts as failed.
-fn failures(run: &RunResult) -> Vec<String> {
-    let kinds = [FindingKind::BrokenOff, FindingKind::ProgramFailed, FindingKind::StepFailed];
-    let findings = run.findings.iter().filter(|it| kinds.contains(&it.kind)).map(|it| it.message.clone());
-    let violations = run.verdicts.iter().filter_map(|verdict| {
-        let found = verdict.violation.as_ref()?;
-        Some(format!(
-            "{}: {}: {} (allowed: {})",
-            verdict.property, found.object, found.observed, found.allowed
-        ))
-    });
-    findings.chain(violations).collect()
-}
-
-fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
-    let failed: Vec<&RunResult> = runs.iter().filter(|run| !failures(run).is_empty()).collect();
-    let package = &args.package;
-    let seeds = report::plural(runs.len(), "seed");
-    let Some(first) = failed.first() else {
-        return CommandOutput::Text(format!("ok: the tests of {package} passed with {seeds}\n"));
-    };
-    let seed = first.seed;
-    let mut text: String =
-        failures(first).iter().map(|failure| format!("seed {seed}: {failure}\n\n")).collect();
+/// Returns the options that a command needs to repeat these tests.
+fn repeated_options(args: &TestArgs) -> String {
     let given = [
         ("--run", Some(&args.run).filter(|run| !run.is_empty())),
         ("--scenario", args.scenario.as_ref()),
@@ -189,15 +174,6 @@ fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
         .collect();
     if args.no_controllers {
         given += " --no-controllers";
-    } else if args.scenario.is_none() && first.findings.iter().any(|it| it.kind == FindingKind::ProgramFailed)
-    {
-        text +=
-            "If the tests expect that no Kubernetes controller runs, as in envtest, add --no-controllers.\n";
     }
-    text += &format!(
-        "To run only this seed:\n  seaworthy guest test {package}{given} --seeds {seed}..{}\n",
-        seed + 1
-    );
-    text += &format!("\nFAIL: the tests of {package} failed with {} of {seeds}\n", failed.len());
-    CommandOutput::Rendered { text, verdict: report::Verdict::Findings }
+    given
 }
