@@ -23,6 +23,7 @@ report::define_codes! {
         example: "PersistentVolumeClaim shop/db: would be deleted, and PersistentVolume pvc-4f1c is deleted with its data",
         causes: &[
             "The Helm release no longer has a PVC or its namespace. If the volume has the reclaim policy `Retain`, this is a warning.",
+            "A PVC is deleted with its owner, as when a StatefulSet with `whenScaled: Delete` is scaled down. This is a warning.",
             "A workload that keeps data in an emptyDir volume restarts. This is a warning.",
         ],
         advice: &[

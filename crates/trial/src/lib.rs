@@ -49,8 +49,8 @@ pub use fixes::{Destination, FixSearch, KUSTOMIZATION, NEEDS_DECISION, PatchFile
 pub use losses::{LossSelection, test_losses};
 pub use manifests::validate_manifests;
 pub use new_manifests::{
-    AddOnRehearsal, Change, HelmRelease, InstalledRelease, KINDS_WITH_DATA, describe_passed_change,
-    installed_releases, is_installed, rehearse_add_on, try_change, try_manifests, with_api_versions,
+    AddOnRehearsal, Change, HelmRelease, InstalledRelease, KINDS_WITH_DATA, TestedChange, has_risks,
+    installed_releases, is_installed, rehearse_add_on, report_new_risks, try_change, try_manifests,
 };
 pub use resilience::{ClusterOrigin, test_resilience};
 pub use upgrade::{UpgradeTest, merge_repeats};

@@ -1,6 +1,7 @@
 //! The verdict and the formats of `trial --with`.
 
 use crate::common::cli;
+use crate::coverage::start_cluster;
 use crate::support::json;
 use testkit::Cli;
 
@@ -87,5 +88,65 @@ fn a_missing_tool_and_misplaced_values_are_usage_errors() {
     ] {
         let output = cli.run(format!("trial -f cluster.yaml {options}").split(' '));
         assert!(output.code == Some(2) && output.stderr.contains(message), "{}", output.transcript());
+    }
+}
+
+/// Returns a Deployment with a PDB that allows one eviction. `pod` is added to the spec of its pods.
+fn guarded(name: &str, replicas: u32, pod: &str) -> String {
+    let selector = format!("selector: {{matchLabels: {{app: {name}}}}}");
+    format!(
+        "---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}}}, spec: {{replicas: {replicas}, {selector},
+          template: {{metadata: {{labels: {{app: {name}}}}}, spec: {{containers: [{{name: app, image: 'app:1'}}], {pod}}}}}}}}}
+---\n{{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {{name: {name}}}, spec: {{maxUnavailable: 1, {selector}}}}}\n"
+    )
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_the_risks_that_a_change_adds_are_reported_against_it() {
+    let cli = cli();
+    let _cluster = start_cluster(&cli, &(guarded("mailer", 1, "") + &guarded("web", 2, "")));
+    let trial = |change: &str, options: &str, code| {
+        cli.write("new.yaml", change);
+        let command =
+            format!("trial --kubeconfig config --controllers model --with new.yaml -o json {options}");
+        json(cli.run(command.split_whitespace()).exits(code))
+    };
+
+    let restart = trial(&guarded("mailer", 1, "hostname: new"), "--strict --runbook book.md", 0);
+    assert_eq!(restart["decision"], "go");
+    assert!(cli.read("book.md").contains("Decision: Undecided"));
+
+    let single = trial(&guarded("web", 1, ""), "", 0);
+    let findings = single["chapters"].as_array().unwrap().last().unwrap()["findings"].to_string();
+    assert!(findings.contains("LOSS_CAUSES_OUTAGE") && !findings.contains("mailer"), "{findings}");
+    assert_eq!(
+        single["assumptions"][0],
+        "you accept a new single point of failure in Deployment default/web"
+    );
+
+    let pinned = guarded("web", 2, "nodeSelector: {kubernetes.io/hostname: node-1}");
+    assert_eq!(trial(&pinned, "", 0)["decision"], "unknown");
+    assert_eq!(trial(&pinned, "--waive UPGRADE_DRAIN_BLOCKED", 0)["decision"], "go");
+
+    let blocked = trial(&pinned, "--to 1.35", 1);
+    assert!(blocked["verdict"]["words"].as_str().unwrap().ends_with("the change is not safe"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_grace_period_does_not_excuse_a_change_that_violates_a_rule() {
+    let cli = with_change(&deployment("500m"));
+
+    for (replicas, code) in [(2, 1), (1, 0)] {
+        let rule = format!(
+            "{{code: MIN_REPLICAS, message: too few, remedy: add one, severity: fail, kinds: [Deployment], grace: 2h,
+              require: 'object.spec.replicas >= {replicas}'}}"
+        );
+        cli.write(
+            "rules.yaml",
+            format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: [{rule}]}}"),
+        );
+        trial(&cli, "--rules rules.yaml", code);
     }
 }

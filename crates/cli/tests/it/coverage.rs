@@ -12,7 +12,7 @@ const CONTROL_PLANE: &str = "{upgrade: apiServers, to: '1.35'}, {upgrade: contro
 const SHOP: &str = include_str!("../fixtures/manual-shop.yaml");
 
 /// Serves a simulated cluster, with the kubeconfig `config`, until the result is dropped.
-fn start_cluster<'a>(cli: &'a Cli, manifests: &str) -> RunningProcess<'a> {
+pub(crate) fn start_cluster<'a>(cli: &'a Cli, manifests: &str) -> RunningProcess<'a> {
     cli.write("shop.yaml", manifests);
 
     let up = "up -f shop.yaml --listen 127.0.0.1:0 --kubeconfig config --after 10m --kubernetes-version 1.34";

@@ -1,7 +1,12 @@
 //! The parts of a report that describe a change to a cluster, as tested by `trial --with`.
 
 use crate::chapter::tally;
-use crate::{Chapter, Report, Standing, Table};
+use crate::claims::{Claim, ClaimResult, Claims, Status};
+use crate::decision::Settlement;
+use crate::duration::rounded_up;
+use crate::phrase::abbreviate;
+use crate::{Chapter, Decision, Finding, Outcome, Report, Standing, Table, count_of};
+use std::collections::BTreeSet;
 
 /// The ID of the chapter about the change.
 pub const CHAPTER: &str = "arrive";
@@ -9,7 +14,19 @@ pub const CHAPTER: &str = "arrive";
 /// The title of its table of created, changed and deleted objects.
 pub const TABLE: &str = "Changes";
 
+/// The names of the figures that the last line repeats.
+pub const RESTARTS: &str = "pods that restart";
+pub const PRUNED: &str = "objects pruned";
+
+/// The number of gaps that the last line names.
+const NAMED_MAX: usize = 2;
+
 impl Report {
+    /// Returns the decision about the upgrade. A run that only tests a change makes none, because existing problems do not count.
+    pub(crate) fn runbook_decision(&self) -> Decision {
+        self.decision.filter(|_| self.change().is_none()).unwrap_or(Decision::Unknown)
+    }
+
     /// Returns the chapter about the change, if the verdict is about nothing else.
     pub(crate) fn change(&self) -> Option<&Chapter> {
         self.chapters.iter().find(|chapter| chapter.id == CHAPTER && self.terms.headline.is_about_change)
@@ -18,6 +35,87 @@ impl Report {
     pub(crate) fn changes(&self) -> Option<&Table> {
         let chapter = self.chapters.iter().find(|chapter| chapter.id == CHAPTER)?;
         chapter.tables.iter().find(|table| table.title == TABLE)
+    }
+}
+
+fn claims_of(change: &Chapter) -> impl Iterator<Item = &Claim> {
+    change.claims.iter().flat_map(Claims::iter)
+}
+
+/// Returns the last line for a change in which no failure counts. It is safe only if every claim holds in a whole cluster.
+pub(crate) fn passed(change: &Chapter, settlement: &Settlement, is_partial: bool) -> String {
+    let downtime = claims_of(change).filter_map(Claim::downtime).max();
+    let downtime = downtime.map(|longest| format!("causes up to {} of downtime", rounded_up(longest)));
+
+    if settlement.is_settled != Some(true) {
+        let open = settlement.gaps.iter().filter(|gap| gap.is_decisive());
+        let open: BTreeSet<&str> = open.map(|gap| gap.subject.as_str()).collect();
+        let subjects =
+            if open.is_empty() { String::new() } else { format!(" for {}", abbreviate(open, NAMED_MAX)) };
+
+        let downtime = downtime.map(|clause| clause + " and ").unwrap_or_default();
+        return format!("The change has no failures, but {downtime}is not verified{subjects}");
+    }
+
+    let conditions = match &settlement.assumptions[..] {
+        [] => String::new(),
+        clauses => format!(", if {}", clauses.join("; and if ")),
+    };
+    let holds = |claim: &Claim| matches!(claim.status(), Status::Holds | Status::Assumed);
+    let is_observed = claims_of(change).all(|claim| claim.shown_result().is_some());
+    let effects = effects(change);
+
+    match downtime {
+        Some(downtime) => format!("The change has no failures{conditions}, but {downtime}; {effects}"),
+        None if !is_observed => format!("The change has no failures{conditions}"),
+        None if is_partial
+            || !claims_of(change).all(holds)
+            || change.findings.iter().any(Finding::counts) =>
+        {
+            format!("The change has no failures{conditions}; {effects}")
+        }
+        None if stopped(change) > 0 => format!("The change is safe{conditions}: {effects}"),
+        None => format!("The change is safe{conditions}: {effects}, and there is no downtime"),
+    }
+}
+
+fn stopped(change: &Chapter) -> u64 {
+    claims_of(change).filter(|claim| claim.result() == Some(ClaimResult::Stopped)).count() as u64
+}
+
+/// Says what ends and what restarts: `it deletes 1 object, 2 pods restart`.
+fn effects(change: &Chapter) -> String {
+    let figure =
+        |name: &str| change.figures.iter().find(|it| it.name == name).map_or(0, |it| it.value as u64);
+    let mut clauses = Vec::new();
+
+    if let count @ 1.. = figure(PRUNED) {
+        clauses.push(format!("it deletes {}", count_of(count, "object")));
+    }
+    if let count @ 1.. = stopped(change) {
+        clauses.push(format!("it stops {}", count_of(count, "workload")));
+    }
+
+    clauses.push(match figure(RESTARTS) {
+        0 => "nothing restarts".to_owned(),
+        1 => "1 pod restarts".to_owned(),
+        count => format!("{count} pods restart"),
+    });
+    clauses.join(", ")
+}
+
+/// Returns the clause about a change for a last line that is about an upgrade too.
+pub(crate) fn clause(change: &Chapter) -> &'static str {
+    let is_broken = |claim: &Claim| {
+        claim.status() == Status::Violated && claim.result().is_some_and(ClaimResult::is_lasting)
+    };
+
+    if change.outcome == Outcome::Fail || claims_of(change).any(is_broken) {
+        "the change is not safe"
+    } else if !change.errors.is_empty() || claims_of(change).any(|claim| claim.status() == Status::Unknown) {
+        "the change could not be verified"
+    } else {
+        "the change has no failures"
     }
 }
 

@@ -152,6 +152,17 @@ impl Gap {
         self
     }
 
+    /// Undoes [`Gap::about`].
+    #[must_use]
+    pub fn affecting_all_claims(mut self) -> Self {
+        self.reach = Reach::AllClaims;
+        self
+    }
+
+    pub fn affects_claims(&self) -> bool {
+        self.reach != Reach::NoClaim
+    }
+
     #[must_use]
     pub fn remedy(mut self, remedy: impl Into<String>) -> Self {
         self.remedy = Some(remedy.into());

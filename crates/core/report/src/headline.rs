@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::chapter::counted;
 use crate::decision::Settlement;
 use crate::phrase::plural;
-use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict};
+use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict, change};
 
 /// How a command words its last line. The default is "3 failures, 2 warnings" or "No problems found".
 ///
@@ -16,6 +16,7 @@ pub struct Headline {
     passed: Option<String>,
     failed: Option<Failed>,
     caveat: Option<String>,
+    mentions_change: bool,
     pub(crate) is_about_change: bool,
 }
 
@@ -52,6 +53,13 @@ impl Headline {
     #[must_use]
     pub fn about_change(mut self) -> Self {
         self.is_about_change = true;
+        self
+    }
+
+    /// Ends the sentence with the result of the [change](crate::change).
+    #[must_use]
+    pub fn mentioning_change(mut self) -> Self {
+        self.mentions_change = true;
         self
     }
 
@@ -102,14 +110,23 @@ impl LastLine<'_> {
             Verdict::CouldNotLook => self.incomplete(),
             Verdict::Usage | Verdict::Internal => result.words().to_owned(),
         };
-        let caveat = self.terms.headline.caveat.as_ref().map(|clause| format!("; {clause}"));
+
+        let of_change = self.change().filter(|_| self.terms.headline.mentions_change).map(change::clause);
+        let caveat = self.terms.headline.caveat.as_deref().or(of_change).map(|clause| format!("; {clause}"));
         (line + &caveat.unwrap_or_default()).replace('\n', " ")
+    }
+
+    fn change(&self) -> Option<&Chapter> {
+        self.chapters.iter().find(|chapter| chapter.id == change::CHAPTER)
     }
 
     fn passed(&self) -> String {
         let is_partial = crate::verdict::is_partial(self.chapters, self.terms);
         let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
-        let custom = self.terms.headline.passed.as_ref();
+
+        let of_change = self.change().filter(|_| self.terms.headline.is_about_change);
+        let of_change = of_change.map(|chapter| change::passed(chapter, self.settlement, is_partial));
+        let custom = of_change.as_ref().or(self.terms.headline.passed.as_ref());
         let mut line = match (custom, &warnings) {
             (Some(sentence), _) => sentence.clone(),
             (None, Some(warnings)) => format!("No failures, {warnings}"),

@@ -12,7 +12,6 @@ use crate::input::Input;
 use crate::stages::{Cluster, Needs};
 use chart::Chart;
 use object::{ObjectExt, Value};
-use report::{Draft, Gap, GapKind};
 use std::path::{Path, PathBuf};
 use trial::HelmRelease;
 use view::View;
@@ -160,16 +159,6 @@ impl Cluster<'_> {
     pub(crate) fn target_input(&self) -> Input {
         Input { namespace: self.pipeline.options.input.namespace.clone(), ..self.input.clone() }
     }
-}
-
-/// Applies a change to a copy of the cluster, and adds its chapter to the draft.
-pub(crate) fn test(change: &trial::Change, cluster: &Cluster<'_>, draft: &mut Draft, seed: u64) {
-    let chapter = trial::try_change(&cluster.loaded.view, change, &cluster.pipeline.config.parameters, seed);
-
-    let gap =
-        Gap::new(GapKind::NotSimulated, "the upgrade with the new manifests", "it was tested without them");
-    draft.gaps.push(gap);
-    draft.chapters.push(chapter);
 }
 
 /// Hides the values of Secrets, which a simulation must not get.

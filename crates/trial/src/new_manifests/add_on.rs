@@ -6,9 +6,10 @@ use super::results::Results;
 use super::{Change, effects, rollback};
 use object::Value;
 use rehearse::{DurationRange, StepForecast, WorkloadTimes};
-use report::Chapter;
+use report::claims::Event;
+use report::{Chapter, Gap, GapKind};
 use rules::Parameters;
-use scenario::simulation::version_of;
+use scenario::simulation::{claims, version_of};
 use schema::Schema;
 use view::View;
 
@@ -35,17 +36,17 @@ pub fn rehearse_add_on(
     let mut tested = super::test(&plan, results, change.today, parameters, seed);
     tested.chapter.title = format!("Upgrade of {name}");
 
-    let mut back = Chapter::new(
+    let listed = claims::list(Event::Rollback, view);
+    let mut back = Chapter::of_claims(
         &format!("{}-back", report::change::CHAPTER),
         &format!("Rollback of {name}"),
-        report::Examined::count(plan.given, "object"),
+        listed,
     );
     if !tested.chapter.errors.is_empty() || tested.comparison.is_none() {
         let reason = "the upgrade before it was not fully tested";
-        back.headline = format!("not verified: {reason}");
+        back.gaps.push(Gap::new(GapKind::NotSimulated, format!("the rollback of {name}"), reason));
         back.skipped = Some(reason.to_owned());
     } else if let Err(error) = rollback::test(&plan, &tested, change.today, parameters, seed, &mut back) {
-        "the rollback could not be simulated".clone_into(&mut back.headline);
         back.errors.push(error.to_string());
     }
     back.judge();

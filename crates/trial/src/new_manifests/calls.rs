@@ -56,14 +56,17 @@ fn is_reported(call: &Call<'_>, results: &Results) -> bool {
     })
 }
 
-/// A partial input may lack the Services of the server's namespace, an operator may create one for a custom resource of the
-/// change, and two addresses in one file need not be related.
+/// A partial input may lack the Services of the server's namespace, an operator may name one after a new custom
+/// resource, and two addresses in one file need not be related.
 fn is_conclusive(call: &Call<'_>, plan: &Plan<'_>, comparison: &Comparison) -> bool {
-    let namespace = call.service().unwrap_or_default().namespace;
+    let ObjectRef { namespace, name, .. } = call.service().unwrap_or_default();
     let has_services = comparison.after.list_in("services", &namespace).next().is_some();
-    let has_operator = plan
-        .sent()
-        .any(|item| is_custom_version(item.object.api_version()) && item.object.namespace() == namespace);
+    let has_operator = plan.sent().any(|item| {
+        is_custom_version(item.object.api_version())
+            && item.object.namespace() == namespace
+            && name.contains(item.object.name())
+            && item.find(plan.cluster).is_none()
+    });
 
     has_services && !has_operator && !matches!(call.origin, Origin::File { .. })
 }

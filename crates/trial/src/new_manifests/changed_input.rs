@@ -1,11 +1,13 @@
-//! The input as it would be after a change, for the rules about add-ons and for the steps of an upgrade that follow.
+//! The input as it would be after a change, for the rules about add-ons and for the losses and the upgrade that follow.
 //!
 //! The simulated copy itself will not do: while it ran, Jobs finished and other problems of the cluster may have gone.
 
 use super::apply::Comparison;
+use super::limitations::is_custom_version;
 use super::plan::Plan;
 use super::requests::essence;
 use object::{ObjectExt, Value};
+use rules::harm::{by_workload, object_of};
 use std::collections::BTreeSet;
 use store::{Indexes, Snapshot};
 use view::View;
@@ -40,6 +42,7 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
             known.filter(|(kind, ..)| kind.starts_with("PersistentVolume")).collect();
         let new_volumes: Vec<Key<'_>> = volumes.map(key).filter(|volume| !known.contains(volume)).collect();
 
+        touched.extend(side_effects(comparison).into_iter().map(key));
         add_dependents(&mut touched, [input, after]);
         touched.extend(new_volumes);
     }
@@ -50,9 +53,20 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     }
 
     let indexes = Indexes::kubernetes();
+    let elapsed = after.now().unix_seconds() - input.now().unix_seconds();
     for (resource, object) in after.snapshot().iter() {
         if touched.contains(&key(object)) && !pruned.contains(&key(object)) {
-            snapshot.insert(resource, object.clone(), &indexes).expect("the copy has stored the object");
+            let mut object = object.clone();
+            view::shift_times(&mut object, -elapsed);
+
+            // The copy has created this custom resource anew, and no operator has written its status.
+            if is_custom_version(object.api_version())
+                && let Some(live) = input.snapshot().get(resource, object.namespace(), object.name())
+            {
+                object.set_or_omit(&["metadata", "uid"], &live["metadata"]["uid"]);
+                object.set_or_omit(&["status"], &live["status"]);
+            }
+            snapshot.insert(resource, object, &indexes).expect("the copy has stored the object");
         }
     }
 
@@ -63,9 +77,42 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     )
 }
 
+/// Returns what the change has affected without naming it: new nodes, the workloads that were preempted or scaled, and the objects
+/// that count or list pods.
+fn side_effects(comparison: &Comparison) -> Vec<&Value> {
+    let Comparison { before, control, after, .. } = comparison;
+    let mut affected = Vec::new();
+
+    affected.extend(after.list("nodes").filter(|node| before.get("nodes", "", node.name()).is_none()));
+
+    let replaced = super::effects::replaced_pods(comparison);
+    let [without, with] = [control, after].map(|view| by_workload(view, view.list("pods")));
+    for (workload, pods) in &without {
+        let differs = replaced.contains_key(workload) || with.get(workload).map(Vec::len) != Some(pods.len());
+        if differs && !matches!(workload.kind.as_str(), "CronJob" | "Job") {
+            affected.extend(object_of(before, workload));
+        }
+    }
+
+    for (resource, field) in [
+        ("endpointslices.discovery.k8s.io", "endpoints"),
+        ("poddisruptionbudgets.policy", "status"),
+        ("resourcequotas", "status"),
+    ] {
+        for object in before.snapshot().list(resource, None) {
+            let [without, with] =
+                [control, after].map(|view| view.snapshot().get(resource, object.namespace(), object.name()));
+            if without.map(|it| &it[field]) != with.map(|it| &it[field]) {
+                affected.push(object);
+            }
+        }
+    }
+    affected
+}
+
 /// Records in a view which API versions some manifests use, so that an upgrade that removes one reports them. The stored
 /// objects do not show this.
-pub fn with_api_versions<'a>(view: View, manifests: impl IntoIterator<Item = &'a Value>) -> View {
+fn with_api_versions<'a>(view: View, manifests: impl IntoIterator<Item = &'a Value>) -> View {
     let manifests: Vec<&Value> = manifests.into_iter().collect();
     let replaced: BTreeSet<Key<'_>> = manifests.iter().copied().map(key).collect();
 

@@ -3,26 +3,24 @@
 use super::apply::Comparison;
 use super::plan::Plan;
 use super::requests::{Item, essence};
-use super::results::{Doubt, Results};
+use super::results::{CausedOutage, Doubt, Results};
 use super::rollouts::Rollout;
-use super::{helm, limitations, unobserved};
+use super::{helm, limitations};
 use crate::codes;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use rehearse::{Downtime, DurationRange, WorkloadTimes};
-use report::duration::rounded_up;
+use report::change::{PRUNED, RESTARTS};
 use report::{Chapter, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
 use rules::harm::{Harm, Outage};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
 
-const RESTARTS: &str = "pods that restart";
-const PRUNED: &str = "objects pruned";
 const DOWNTIME: &str = "longest downtime, at most";
 
 /// What happens to an object. The table lists them in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Effect {
+pub(super) enum Effect {
     Rejected,
     Pruned,
     Changed,
@@ -67,54 +65,6 @@ impl Row {
     }
 }
 
-fn figure(chapter: &Chapter, name: &str) -> u64 {
-    chapter.figures.iter().find(|figure| figure.name == name).map_or(0, |figure| figure.value as u64)
-}
-
-/// Says how many pods restart and for how long they are down: `2 pods restart, with up to 30 s of downtime`.
-pub(super) fn restarts(chapter: &Chapter) -> String {
-    let pods = restarted_pods(figure(chapter, RESTARTS));
-    match figure(chapter, DOWNTIME) {
-        0 => pods,
-        seconds => format!("{pods}, with up to {} of downtime", rounded_up(Duration::from_secs(seconds))),
-    }
-}
-
-fn restarted_pods(count: u64) -> String {
-    match count {
-        0 => "nothing restarts".to_owned(),
-        1 => "1 pod restarts".to_owned(),
-        count => format!("{count} pods restart"),
-    }
-}
-
-/// Returns the last line for a change without failures, from its chapter. On a part of a cluster, no change is safe.
-pub fn describe_passed_change(chapter: &Chapter, is_partial: bool) -> String {
-    let figure = |name| figure(chapter, name);
-    let unverified: BTreeSet<&ObjectRef> = chapter.gaps.iter().flat_map(|gap| gap.objects()).collect();
-
-    let mut restarts = restarted_pods(figure(RESTARTS));
-    if let count @ 1.. = figure(PRUNED) {
-        restarts = format!("it deletes {}, {restarts}", report::count_of(count, "object"));
-    }
-
-    let has_outage = chapter.findings.iter().any(|finding| finding.code == codes::ARRIVAL_DOWNTIME);
-    let downtime = match figure(DOWNTIME) {
-        0 => has_outage.then(|| "leaves a Service without pods".to_owned()),
-        seconds => Some(format!("causes up to {} of downtime", rounded_up(Duration::from_secs(seconds)))),
-    };
-    let doubt = (!unverified.is_empty())
-        .then(|| format!("is not verified for {}", plural(unverified.len(), "object")));
-
-    match downtime.into_iter().chain(doubt).collect::<Vec<_>>().join(" and ").as_str() {
-        "" if is_partial || chapter.findings.iter().any(Finding::counts) => {
-            format!("The change has no failures; {restarts}")
-        }
-        "" => format!("The change is safe: {restarts}, and there is no downtime"),
-        limits => format!("The change has no failures, but {limits}; {restarts}"),
-    }
-}
-
 /// Counts the pods of each workload that the change ends.
 pub(super) fn replaced_pods(comparison: &Comparison) -> BTreeMap<ObjectRef, usize> {
     let is_in = |view: &View, pod: &Value| {
@@ -155,6 +105,9 @@ pub(super) fn describe(
         let text = match &workload {
             Some(workload) if comparison.unplaced.contains_key(workload) => "not verified".to_owned(),
             Some(workload) if cannot_start(workload, results) => "no recovery".to_owned(),
+            Some(workload) if !outage.recovers && is_stuck_in_doubt(workload, plan, comparison, results) => {
+                "not verified".to_owned()
+            }
             _ => {
                 let range = outage.recovers.then(|| range(outage, workload.as_ref(), times));
                 longest = longest.max(range.unwrap_or_default().longest);
@@ -166,25 +119,27 @@ pub(super) fn describe(
             text;
     }
 
-    for effect in [Effect::Created, Effect::Changed, Effect::Pruned] {
+    for (effect, name) in
+        [(Effect::Created, "objects created"), (Effect::Changed, "objects changed"), (Effect::Pruned, PRUNED)]
+    {
         let count = rows.values().filter(|row| row.effect == effect).count();
-        chapter.figures.push(Figure::new(format!("objects {}", effect.words()), count as f64, ""));
+        chapter.figures.push(Figure::new(name, count as f64, ""));
     }
     chapter.figures.push(Figure::new(RESTARTS, restarts as f64, ""));
     chapter.figures.push(Figure::new(DOWNTIME, longest.as_secs_f64(), "s"));
     chapter.tables.push(table(rows));
 }
 
-fn of_objects(plan: &Plan<'_>, comparison: &Comparison, results: &Results) -> BTreeMap<ObjectRef, Row> {
-    let of_manifest = |item: &Item| match (item.find(&comparison.before), item.find(&comparison.after)) {
-        (None, _)
-            if controlplane::SYSTEM_NAMESPACES.contains(&item.object.name())
-                && item.object.kind() == "Namespace" =>
-        {
+/// Returns what a manifest does to its object, if it is applied.
+pub(super) fn effect_of(item: &Item, comparison: &Comparison) -> Effect {
+    let kind = item.object.kind();
+
+    match (item.find(&comparison.before), item.find(&comparison.after)) {
+        (None, _) if kind == "Namespace" && controlplane::SYSTEM_NAMESPACES.contains(&item.object.name()) => {
             Effect::Unchanged
         }
         (None, _) => Effect::Created,
-        (Some(_), _) if item.object.kind() == "Secret" => Effect::Applied,
+        (Some(_), _) if kind == "Secret" => Effect::Applied,
         (Some(old), new) => {
             // Controllers also write to an object without the change.
             let same = |other: Option<&Value>| other.map(essence) == new.map(essence);
@@ -194,9 +149,12 @@ fn of_objects(plan: &Plan<'_>, comparison: &Comparison, results: &Results) -> BT
                 Effect::Changed
             }
         }
-    };
+    }
+}
 
-    let ordinary = plan.first.iter().chain(&plan.objects).map(|item| (item.name(), of_manifest(item)));
+fn of_objects(plan: &Plan<'_>, comparison: &Comparison, results: &Results) -> BTreeMap<ObjectRef, Row> {
+    let ordinary =
+        plan.first.iter().chain(&plan.objects).map(|item| (item.name(), effect_of(item, comparison)));
     let hooks = plan.hooks.iter().map(|item| (item.name(), Effect::Hook));
     let pruned = plan.pruned().map(|item| (item.name(), Effect::Pruned));
     let planned = ordinary.chain(hooks).chain(pruned).map(|(name, effect)| {
@@ -228,8 +186,6 @@ fn add_pods(
             *started.entry(rules::workload_of(&comparison.after, pod)).or_default() += 1;
         }
     }
-
-    unobserved::record(plan, comparison, &started, results);
 
     let mut restarts = 0;
     let workloads = replaced.keys().chain(started.keys().filter(|name| comparison.reached.contains(*name)));
@@ -284,6 +240,19 @@ fn cannot_start(workload: &ObjectRef, results: &Results) -> bool {
     })
 }
 
+/// Returns whether the pods of a workload may be missing only in the simulation.
+fn is_stuck_in_doubt(
+    workload: &ObjectRef,
+    plan: &Plan<'_>,
+    comparison: &Comparison,
+    results: &Results,
+) -> bool {
+    let item = plan.objects.iter().find(|item| item.name() == *workload);
+    let rollout = item.and_then(|item| Rollout::of(item, &comparison.after));
+
+    results.is_unverified(workload) && rollout.is_some_and(|rollout| !rollout.is_complete)
+}
+
 /// Returns whether the change scales a workload to zero.
 fn is_stopped(workload: &ObjectRef, plan: &Plan<'_>) -> bool {
     plan.objects.iter().any(|item| item.name() == *workload && item.object["spec"]["replicas"] == 0)
@@ -309,17 +278,24 @@ fn report_outage(
     results: &mut Results,
 ) {
     let object = &outage.subject.object;
-    let is_explained =
-        |object: &ObjectRef| results.explained.contains(object) || results.is_unverified(object);
+
+    // A DaemonSet is stopped by a selector that no node matches, as other workloads are by zero replicas.
+    if range.is_none() && object.kind == "DaemonSet" {
+        return;
+    }
+    results.seen.outages.push(CausedOutage {
+        object: object.clone(),
+        workload: workload.cloned(),
+        harm: outage.harm,
+        longest: range.map(|range| range.longest),
+    });
+
+    let is_explained = |object: &ObjectRef| results.explained.contains(object);
     if range.is_none() && (is_explained(object) || workload.is_some_and(is_explained)) {
         return;
     }
 
     if !outage.subject.is_service() {
-        // A DaemonSet is stopped by a selector that no node matches, as other workloads are by zero replicas.
-        if range.is_none() && object.kind == "DaemonSet" {
-            return;
-        }
         results.findings.extend((!outage.is_shown_by_service).then(|| of_workload(outage, range)));
         return;
     }

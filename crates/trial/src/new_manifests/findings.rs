@@ -7,8 +7,8 @@ use super::rollouts::WITH_PODS;
 use super::{effects, hooks, limitations};
 use object::{CollectMap, ObjectExt, Time, Value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome};
-use rules::Parameters;
 use rules::codes;
+use rules::{GracePeriods, Parameters};
 use scenario::simulation::{self, RuleComparison, affected_objects};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -66,19 +66,50 @@ pub(super) fn judge(
             continue;
         }
 
-        if finding.outcome == Outcome::Fail {
-            results.explained.extend(objects);
-        }
+        let is_failure = finding.outcome == Outcome::Fail;
         if follows_from_rejection(&finding, results) {
-            continue;
-        }
-        if let Some(reason) = limitations::limitation(&finding, &manifests, changed.made_nodes() == 0) {
-            results.doubt(Doubt::NotSimulated, finding.owner.unwrap_or(finding.object), reason);
+            results.explained.extend(objects.into_iter().filter(|_| is_failure));
             continue;
         }
 
-        adjust_outcome(&mut finding, &manifests);
-        match results.findings.iter_mut().find(|known| limitations::miss_the_same_object(known, &finding)) {
+        // What exists in the control run works there without the help of software that does not run.
+        let may_guess = objects.iter().all(|object| rules::harm::object_of(control, object).is_none());
+        let subject = finding.owner.clone().unwrap_or_else(|| finding.object.clone());
+
+        if let Some(reason) =
+            limitations::limitation(&finding, &manifests, changed.made_nodes() == 0, may_guess)
+        {
+            let workloads =
+                objects.into_iter().filter(|object| is_failure && WITH_PODS.contains(&object.kind.as_str()));
+            for object in workloads.chain([subject]) {
+                results.doubt(Doubt::NotSimulated, object, &reason);
+            }
+            continue;
+        }
+
+        if let Some(creator) = limitations::possible_creator(&finding, &manifests).filter(|_| may_guess) {
+            finding.outcome = Outcome::Warn;
+            finding
+                .remedy
+                .insert(0, format!("check whether {creator} creates the Secret, as its role allows"));
+            results.doubt(
+                Doubt::NotSimulated,
+                subject,
+                format!("it needs a Secret that {creator} may create"),
+            );
+        } else if finding.code == codes::ACCOUNT_MISSING {
+            // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
+            finding.outcome = Outcome::Fail;
+        }
+
+        if finding.outcome == Outcome::Fail {
+            results.explained.extend(objects);
+        }
+
+        let is_same = |known: &&mut Finding| {
+            known.outcome == finding.outcome && limitations::miss_the_same_object(known, &finding)
+        };
+        match results.findings.iter_mut().find(is_same) {
             Some(known) => known.affected.push(finding.owner.unwrap_or(finding.object)),
             None => results.findings.push(finding),
         }
@@ -93,7 +124,9 @@ pub(super) fn judge(
             .push(finding.remedy("correct the pod template of the hook, or make room for its pod"));
     }
 
-    let mut user_rules = RuleComparison::new(parameters, [control.clone()]);
+    // The copy has settled, so a violation would outlast any grace period.
+    let without_grace = parameters.clone().with_grace(GracePeriods::Off);
+    let mut user_rules = RuleComparison::new(&without_grace, [control.clone()]);
     for finding in user_rules.caused(|| after.clone(), "new-manifests", "with the new manifests") {
         if limitations::needs_operator(&finding) {
             results.doubt(Doubt::NotSimulated, finding.object, limitations::NO_CONTROLLER);
@@ -182,20 +215,4 @@ fn follows_from_rejection(finding: &Finding, results: &Results) -> bool {
         (places[0] == places[1] || places.contains(&""))
             && (is_named(rejected) || lacks_pods && WITH_PODS.contains(&rejected.kind.as_str()))
     })
-}
-
-/// Corrects the outcome of a finding where a real cluster may behave differently from the simulated one.
-fn adjust_outcome(finding: &mut Finding, manifests: &[Value]) {
-    if let Some(role) = limitations::role_that_may_create(finding, manifests) {
-        finding.outcome = Outcome::Warn;
-        let role = ObjectRef::of(role);
-        finding.remedy.insert(
-            0,
-            format!("no action is needed if a controller or Job creates the Secret, which {role} allows"),
-        );
-    } else if finding.code == codes::ACCOUNT_MISSING {
-        // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one
-        // does not.
-        finding.outcome = Outcome::Fail;
-    }
 }

@@ -4,6 +4,7 @@ use super::requests::CRD;
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef};
 use rules::codes;
+use view::PodSpec;
 
 /// Findings about a missing object that a controller or Job may create, such as a certificate.
 const OBJECT_MISSING: [Code; 5] = [
@@ -45,21 +46,27 @@ pub(super) fn is_custom_version(api_version: &str) -> bool {
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
-/// Returns why a finding may not occur in the real cluster.
-pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
+/// Returns why a finding may not occur in the real cluster. Without `may_guess`, the manifests or the input must show it.
+pub(super) fn limitation(
+    finding: &Finding,
+    manifests: &[Value],
+    has_real_nodes: bool,
+    may_guess: bool,
+) -> Option<String> {
     let code = Code::parse(&finding.code)?;
     let namespace = finding.object.namespace.as_str();
     let is_custom = |object: &&Value| is_custom_version(object.api_version());
-    let has_operator = manifests.iter().any(|object| object.kind() == CRD);
+    let has_operator = may_guess && manifests.iter().any(|object| object.kind() == CRD);
 
     let limitation = match code {
         _ if STATUS_MISSING.contains(&code) => NO_CONTROLLER,
         _ if OBJECT_MISSING.contains(&code) => {
             let name = missing_name(finding)?;
-            let creator = manifests.iter().find(|object| creates(object, name, is_custom(object)))?;
+            let creator = manifests.iter().find(|object| creates(object, name, may_guess))?;
             return Some(format!("{} is expected to create {name}", ObjectRef::of(creator)));
         }
-        _ if PODS_MISSING.contains(&code)
+        _ if may_guess
+            && PODS_MISSING.contains(&code)
             && manifests.iter().filter(is_custom).any(|object| object.namespace() == namespace) =>
         {
             "an operator may create the selected pods"
@@ -77,8 +84,8 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
         codes::CLASS_DRIVER_MISSING | codes::CLAIM_DRIVER_MISSING if has_operator => {
             "an operator may register the CSI driver"
         }
-        codes::AUTOSCALER_STUCK if manifests.iter().any(|object| is_custom(&object)) => {
-            "its target may be a custom resource"
+        codes::AUTOSCALER_STUCK if is_custom(&&manifest(finding, manifests)?["spec"]["scaleTargetRef"]) => {
+            "its target is a custom resource"
         }
         codes::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
             "its metrics are not simulated"
@@ -92,21 +99,46 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
     Some(limitation.to_owned())
 }
 
-/// Returns the role of the manifests that allows a program to create the Secret or ConfigMap that a finding misses.
-pub(super) fn role_that_may_create<'a>(finding: &Finding, manifests: &'a [Value]) -> Option<&'a Value> {
-    let has = |rule: &Value, field: &str, wanted: &[&str]| {
-        rule[field].items().iter().any(|item| *item == "*" || wanted.contains(&item.str()))
-    };
-    let allows = |rule: &Value| has(rule, "verbs", &["create"]) && has(rule, "resources", &["secrets"]);
+/// Returns a workload of the manifests that can start without the Secret that a finding misses, and is allowed to create it.
+pub(super) fn possible_creator(finding: &Finding, manifests: &[Value]) -> Option<ObjectRef> {
     let mut referenced = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
-    let is_secret =
-        finding.code != codes::CONFIG_MAP_MISSING && !referenced.any(|object| object.kind == "ConfigMap");
-    let applies = |role: &Value| {
-        role.kind() == "ClusterRole" || role.kind() == "Role" && role.namespace() == finding.object.namespace
+    let is_secret = OBJECT_MISSING.iter().any(|code| finding.code == *code)
+        && finding.code != codes::CONFIG_MAP_MISSING
+        && !referenced.any(|object| object.kind == "ConfigMap");
+    let secret = missing_name(finding).filter(|_| is_secret)?;
+
+    let applies = |binding: &&Value| {
+        ["", finding.object.namespace.as_str()].contains(&binding.namespace())
+            && manifests.iter().any(|role| grants_secrets(binding, role))
     };
-    let roles =
-        manifests.iter().filter(|_| is_secret && OBJECT_MISSING.iter().any(|code| finding.code == *code));
-    roles.into_iter().find(|role| applies(role) && role["rules"].items().iter().any(allows))
+    let accounts: Vec<&Value> =
+        manifests.iter().filter(applies).flat_map(|binding| binding["subjects"].items()).collect();
+
+    for workload in manifests {
+        let Some(spec) = PodSpec::of(workload) else { continue };
+        let account = spec.value["serviceAccountName"].as_str().unwrap_or("default");
+        let needs_it = spec
+            .references()
+            .iter()
+            .any(|it| it.is_configuration() && it.name == secret && !it.is_optional());
+
+        if !needs_it && accounts.iter().any(|subject| subject["name"] == account) {
+            return Some(ObjectRef::of(workload));
+        }
+    }
+    None
+}
+
+/// Returns whether a binding refers to a role, and that role may create Secrets.
+fn grants_secrets(binding: &Value, role: &Value) -> bool {
+    let has = |list: &Value, wanted: &str| list.items().iter().any(|item| *item == "*" || *item == wanted);
+
+    binding["roleRef"]["kind"] == role.kind()
+        && binding["roleRef"]["name"] == role.name()
+        && role["rules"]
+            .items()
+            .iter()
+            .any(|rule| has(&rule["verbs"], "create") && has(&rule["resources"], "secrets"))
 }
 
 /// Returns whether a finding is about a Secret, ConfigMap or ServiceAccount that does not exist.
@@ -116,7 +148,7 @@ pub(super) fn misses_object(finding: &Finding) -> bool {
 
 /// Returns whether the manifests show that a Secret or ConfigMap is created at run time.
 pub(super) fn has_creator(manifests: &[Value], name: &str) -> bool {
-    manifests.iter().any(|object| creates(object, name, is_custom_version(object.api_version())))
+    manifests.iter().any(|object| creates(object, name, false))
 }
 
 /// Returns whether two findings have one cause: a Secret, ConfigMap or ServiceAccount that several workloads need.
@@ -152,7 +184,7 @@ fn missing_name(finding: &Finding) -> Option<&str> {
 
 /// Returns whether a manifest shows that a Secret or ConfigMap is created at run time: a Job has its name as an argument, a
 /// role that can create objects names it, a custom resource names it, or an annotation requests it.
-fn creates(object: &Value, name: &str, is_custom: bool) -> bool {
+fn creates(object: &Value, name: &str, may_guess: bool) -> bool {
     let has_word = |value: &Value| value.str().split(['=', ' ', '\n']).any(|word| word == name);
     let rules = object["rules"].items();
     match object.kind() {
@@ -173,8 +205,13 @@ fn creates(object: &Value, name: &str, is_custom: bool) -> bool {
         }
         _ => {
             let spec = &object["spec"];
-            is_custom
-                && (object.name() == name || spec["secretName"] == name || spec["target"]["name"] == name)
+            // A SealedSecret gives its name to a Secret, but a ServiceMonitor only happens to share it.
+            let passes_name_on = may_guess || object.kind().contains("Secret");
+
+            is_custom_version(object.api_version())
+                && (passes_name_on && object.name() == name
+                    || spec["secretName"] == name
+                    || spec["target"]["name"] == name)
         }
     }
 }

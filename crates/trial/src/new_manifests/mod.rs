@@ -5,7 +5,9 @@ mod add_on;
 mod apply;
 mod calls;
 mod changed_input;
+mod claims;
 mod crds;
+mod edits;
 mod effects;
 mod findings;
 mod helm;
@@ -16,31 +18,33 @@ mod merge;
 mod new_pods;
 mod plan;
 mod previous;
+mod reactions;
 mod removals;
 mod requests;
 mod results;
+mod risks;
 mod rollback;
 mod rollouts;
-mod unobserved;
+mod templates;
 
 pub use add_on::{AddOnRehearsal, rehearse_add_on};
-pub use changed_input::with_api_versions;
-pub use effects::describe_passed_change;
 pub use helm::{HelmRelease, InstalledRelease, installed_releases, is_installed};
+pub use risks::{has_risks, report_new_risks};
 pub use rollback::KINDS_WITH_DATA;
 
 use apply::{Comparison, Simulation};
 use object::{Time, Value};
 use plan::Plan;
 use rehearse::{Downtime, WorkloadTimes};
-use report::{Chapter, Outcome, plural};
+use report::claims::Event;
+use report::{Chapter, Examined, plural};
 use results::Results;
 use rules::Parameters;
 use scenario::simulation::{self, SimulationError, version_of};
 use schema::Schema;
 use view::View;
 
-const TITLE: &str = "New manifests";
+const TITLE: &str = "Your change";
 
 /// Manifests, and how they are applied.
 #[derive(Clone, Debug)]
@@ -60,36 +64,45 @@ pub fn try_manifests(view: &View, new_manifests: &[Value], parameters: &Paramete
     let namespace = view.namespace().unwrap_or("default").to_owned();
     let change = Change { manifests: new_manifests.to_vec(), namespace, release: None, today: view.latest() };
 
-    try_change(view, &change, parameters, seed)
+    try_change(view, &change, parameters, seed).chapter
 }
 
 /// Applies a change to a copy of a cluster, and reports whether it is admitted and rolls out, what restarts, and the downtime.
-pub fn try_change(view: &View, change: &Change, parameters: &Parameters, seed: u64) -> Chapter {
+pub fn try_change(view: &View, change: &Change, parameters: &Parameters, seed: u64) -> TestedChange {
     let mut results = Results::default();
     let plan = Plan::new(view, Schema::for_version(version_of(view).0), change, &mut results);
 
-    test(&plan, results, change.today, parameters, seed).chapter
+    test(&plan, results, change.today, parameters, seed)
 }
 
 /// The result of a change.
-struct Tested {
-    chapter: Chapter,
+pub struct TestedChange {
+    pub chapter: Chapter,
     downtimes: Vec<Downtime>,
     /// `None` if nothing was simulated.
     comparison: Option<Comparison>,
-    /// The input as it would be afterwards.
-    changed: Option<View>,
+    /// The input as it would be afterwards; `None` if nothing was simulated.
+    pub changed: Option<View>,
 }
 
-fn test(plan: &Plan<'_>, mut results: Results, today: Time, parameters: &Parameters, seed: u64) -> Tested {
+fn test(
+    plan: &Plan<'_>,
+    mut results: Results,
+    today: Time,
+    parameters: &Parameters,
+    seed: u64,
+) -> TestedChange {
     let view = plan.cluster;
-    let mut chapter =
-        Chapter::new(report::change::CHAPTER, TITLE, report::Examined::count(plan.given, "object"));
+    let mut listed = simulation::claims::list(Event::Change, view);
+    listed.remarks.extend(plan.manner());
+
+    let mut chapter = Chapter::of_claims(report::change::CHAPTER, TITLE, listed);
     chapter.errors.extend(simulation::read_errors(view));
     chapter.prose.extend(version_of(view).1);
 
     let not_tried = results.unverified_count();
     let tried = plan.given.saturating_sub(not_tried);
+    chapter.examined = Examined::count(tried, "object");
     if tried == 0 && plan.is_empty() {
         chapter
             .errors
@@ -117,11 +130,11 @@ fn test(plan: &Plan<'_>, mut results: Results, today: Time, parameters: &Paramet
     }
 
     let downtimes = std::mem::take(&mut results.downtimes);
-    results.report(&mut chapter);
+    let seen = results.report(&mut chapter);
+    claims::settle(plan, comparison.as_ref(), &seen, &mut chapter);
 
-    chapter.headline = headline(&chapter, &plan.manner(), tried, not_tried);
     chapter.judge();
-    Tested { chapter, downtimes, comparison, changed }
+    TestedChange { chapter, downtimes, comparison, changed }
 }
 
 /// Runs a simulation, and compares it with a control run.
@@ -143,19 +156,7 @@ fn evaluate(
     new_pods::check_kubelets(plan, &comparison, results);
     rollouts::judge(plan, &comparison, results, chapter);
     new_pods::check_admission(plan, &comparison, seed, results)?;
+    new_pods::start_cron_jobs(plan, &comparison, seed, results)?;
     effects::describe(plan, &comparison, times, results, chapter);
     Ok(comparison)
-}
-
-fn headline(chapter: &Chapter, manner: &str, tried: usize, not_tried: usize) -> String {
-    let count = |outcome| chapter.findings.iter().filter(|finding| finding.outcome == outcome).count();
-    let result = match (count(Outcome::Fail), count(Outcome::Warn)) {
-        (0, _) if !chapter.errors.is_empty() => "not verified".to_owned(),
-        (0, 0) => "no problem found".to_owned(),
-        (0, warnings) => plural(warnings, "warning"),
-        (failures, _) => plural(failures, "failure"),
-    };
-
-    let others = if not_tried == 0 { String::new() } else { format!("; {not_tried} not tested") };
-    format!("{} tested{manner}: {result}{others}", plural(tried, "object"))
 }

@@ -2,9 +2,11 @@
 //! namespace rejects nothing until a pod is replaced.
 
 use super::apply::Comparison;
+use super::edits::Edit;
 use super::plan::Plan;
 use super::requests::CRD;
 use super::results::{Doubt, Results};
+use super::templates::template_of;
 use crate::codes;
 use apiserver::Request;
 use object::{CollectMap, GroupVersionResource, ObjectExt, Quantity, Value, value};
@@ -35,6 +37,8 @@ const DRIVERS: &str = "csidrivers.storage.k8s.io";
 const WORKLOADS: [&str; 3] = ["daemonsets.apps", "deployments.apps", "statefulsets.apps"];
 /// When the pods are offered to the API server; it and the copy's controllers have started by then.
 const BEGIN: Duration = Duration::from_secs(60);
+/// How long the pod of a CronJob may take to start.
+const START: Duration = Duration::from_mins(5);
 
 /// Reports the new pods of the change that a real kubelet would not run.
 pub(super) fn check_kubelets(plan: &Plan<'_>, comparison: &Comparison, results: &mut Results) {
@@ -188,6 +192,50 @@ pub(super) fn check_admission(
     Ok(())
 }
 
+/// Starts one pod of each changed CronJob on a further copy, because its schedule may not come round in the simulation.
+pub(super) fn start_cron_jobs(
+    plan: &Plan<'_>,
+    comparison: &Comparison,
+    seed: u64,
+    results: &mut Results,
+) -> Result<(), SimulationError> {
+    let mut edits = Edit::all(plan, comparison);
+    edits.retain(|edit| edit.new.api_version() == "batch/v1" && edit.new.kind() == "CronJob");
+    if edits.is_empty() {
+        return Ok(());
+    }
+
+    let pod_name = |cron_job: &ObjectRef| format!("{}-manual", cron_job.name);
+    let steps = edits.iter().map(|edit| {
+        let pod = pod_of(edit.new).with(&["metadata", "name"], pod_name(&edit.name));
+        let request = Request::create(&GroupVersionResource::new("", "v1", "pods"), pod);
+        Step::new(edit.name.to_string(), Action::Send(Box::new(request))).at(BEGIN)
+    });
+
+    let state = &comparison.changed;
+    let scenario =
+        ScenarioBuilder::new("cron-jobs", "CronJobs are started").run_length(BEGIN + START).steps(steps);
+    let after = state.after(&simulation::run_scenario(
+        state,
+        scenario,
+        &Settings::default(),
+        seed,
+        &RecordOptions::default(),
+    )?);
+
+    for Edit { name, .. } in edits {
+        let Some(pod) = after.stored().get("pods", &name.namespace, &pod_name(&name)) else { continue };
+
+        if (pod.is_ready() || pod.phase() == "Succeeded")
+            && refusal(plan, &comparison.after, pod).is_none()
+            && simulation::unverified_placement(&after, pod).is_none()
+        {
+            results.seen.started.insert(name);
+        }
+    }
+    Ok(())
+}
+
 /// Offers a pod of each workload to the API server of a copy as a dry run, and returns why it is rejected.
 fn rejections(
     state: &InitialState,
@@ -230,7 +278,7 @@ fn is_over_quota(state: &InitialState, namespace: &str) -> bool {
 
 /// Returns the pod that the controller of a workload would create.
 fn pod_of(workload: &Value) -> Value {
-    let template = &workload["spec"]["template"];
+    let template = template_of(workload);
     let mut pod = value!({"apiVersion": "v1", "kind": "Pod", "metadata": &template["metadata"], "spec": &template["spec"]});
     pod.set(&["metadata", "namespace"], workload.namespace());
     pod.set(&["metadata", "generateName"], format!("{}-", workload.name()));

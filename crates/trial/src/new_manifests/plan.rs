@@ -212,22 +212,23 @@ impl<'a> Plan<'a> {
             self.leftovers = leftovers;
             if !release.has_manifests() {
                 let reason = "its Secret is not in the input, so its objects were found by their annotations";
-                results.gaps.push(Gap::new(
-                    GapKind::NotInInput,
-                    format!("the manifests of release {}", release.name),
-                    reason,
-                ));
+                let subject = format!("the manifests of release {}", release.name);
+
+                // Helm annotates every object of a release, so none is missed.
+                results.gaps.push(Gap::new(GapKind::NotInInput, subject, reason).affecting_no_claim());
             }
         }
     }
 
-    /// Says how the manifests are applied, unless it is as with kubectl: ` as an upgrade of release shop/cart`.
-    pub(super) fn manner(&self) -> String {
+    /// Says how the manifests are applied, unless it is as with kubectl: `tested as an upgrade of release shop/cart`.
+    pub(super) fn manner(&self) -> Option<String> {
         let action = if self.is_upgrade { "an upgrade" } else { "an installation" };
         match &self.release {
-            Some(Release { namespace, name, .. }) => format!(" as {action} of release {namespace}/{name}"),
-            None if self.hooks.is_empty() => String::new(),
-            None => format!(" with the hooks of {action}"),
+            Some(Release { namespace, name, .. }) => {
+                Some(format!("tested as {action} of release {namespace}/{name}"))
+            }
+            None if self.hooks.is_empty() => None,
+            None => Some(format!("tested with the hooks of {action}")),
         }
     }
 

@@ -22,10 +22,11 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
     for object in deleted.filter_map(|item| item.find(before)) {
         match object.kind() {
             "Service" => results.findings.extend(of_service(object, after, &graphs)),
-            "PersistentVolumeClaim" => results.findings.extend(of_claim(object, before)),
+            "PersistentVolumeClaim" => report_pruned(object, before, results),
             "Namespace" => {
-                let claims = before.list_in("persistentvolumeclaims", object.name());
-                results.findings.extend(claims.filter_map(|claim| of_claim(claim, before)));
+                for claim in before.list_in("persistentvolumeclaims", object.name()) {
+                    report_pruned(claim, before, results);
+                }
             }
             "RoleBinding" | "ClusterRoleBinding" => {
                 if let Some(workload) = loses_permissions(object, plan, after) {
@@ -37,6 +38,7 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
         }
     }
 
+    report_collected(comparison, results);
     results.findings.extend(of_empty_dirs(comparison));
 }
 
@@ -80,22 +82,58 @@ fn still_has_pods(service: &Value, after: &View) -> bool {
         && after.pods_matching(service.namespace(), &Selector::from_map(labels)).next().is_some()
 }
 
-fn of_claim(claim: &Value, before: &View) -> Option<Finding> {
-    let name = claim["spec"]["volumeName"].as_str()?;
-    let policy = before
-        .get("persistentvolumes", "", name)
-        .map(|volume| &volume["spec"]["persistentVolumeReclaimPolicy"]);
+fn is_retained(volume: &str, before: &View) -> bool {
+    before
+        .get("persistentvolumes", "", volume)
+        .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] == "Retain")
+}
 
-    let (outcome, fate) = match policy.map(Value::str) {
-        Some("Retain") => (Outcome::Warn, "is retained, but no longer used"),
-        _ => (Outcome::Fail, "is deleted with its data"),
+fn report_pruned(claim: &Value, before: &View, results: &mut Results) {
+    let Some(name) = claim["spec"]["volumeName"].as_str() else { return };
+
+    let (outcome, fate) = if is_retained(name, before) {
+        (Outcome::Warn, "is retained, but no longer used")
+    } else {
+        (Outcome::Fail, "is deleted with its data")
     };
     let title = format!("would be deleted, and PersistentVolume {name} {fate}");
 
     let finding = Finding::new(codes::ARRIVAL_DATA_LOST, outcome, ObjectRef::of(claim), title)
         .because("Helm deletes the objects that a release no longer has")
         .remedy("annotate the PVC with helm.sh/resource-policy=keep before the upgrade");
-    Some(finding)
+
+    results.seen.lost_data.extend((outcome == Outcome::Fail).then(|| finding.identity.clone()));
+    results.findings.push(finding);
+}
+
+/// Reports the PVCs that are deleted with their owner, as when a StatefulSet with such a retention policy is scaled down.
+fn report_collected(comparison: &Comparison, results: &mut Results) {
+    let Comparison { before, control, after, .. } = comparison;
+
+    for claim in before.snapshot().list("persistentvolumeclaims", None) {
+        let Some(volume) = claim["spec"]["volumeName"].as_str() else { continue };
+        let is_in = |view: &View| {
+            let found = view.get("persistentvolumeclaims", claim.namespace(), claim.name());
+            found.is_some_and(|same| same.uid() == claim.uid() && !same.is_deleting())
+        };
+
+        // An ephemeral volume is meant to end with its pod.
+        if is_in(after)
+            || !is_in(control)
+            || view::is_controlled_by(claim, "Pod")
+            || is_retained(volume, before)
+        {
+            continue;
+        }
+
+        let title = format!("would be deleted with its owner, and PersistentVolume {volume} with its data");
+        let finding = Finding::new(codes::ARRIVAL_DATA_LOST, Outcome::Warn, ObjectRef::of(claim), title)
+            .because("the garbage collector deletes a PVC whose owner is gone")
+            .remedy("back the data up first, or set the reclaim policy of the PersistentVolume to Retain");
+        if results.seen.lost_data.insert(finding.identity.clone()) {
+            results.findings.push(finding);
+        }
+    }
 }
 
 /// Returns a workload that still runs with a ServiceAccount of a deleted binding, unless the change binds that account again.

@@ -5,6 +5,7 @@ use super::results::{Doubt, Results};
 use super::{merge, previous};
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value};
+use report::claims::Assumption;
 use report::{Gap, GapKind, ObjectRef};
 use scenario::InitialState;
 use schema::split_api_version;
@@ -102,8 +103,17 @@ pub(super) fn apply(plan: &Plan<'_>, item: &Item, stored: Option<&Value>, result
     }
 
     let previous = previous::find(plan, live);
-    let subject = format!("the previous manifest of {}", item.name());
-    results.gaps.extend(previous.assumption.map(|reason| Gap::new(GapKind::NotInInput, subject, reason)));
+    if let Some(reason) = previous.assumption {
+        // The claim has this as an assumption, and that of a Secret already assumes all its data.
+        let subject = format!("the previous manifest of {}", item.name());
+        results.gaps.push(Gap::new(GapKind::NotInInput, subject, reason).affecting_no_claim());
+
+        if object.kind() != "Secret" {
+            let assumption =
+                Assumption::new("the change removes no other field from", item.name().to_string());
+            results.seen.assumptions.insert(item.name(), assumption);
+        }
+    }
 
     // The tools always add annotations of their own, so they delete single keys and never the whole map.
     for map in ["annotations", "labels"] {

@@ -2,9 +2,12 @@
 
 use crate::codes;
 use rehearse::Downtime;
+use report::claims::Assumption;
 use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome, Table};
+use rules::harm::Harm;
 use scenario::simulation::abbreviate;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 #[derive(Default)]
 pub(super) struct Results {
@@ -19,6 +22,29 @@ pub(super) struct Results {
     pub(super) causes: BTreeMap<ObjectRef, String>,
     pub(super) gaps: Vec<Gap>,
     pub(super) downtimes: Vec<Downtime>,
+    pub(super) seen: Observations,
+}
+
+/// What the claims need to know besides the findings and the gaps.
+#[derive(Default)]
+pub(super) struct Observations {
+    pub(super) rejected: BTreeSet<ObjectRef>,
+    pub(super) outages: Vec<CausedOutage>,
+    /// The identities of the findings about data that is gone for good.
+    pub(super) lost_data: BTreeSet<String>,
+    /// The CronJobs of which a new pod has started.
+    pub(super) started: BTreeSet<ObjectRef>,
+    pub(super) assumptions: BTreeMap<ObjectRef, Assumption>,
+}
+
+/// An outage of a Service or workload that is due to the change.
+pub(super) struct CausedOutage {
+    pub(super) object: ObjectRef,
+    /// The workload whose pods ended.
+    pub(super) workload: Option<ObjectRef>,
+    pub(super) harm: Harm,
+    /// `None` if it does not recover.
+    pub(super) longest: Option<Duration>,
 }
 
 /// How much it matters that something was not verified.
@@ -35,6 +61,7 @@ pub(super) enum Doubt {
 impl Results {
     pub(super) fn reject(&mut self, object: ObjectRef, message: String, remedy: impl Into<String>) {
         self.explained.insert(object.clone());
+        self.seen.rejected.insert(object.clone());
         self.rejected.entry((message, remedy.into())).or_default().push(object);
     }
 
@@ -54,7 +81,7 @@ impl Results {
         self.unverified.values().map(BTreeSet::len).sum()
     }
 
-    pub(super) fn report(self, chapter: &mut Chapter) {
+    pub(super) fn report(self, chapter: &mut Chapter) -> Observations {
         chapter.findings = self.findings;
         chapter.gaps.extend(self.gaps);
 
@@ -77,7 +104,9 @@ impl Results {
                 Doubt::NotSimulated => {
                     Gap::new(GapKind::NotSimulated, object.to_string(), &reason).about(object)
                 }
-                Doubt::NotApplied => Gap::new(GapKind::NotSimulated, object.to_string(), &reason),
+                Doubt::NotApplied => {
+                    Gap::new(GapKind::NotSimulated, object.to_string(), &reason).affecting_no_claim()
+                }
             }));
             chapter.errors.extend((doubt == Doubt::Essential).then_some(error));
             table.row([names, reason]);
@@ -85,5 +114,6 @@ impl Results {
         if !table.rows.is_empty() {
             chapter.tables.push(table);
         }
+        self.seen
     }
 }

@@ -3,11 +3,11 @@
 use super::apply::{Comparison, Simulation};
 use super::plan::Plan;
 use super::requests::{CRD, Item, essence};
-use super::results::Results;
-use super::{Tested, helm};
+use super::results::{Observations, Results};
+use super::{TestedChange, claims, helm};
 use object::{GroupVersionResource, ObjectExt, Time, Value};
 use rehearse::WorkloadTimes;
-use report::{Chapter, Finding, ObjectRef, Outcome, plural};
+use report::{Chapter, Finding, ObjectRef, Outcome};
 use rules::Parameters;
 use scenario::simulation::{self, SimulationError, abbreviate};
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ pub const KINDS_WITH_DATA: [&str; 4] = [CRD, "Namespace", "PersistentVolume", "P
 /// Simulates the rollback of a tested change, and fills in its chapter.
 pub(super) fn test(
     forward: &Plan<'_>,
-    tested: &Tested,
+    tested: &TestedChange,
     today: Time,
     parameters: &Parameters,
     seed: u64,
@@ -30,7 +30,7 @@ pub(super) fn test(
         chapter.prose.push(format!("The rollback does not delete {}.", abbreviate(kept.iter())));
     }
     if plan.is_empty() {
-        "there is nothing to roll back".clone_into(&mut chapter.headline);
+        claims::settle(&plan, None, &Observations::default(), chapter);
         return Ok(());
     }
 
@@ -38,7 +38,7 @@ pub(super) fn test(
     let mut results = Results::default();
     let simulation = Simulation::resume(&plan, &times, changed.changed.clone(), seed);
     let restored = super::evaluate(simulation, today, parameters, &mut results, chapter)?;
-    results.report(chapter);
+    let seen = results.report(chapter);
 
     // The chapter of the change has the same gaps and warnings.
     chapter.gaps.clear();
@@ -59,13 +59,7 @@ pub(super) fn test(
     });
     chapter.findings = failures.map(rehearse::in_rollback).collect();
 
-    chapter.headline = match chapter.findings.len() {
-        0 if chapter.errors.is_empty() => {
-            format!("succeeded in simulation; {}", super::effects::restarts(chapter))
-        }
-        0 => "the rollback could not be checked completely".to_owned(),
-        count => format!("found {}", plural(count, "warning")),
-    };
+    claims::settle(&plan, Some(&restored), &seen, chapter);
     Ok(())
 }
 

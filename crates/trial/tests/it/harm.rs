@@ -101,7 +101,7 @@ fn scaling_away_a_majority_is_no_outage_but_is_not_verified() {
     let manifests = vec![workload("StatefulSet", "ledger", 1, Value::map())];
     let change = trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
 
-    let chapter = trial::try_change(&view, &change, &rules::Parameters::default(), 1);
+    let chapter = trial::try_change(&view, &change, &rules::Parameters::default(), 1).chapter;
 
     let table = chapter.tables.iter().find(|table| table.title == "Changes").unwrap();
     assert_eq!(table.rows, [["StatefulSet shop/ledger", "changed", "2 removed", ""]]);
@@ -128,21 +128,4 @@ fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
         matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.is_decisive()),
         "{gaps:?}"
     );
-}
-
-#[test]
-fn a_change_that_pins_a_workload_to_one_node_is_not_verified() {
-    let view =
-        start(vec![node("a1", 8), node("a2", 8), deployment("web", 2, Value::map())], Vec::new()).view();
-
-    for (pod, is_pinned) in
-        [(value!({"nodeSelector": {HOST: "a1"}}), true), (value!({"hostname": "new"}), false)]
-    {
-        let manifests = vec![deployment("web", 2, pod)];
-        let change =
-            trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
-
-        let gaps = trial::try_change(&view, &change, &rules::Parameters::default(), 1).gaps;
-        assert_eq!(gaps.iter().any(|gap| gap.reason.contains("only one node")), is_pinned, "{gaps:?}");
-    }
 }

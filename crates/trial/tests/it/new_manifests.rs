@@ -3,7 +3,7 @@
 mod changes;
 
 use object::{Time, Value, yaml};
-use report::Outcome;
+use report::{Chapter, Draft, Headline, Outcome, Report, Source};
 use trial::try_manifests;
 use view::View;
 
@@ -53,6 +53,17 @@ fn view(text: &str) -> View {
     View::from_objects(objects(text), Time::parse("2026-02-01T12:00:00Z").unwrap())
 }
 
+fn conclude(change: &Chapter) -> Report {
+    let mut draft = Draft::new("trial", Source::default());
+    draft.headline = Headline::default().about_change();
+    draft.chapters.push(change.clone());
+    draft.conclude()
+}
+
+fn last_line(change: &Chapter) -> String {
+    conclude(change).verdict.words
+}
+
 /// Applies manifests, and asserts their reported state and the codes of the findings.
 fn check(new_manifests: &str, became: &str, codes: &[&str]) {
     let chapter = try_manifests(&view(CLUSTER), &objects(new_manifests), &rules::Parameters::default(), 1);
@@ -72,30 +83,6 @@ fn a_daemon_runs_on_each_node() {
         .replace("kind: Deployment", "kind: DaemonSet")
         .replace("  replicas: 1\n", "");
     check(&daemon, "1 of 1 pod ready", &[]);
-}
-
-#[test]
-fn a_missing_secret_is_excused_only_by_a_role_that_may_create_it() {
-    let volume = "{name: cert, secret: {secretName: cert}}";
-    let role = |namespace: &str| {
-        format!(
-            "\
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {{name: certgen, namespace: {namespace}}}
-rules: [{{apiGroups: [''], resources: [secrets], verbs: [create]}}]
-"
-        )
-    };
-    let outcome = |namespace: &str| {
-        let new_manifests = deployment(1, "1", volume) + &role(namespace);
-        let chapter =
-            try_manifests(&view(CLUSTER), &objects(&new_manifests), &rules::Parameters::default(), 1);
-        let found = chapter.findings.iter().find(|finding| finding.code == "POD_CONFIG_MISSING");
-        found.expect("the Secret is missing").outcome
-    };
-    assert_eq!((outcome("shop"), outcome("default")), (Outcome::Warn, Outcome::Fail));
 }
 
 #[test]
@@ -176,10 +163,7 @@ spec:
         &rules::Parameters::default(),
         1,
     );
-    assert_eq!(
-        (valid.outcome, valid.headline.as_str()),
-        (Outcome::Pass, "2 objects tested: no problem found")
-    );
+    assert_eq!(last_line(&valid), "The change has no failures, but is not verified for Cache shop/a");
     assert_one_failure(&format!("{CRD}---\n{}", cache("large")), "spec.size in body must be of type integer");
     assert_one_failure(&cache("3"), "no matches for kind \"Cache\"");
 }

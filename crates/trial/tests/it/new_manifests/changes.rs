@@ -1,6 +1,8 @@
 //! Tests changes to objects that exist: merges, Helm releases, restarts and downtime.
 
-use super::{CLUSTER, objects};
+mod claims;
+
+use super::{CLUSTER, last_line, objects};
 use object::{ObjectExt, Time, Value, value, yaml};
 use report::{Chapter, Outcome};
 use trial::{Change, HelmRelease, try_change};
@@ -86,7 +88,7 @@ fn check(existing: &[Value], manifests: &[Value], release: Option<HelmRelease>) 
     let view = View::from_objects([&objects(CLUSTER)[..], existing].concat(), today);
     let change = Change { manifests: manifests.to_vec(), namespace: "shop".to_owned(), release, today };
 
-    try_change(&view, &change, &rules::Parameters::default(), 1)
+    try_change(&view, &change, &rules::Parameters::default(), 1).chapter
 }
 
 #[track_caller]
@@ -150,8 +152,8 @@ fn recreate_has_downtime_and_a_rolling_update_has_none() {
     let rolling = check(&existing, std::slice::from_ref(&new), None);
     assert_eq!(row(&rolling, "Deployment shop/web"), ["changed", "1 restarted", ""]);
     assert_eq!(
-        trial::describe_passed_change(&rolling, false),
-        "The change is safe: 1 pod restarts, and there is no downtime"
+        last_line(&rolling),
+        "The change is safe, if the new settings work in Deployment shop/web (volumes): 1 pod restarts, and there is no downtime"
     );
 
     let recreate = check(&existing, &[new.with(&["spec", "strategy", "type"], "Recreate")], None);
@@ -184,13 +186,12 @@ fn a_change_whose_effect_was_not_observed_is_not_verified() {
         (parse(tainted), false),
         (deny("web"), false),
         (deny("other"), true),
-        (web("").with(&["spec", "replicas"], 0), false),
         (web("nodeSelector: {pool: gone}").with(&["spec", "paused"], true), false),
         (web("").with(&["spec", "replicas"], 2), true),
     ] {
         let chapter = check(&[by_kubectl(&web(""))], &[new], None);
 
-        let line = trial::describe_passed_change(&chapter, false);
+        let line = last_line(&chapter);
         assert_eq!(!line.contains("not verified"), is_verified, "{line}");
     }
 }
@@ -440,11 +441,7 @@ fn an_address_that_no_longer_leads_to_a_service_fails() {
     let added =
         check(&existing, &[caller(&format!("{working}, {{name: ADS_URL, value: 'http://ads'}}"))], None);
     assert_codes(&added, &[]);
-    assert!(
-        trial::describe_passed_change(&added, false).contains("not verified for 1 object"),
-        "{:?}",
-        added.gaps
-    );
+    assert!(last_line(&added).contains("not verified for call from shop/client"), "{:?}", added.gaps);
 
     let cache =
         parse("{apiVersion: example.com/v1, kind: Cache, metadata: {name: frontend, namespace: shop}}");
@@ -458,7 +455,7 @@ fn an_address_that_no_longer_leads_to_a_service_fails() {
     );
 
     let external = check(&existing, &[caller("{name: WEB_URL, value: 'https://web.example.com'}")], None);
-    assert!(trial::describe_passed_change(&external, false).contains("is safe"), "{:?}", external.findings);
+    assert!(last_line(&external).contains("is safe"), "{:?}", external.findings);
 }
 
 #[test]
@@ -475,7 +472,7 @@ fn data_in_a_pruned_claim_or_a_restarted_empty_dir_is_lost() {
     };
     assert_codes(&restart("pgdata"), &["ARRIVAL_DATA_LOST"]);
     assert_codes(&restart("tmp"), &[]);
-    assert!(!trial::describe_passed_change(&restart("pgdata"), false).contains("safe"));
+    assert!(!last_line(&restart("pgdata")).contains("safe"));
 }
 
 #[test]

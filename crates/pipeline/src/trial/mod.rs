@@ -1,5 +1,7 @@
 //! The job of `trial`: the health checks, simulated failures, and an upgrade with its rollback.
 
+mod events;
+
 use crate::change::Change;
 use crate::check::Checks;
 use crate::config::Config;
@@ -8,13 +10,13 @@ use crate::fixes::{self, FixDirectory};
 use crate::frontend::show_stage;
 use crate::memory;
 use crate::stages::{Cluster, Job, Needs};
-use crate::upgrade::{Upgrade, refuse};
+use crate::upgrade::Upgrade;
+use events::{Events, Subject};
 use indicatif::ProgressBar;
 use rehearse::Stage;
 use report::{Chapter, Draft, Finding, Headline};
 use std::cell::RefCell;
 use std::sync::{Mutex, PoisonError};
-use trial::{ClusterOrigin, UpgradeTest};
 
 pub struct Trial<'a> {
     pub checks: Checks<'a>,
@@ -53,16 +55,12 @@ impl Job for Trial<'_> {
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         let Self { upgrade, change, seed, .. } = self;
         let view = &cluster.loaded.view;
-        let parameters = &cluster.pipeline.config.parameters;
+        let config = &cluster.pipeline.config;
         let real = upgrade.real_control_plane(view, change.is_some())?;
-        let plan = upgrade.is_chosen().then(|| upgrade.plan(view, &cluster.pipeline.config)).transpose()?;
+        let plan = upgrade.is_chosen().then(|| upgrade.plan(view, config)).transpose()?;
 
         let rendered = change.as_ref().map(|it| it.render(view, &cluster.target_input(), cluster.frontend));
         let change = rendered.transpose()?.map(crate::change::masked);
-
-        // The upgrade is simulated without the change, but one that was asked for must still serve its API versions.
-        let manifests = change.iter().filter(|_| plan.is_some()).flat_map(|change| &change.manifests);
-        let to_upgrade = trial::with_api_versions(view.clone(), manifests);
 
         sim::quiet_panics();
         memory::warn_if_short(view.snapshot(), upgrade.parallel_runs(), cluster.frontend);
@@ -84,34 +82,33 @@ impl Job for Trial<'_> {
 
         let context = cluster.input.contexts().first().copied();
         let progress = &|stage: &Stage<'_>| show_stage(&bar, stage);
-        let seeds = &upgrade.options.seeds;
-        let test = UpgradeTest { view: &to_upgrade, copy: &copy, seeds, context, managers, progress };
+        let events = Events { upgrade, config, seed: *seed, context, managers, progress };
+        let original = Subject { view, copy: &copy, plan: plan.as_ref() };
 
-        let is_full = upgrade.options.full_simulation;
+        let simulated = match &change {
+            None => {
+                begin(2, "simulating failures and the upgrade");
+                events.run(&original)?
+            }
+            Some(change) => {
+                begin(2, "applying the change");
+                let mut tested = trial::try_change(view, change, &config.parameters, *seed);
 
-        begin(2, "simulating failures and the upgrade");
-        let (upgraded, resilience) = in_parallel(
-            || match &plan {
-                Some(plan) => test.run(plan).map(|(chapters, runbook)| (chapters, Some(runbook))),
-                None => Ok(test.next_version(parameters, is_full)),
-            },
-            || trial::test_resilience(view, &copy, ClusterOrigin::User, parameters, *seed, managers, is_full),
-        );
-
-        let (chapters, runbook) = upgraded.map_err(refuse)?;
-        draft.chapters.push(resilience);
-        draft.chapters.extend(chapters);
-        draft.runbook = runbook;
+                begin(3, "simulating failures and the upgrade");
+                let mut simulated = events.run_with(&mut tested, &original)?;
+                simulated.chapters.push(tested.chapter);
+                simulated
+            }
+        };
+        draft.chapters.extend(simulated.chapters);
+        draft.runbook = simulated.runbook;
 
         // The order in which the simulations asked for controllers is a matter of chance.
         let mut notes = notes.into_inner().unwrap_or_else(PoisonError::into_inner).take();
         notes.sort();
+        notes.dedup();
         draft.notes.extend(plan.iter().flat_map(|plan| upgrade.notes(view, plan)).chain(notes));
 
-        if let Some(change) = &change {
-            begin(3, "applying the new manifests");
-            crate::change::test(change, cluster, draft, *seed);
-        }
         bar.finish_and_clear();
 
         trial::merge_repeats(view, &mut draft.chapters);
