@@ -28,7 +28,7 @@ spec:
             kind: Pod
             metadata: {name: seaworthy-asks, namespace: "{{ config.namespace }}"}
             spec:
-              securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+              securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
               containers:
               - name: asks
                 image: registry.k8s.io/pause:3.10

@@ -49,7 +49,9 @@ spec:
             spec:
               automountServiceAccountToken: false
               terminationGracePeriodSeconds: 1
-              securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+              nodeSelector: {kubernetes.io/os: linux}
+              # The UID comes from the image, or on OpenShift from the namespace.
+              securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
               containers:
               - name: backend
                 image: '{{ config.image }}'

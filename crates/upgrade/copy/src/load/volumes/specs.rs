@@ -300,3 +300,39 @@ fn mask_volumes(consumer: &Consumer, copied: &[Volume]) -> Value {
 
     consumer.spec["volumes"].items().iter().map(of_mask).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the spec of a pod that had the IDs of the source's workload, in a namespace with other IDs.
+    fn check(task: &str) -> Value {
+        let context =
+            value!({"runAsUser": 1000, "runAsNonRoot": true, "seLinuxOptions": {"level": "s0:c1,c2"}});
+        let pod = value!({
+            "metadata": {"labels": {TASK_LABEL: task}},
+            "spec": {"securityContext": &context, "containers": [{"securityContext": &context}]},
+        });
+
+        as_assigned(pod, RunAs { user: 5000, fs_group: 7000 })["spec"].clone()
+    }
+
+    #[test]
+    fn on_openshift_a_pod_in_the_target_keeps_no_id_of_the_source() {
+        let expected = value!({
+            "securityContext": {"runAsUser": 5000, "fsGroup": 7000, "runAsNonRoot": true},
+            "containers": [{"securityContext": {"runAsNonRoot": true}}],
+        });
+
+        assert_eq!(check("write"), expected);
+        assert_eq!(check(MASK_TASK), expected);
+    }
+
+    #[test]
+    fn on_openshift_a_reader_changes_neither_the_group_nor_the_selinux_level_of_the_volume() {
+        let expected =
+            value!({"runAsUser": 5000, "runAsNonRoot": true, "seLinuxOptions": {"level": "s0:c1,c2"}});
+
+        assert_eq!(check(READ_TASK)["securityContext"], expected);
+    }
+}
