@@ -55,6 +55,7 @@ mod simulated_rules;
 mod steps;
 mod summary;
 mod support;
+mod temporary_pods;
 mod trial;
 mod up;
 mod upgrade_data;

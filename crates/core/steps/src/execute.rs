@@ -13,7 +13,7 @@ use std::time::Duration;
 const MANAGER: &str = "seaworthy";
 /// The delay before a request is retried.
 const RETRY: Duration = Duration::from_secs(1);
-/// The polling interval of `waitFor`.
+/// The polling interval of a wait without a watch.
 pub(crate) const POLL: Duration = Duration::from_millis(500);
 
 /// Executes an action, and retries transient failures for up to `retry_timeout`. `count` is the number of
@@ -251,6 +251,8 @@ async fn wait_for(
     diagnosis: &Diagnosis,
 ) -> Result<(), StepError> {
     let deadline = client.elapsed() + timeout;
+    let mut next_change = client.watch(target);
+
     loop {
         let found = client.request(Request::get(&target.resource, &target.namespace, &target.name)).await;
         if holds(condition, found.as_ref()) {
@@ -275,7 +277,7 @@ async fn wait_for(
             });
         }
 
-        client.sleep(POLL).await;
+        next_change(deadline.saturating_sub(client.elapsed())).await;
     }
 }
 

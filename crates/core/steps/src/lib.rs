@@ -51,6 +51,13 @@ pub trait Client {
 
     fn sleep(&self, time: Duration) -> impl Future<Output = ()>;
 
+    /// Returns a function that waits until an object may have changed. Its argument is the time that the step has left.
+    ///
+    /// The default polls at a fixed interval, on which the traces of simulations depend.
+    fn watch(&self, _target: &Target) -> impl AsyncFnMut(Duration) {
+        async move |_: Duration| self.sleep(execute::POLL).await
+    }
+
     /// Returns the time since a fixed starting point.
     fn elapsed(&self) -> Duration;
 

@@ -1,6 +1,6 @@
 //! Replaces the pods of a Deployment, as `kubectl rollout restart` and `kubectl rollout status` do.
 
-use crate::execute::{POLL, merge_patch, retry};
+use crate::execute::{merge_patch, retry};
 use crate::{Client, StepError, Target};
 use api::Request;
 use object::{ObjectExt, value};
@@ -27,6 +27,8 @@ pub(crate) async fn restart(
     retry(client, retry_timeout, change_template).await.map_err(|error| StepError::request(target, error))?;
 
     let deadline = client.elapsed() + timeout;
+    let mut next_change = client.watch(target);
+
     loop {
         let (state, has_failed) = match get().await {
             Ok(object) => {
@@ -42,7 +44,7 @@ pub(crate) async fn restart(
         if has_failed || client.elapsed() >= deadline {
             return Err(StepError::RolloutIncomplete { target: Box::new(target.clone()), state });
         }
-        client.sleep(POLL).await;
+        next_change(deadline.saturating_sub(client.elapsed())).await;
     }
 }
 

@@ -96,6 +96,10 @@ impl<C: Client> Client for TrackingClient<'_, C> {
         self.client.sleep(time).await;
     }
 
+    fn watch(&self, target: &Target) -> impl AsyncFnMut(Duration) {
+        self.client.watch(target)
+    }
+
     fn elapsed(&self) -> Duration {
         self.client.elapsed()
     }

@@ -18,7 +18,7 @@ pub use steps_file::{CreatedFileError, run_steps};
 
 use api::{ApiError, Request};
 use document::DocumentError;
-use kubeclient::{ClientConfig, OpenError, RequestError};
+use kubeclient::{Changes, ClientConfig, OpenError, RequestError, Target, path_of};
 use object::Value;
 use rehearse::{Direction, LiveClient, Observers, Plan, Prober, StateStore, UpgradeError, UpgradeResult};
 use source::Options;
@@ -111,6 +111,14 @@ impl steps::Client for LiveCluster<'_> {
 
     async fn sleep(&self, time: Duration) {
         tokio::time::sleep(time).await;
+    }
+
+    fn watch(&self, target: &steps::Target) -> impl AsyncFnMut(Duration) {
+        let collection = path_of(&target.resource, &target.namespace, None);
+        let mut changes =
+            Changes::new(&self.client, &Target::Named { collection, name: target.name.clone() });
+
+        async move |limit: Duration| changes.next(limit).await
     }
 
     fn elapsed(&self) -> Duration {

@@ -122,7 +122,7 @@ impl<'a> TestResources<'a> {
         mut object: Value,
     ) -> Result<Value, ActiveCheckError> {
         object.set(&["metadata", "labels", LABEL], self.run_id.as_str());
-        let created = self.runner().create(&path(resource, namespace, None), &object).await;
+        let created = pods::create(self.client, &path(resource, namespace, None), &object).await;
         self.created.set(self.created.get() + usize::from(created.is_ok()));
         created.map_err(|error| ActiveCheckError::Create {
             kind: object.kind().to_owned(),

@@ -7,7 +7,7 @@ mod tests;
 pub use status::{container_status, failure, is_running_normally, lacks_image, status_summary};
 
 use crate::{Client, JSON, Method, Request, RequestError, Retry, Target, escape};
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, Time, Value, value};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -78,12 +78,6 @@ impl<'a> PodRunner<'a> {
         Self { waits_for_retries: true, ..self }
     }
 
-    /// Creates a pod, or an object that a pod needs.
-    pub async fn create(&self, collection: &str, object: &Value) -> Result<Value, RequestError> {
-        let request = Request::new(Method::POST, collection).body(JSON, object);
-        self.client.request(request.idempotent().retry(UNTIL_ACCOUNT_EXISTS)).await
-    }
-
     /// Waits until a pod has reached a state, and returns it.
     pub async fn wait(&self, target: &Target, until: Until<'_>) -> Result<Value, PodError> {
         let mut has_existed = matches!(target, Target::Named { .. });
@@ -126,11 +120,9 @@ impl<'a> PodRunner<'a> {
 
     /// Deletes an object if it exists, and returns whether it was gone in time. A pod has then released its volumes.
     pub async fn delete(&self, collection: &str, name: &str) -> Result<bool, RequestError> {
-        let request = Request::new(Method::DELETE, &format!("{collection}/{}", escape(name)));
-        match self.client.request(request.idempotent().retry(DELETE_RETRY)).await {
-            Err(error) if error.code() == Some(404) => return Ok(true),
-            deleted => deleted?,
-        };
+        if !begin_deletion(self.client, &format!("{collection}/{}", escape(name)), DELETE_RETRY).await? {
+            return Ok(true);
+        }
 
         let target = Target::Named { collection: collection.to_owned(), name: name.to_owned() };
         let gone = target.wait(self.client, self.timeout, |read| match read {
@@ -158,6 +150,23 @@ impl<'a> PodRunner<'a> {
             }
         }
         Ok(())
+    }
+}
+
+/// Creates a pod, a Job, or an object that they need.
+pub async fn create(client: &Client, collection: &str, object: &Value) -> Result<Value, RequestError> {
+    let request = Request::new(Method::POST, collection).body(JSON, object);
+    client.request(request.idempotent().retry(UNTIL_ACCOUNT_EXISTS)).await
+}
+
+/// Deletes an object and its dependents without waiting for them, and returns whether it existed.
+pub async fn begin_deletion(client: &Client, path: &str, retry: Retry) -> Result<bool, RequestError> {
+    // By default, the pods of a Job would be orphaned.
+    let request = Request::new(Method::DELETE, path).body(JSON, &value!({"propagationPolicy": "Background"}));
+
+    match client.request(request.idempotent().retry(retry)).await {
+        Err(error) if error.code() == Some(404) => Ok(false),
+        deleted => deleted.map(|_| true),
     }
 }
 

@@ -1,6 +1,5 @@
 use super::*;
 use crate::retry_tests::with_client;
-use object::value;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use testkit::{HttpReply, HttpServer};
 

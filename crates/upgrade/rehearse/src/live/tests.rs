@@ -3,7 +3,7 @@
 use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, pods};
 use crate::smoke_tests::SmokeTestResult;
 use crate::{LoadTest, Plan, SmokeTest, TestKind, VolumeTest};
-use api::Request;
+use api::{ApiError, Request};
 use document::Document;
 use object::sha256::sha256_hex;
 use object::{GroupVersionResource, ObjectExt, Value, value};
@@ -19,6 +19,9 @@ const SECOND_ATTEMPT_DELAY: Duration = Duration::from_secs(10);
 const NAMED_MAX: usize = 3;
 /// The longest output of a query that is quoted.
 const QUOTED_MAX: usize = 80;
+
+/// Marks the Jobs that tests have created. A label would keep a Job from getting those of its pod template.
+const TEST_JOB_ANNOTATION: &str = "seaworthy.dev/upgrade-test";
 
 /// Runs the tests that need more than the Kubernetes API and a shell.
 pub trait Prober {
@@ -252,7 +255,8 @@ impl<C: LiveClient, P: Prober> TestRunner<'_, C, P> {
 
     /// Runs the steps of a test, and deletes the objects that they created.
     async fn steps(&self, steps: &Value) -> Result<(), UpgradeError> {
-        let steps = read_steps(steps, self.version, self.plan)?;
+        let mut steps = read_steps(steps, self.version, self.plan)?;
+        self.prepare_jobs(&mut steps).await;
         let tracking = TrackingClient::new(self.cluster);
 
         let mut result = Ok(());
@@ -283,6 +287,35 @@ impl<C: LiveClient, P: Prober> TestRunner<'_, C, P> {
             }
         }
         result
+    }
+
+    /// Marks the Jobs that the steps create, and deletes marked Jobs with the same names, which a killed run has left.
+    async fn prepare_jobs(&self, steps: &mut [Step]) {
+        for step in steps {
+            let Action::Create(objects) = &mut step.action else { continue };
+
+            for (resource, object) in objects {
+                if object.api_version() == "batch/v1" && object.kind() == "Job" && !object.name().is_empty() {
+                    object.set(&["metadata", "annotations", TEST_JOB_ANNOTATION], "true");
+
+                    // If a Job remains, the step that creates it reports that.
+                    drop(self.delete_leftover(resource, object).await);
+                }
+            }
+        }
+    }
+
+    async fn delete_leftover(&self, jobs: &GroupVersionResource, job: &Value) -> Result<(), ApiError> {
+        let existing = self.cluster.request(Request::get(jobs, job.namespace(), job.name())).await?;
+
+        if existing.annotation(TEST_JOB_ANNOTATION).is_some() {
+            let delete = Request::delete(jobs, job.namespace(), job.name()).with(|options| {
+                options.propagation_policy = Some("Background".into());
+                options.preconditions.uid = Some(existing.uid().into());
+            });
+            self.cluster.request(delete).await?;
+        }
+        Ok(())
     }
 
     /// Describes a pod of the workload for which a step has waited in vain.

@@ -10,7 +10,7 @@ use view::View;
 /// basic tier starts at 1 TiB (cloud.google.com/filestore/docs/service-tiers), and GKE installs its classes by itself.
 const COSTLY_PROVISIONERS: [&str; 2] = ["filestore.csi.storage.gke.io", "fsx.csi.aws.com"];
 
-/// The time after which the Job of a killed run ends, so that it does not block the next run.
+/// The time after which the Job of a killed run ends, unless the next run deletes it first.
 const JOB_LIFETIME: Duration = Duration::from_mins(10);
 
 /// How the name of a test's PVC starts.

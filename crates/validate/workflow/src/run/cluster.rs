@@ -31,6 +31,7 @@ use kubeclient::{Client, ClientConfig};
 use object::{Value, value};
 use placement::Placement;
 use pod::Pod;
+use records::Records;
 use std::collections::BTreeSet;
 use std::io::{Read, Write, empty, sink};
 use std::path::PathBuf;
@@ -138,11 +139,11 @@ impl Runner for ClusterRunner {
             namespace,
             runtime: self.runtime.clone(),
             patience: spec.patience,
-            records: self.job_records.clone(),
+            records: self.job_records.clone().map_or(Records::User, Records::Server),
             outages: Mutex::new(outages),
         });
         if !opened.namespaces.contains(&api.namespace) {
-            records::clear_namespace(&api, &spec.cancel)?;
+            api.records.clear_namespace(&api, &spec.cancel)?;
             opened.namespaces.insert(api.namespace.clone());
         }
         drop(opened);

@@ -58,7 +58,7 @@ impl Cluster {
 
         // The path is noted first, because the response may be lost or the run interrupted.
         self.created.borrow_mut().insert(path_of(object));
-        let created = self.runner().create(&collection_of(object), object).await;
+        let created = pods::create(&self.client, &collection_of(object), object).await;
 
         created
             .map_err(|error| self.error(&format!("create {} {}", object.kind(), object.full_name()), error))

@@ -1,6 +1,6 @@
 //! Tests the tests of a plan, which run after each step of a live upgrade.
 
-use super::{FORWARD, FakeLiveCluster, codes, run_in_turn, upgrade_after, upgrade_one};
+use super::{FORWARD, FakeLiveCluster, PLAN, codes, run_in_turn, upgrade_after, upgrade_one};
 use rehearse::{Connection, Direction, LoadTest, Plan, Prober};
 use report::{Chapter, Examined};
 use steps::BoxError;
@@ -151,4 +151,26 @@ fn a_deleted_workload_is_noticed_although_no_test_uses_it() {
 
     assert_eq!(upgraded.stopped, Some(2));
     assert!(codes(&upgraded.chapter).contains(&"UPGRADE_OBJECT_DELETED"), "{:?}", upgraded.chapter.findings);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_test_replaces_the_job_of_a_killed_run_but_no_other() {
+    let create = |annotations: &str| {
+        format!(
+            "{{create: {{apiVersion: batch/v1, kind: Job, metadata: {{name: smoke, annotations: {annotations}}}, \
+             spec: {{template: {{spec: {{restartPolicy: Never, containers: [{{name: test, image: busybox}}]}}}}}}}}}}"
+        )
+    };
+    let is_marked = r"{waitFor: {kind: Job, name: smoke, jsonPath: '.metadata.annotations.seaworthy\.dev/upgrade-test', equals: 'true'}}";
+    let plan = format!("{}- {{name: a Job runs, steps: [{}, {is_marked}]}}", PLAN, create("{}"));
+    let plan = Plan::parse("plan.yaml", &plan).expect("a plan");
+
+    for (annotations, is_replaced) in [("{seaworthy.dev/upgrade-test: 'true'}", true), ("{}", false)] {
+        let existing = format!("[{}]", create(annotations));
+        let (result, _, after) = upgrade_after(&existing, FORWARD, &plan, false, ("", ""));
+
+        assert_eq!(codes(&result.chapter).is_empty(), is_replaced, "{:?}", result.chapter.findings);
+        assert_eq!(after.get("jobs.batch", "default", "smoke").is_none(), is_replaced);
+    }
 }

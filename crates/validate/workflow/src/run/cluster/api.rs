@@ -1,11 +1,11 @@
 //! The requests of one sandbox. They wait while the API server is unavailable, because the steps keep running meanwhile.
 
 use super::super::{CancelReason, CancelToken};
+use super::records::Records;
 use super::{ClusterError, POLL};
 use kubeclient::pods::{self, API_STARTUP_TIME};
-use kubeclient::{Changes, Client, RequestError, Target, path_of};
-use object::{GroupVersionResource, ObjectExt, Value, value};
-use std::path::PathBuf;
+use kubeclient::{Changes, Client, RequestError, Retry, Target, path_of};
+use object::{GroupVersionResource, ObjectExt, Value};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use steps::temporary_pod::RunAs;
@@ -17,6 +17,8 @@ const EXEC_TIMEOUT: Duration = Duration::from_mins(60);
 /// How long a command of the agent may continue after the run is canceled.
 const CANCEL_GRACE: Duration = Duration::from_secs(3);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The longest pause of a wait. The rejection of a Job's pod changes no pod, so no watch reports it.
+const PAUSE_MAX: Duration = Duration::from_secs(3);
 /// How long a deletion is retried if no server will do that later.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -27,8 +29,7 @@ pub(super) struct Api {
     pub runtime: Handle,
     /// The longest outage that the sandbox waits for.
     pub patience: Duration,
-    /// The directory for [records](super::records) of Jobs.
-    pub records: Option<PathBuf>,
+    pub records: Records,
     pub outages: Mutex<Outages>,
 }
 
@@ -117,6 +118,28 @@ impl Api {
         })
     }
 
+    /// Calls `check` at once, whenever the pods may have changed and after `timeout`, until it returns a value or an error.
+    ///
+    /// `check` gets the time that has passed. Unlike in [`pods::PodRunner::wait`], outages do not count.
+    pub(super) fn wait<T>(
+        &self,
+        pods: &Target,
+        timeout: Duration,
+        cancel: &CancelToken,
+        mut check: impl FnMut(Duration) -> Result<Option<T>, ClusterError>,
+    ) -> Result<T, ClusterError> {
+        let started = self.stopwatch();
+        let mut changes = Changes::new(&self.client, pods);
+
+        while interruption(cancel).is_none() {
+            if let Some(result) = check(started.elapsed())? {
+                return Ok(result);
+            }
+            self.await_change(&mut changes, timeout.saturating_sub(started.elapsed()).min(PAUSE_MAX), cancel);
+        }
+        Err(ClusterError::Canceled)
+    }
+
     /// Waits until a pod may have changed, `limit` has passed or `cancel` fires.
     pub(super) fn await_change(&self, changes: &mut Changes<'_>, limit: Duration, cancel: &CancelToken) {
         self.runtime.block_on(async {
@@ -185,23 +208,23 @@ impl Api {
         let path = self.path(resource, None);
 
         // A request in progress is not canceled, because the object could then be neither used nor deleted.
-        let create = async || Some(self.client.create(&path, object).await);
+        let create = async || Some(pods::create(&self.client, &path, object).await);
         self.runtime.block_on(self.through_outage(&action, cancel, create))
     }
 
-    /// Deletes an object, and returns whether it is gone.
+    /// Deletes an object, and returns whether it is gone. Its name is random, so no other object can have taken it.
     pub(super) fn delete(&self, resource: &str, name: &str, cancel: &CancelToken) -> bool {
         let path = self.path(resource, Some(name));
         let began = Instant::now();
         let may_wait = || {
-            self.records.is_none()
+            !matches!(self.records, Records::Server(_))
                 && cancel.reason() != Some(CancelReason::Canceled)
                 && began.elapsed() < DELETE_TIMEOUT
         };
 
         loop {
-            match self.runtime.block_on(delete(&self.client, &path)) {
-                Ok(()) => return true,
+            match self.runtime.block_on(pods::begin_deletion(&self.client, &path, Retry::NEVER)) {
+                Ok(_) => return true,
                 Err(error) if error.is_outage() && may_wait() => std::thread::sleep(RETRY_DELAY),
                 Err(error) => {
                     tracing::warn!(
@@ -234,16 +257,8 @@ pub(super) fn pods_of(namespace: &str, job: &str) -> Target {
     pods::labeled(namespace, &format!("job-name={job}"))
 }
 
-/// Deletes an object and, in the background, its dependents. Its name is random, so no other object can have taken it.
-pub(super) async fn delete(client: &Client, path: &str) -> Result<(), RequestError> {
-    match client.delete(path, Some(&value!({"propagationPolicy": "Background"}))).await {
-        Err(error) if error.code() != Some(404) => Err(error),
-        _ => Ok(()),
-    }
-}
-
 /// Returns why waiting must end. A worker that `failFast` cancels still gets its pod, and then skips its steps.
-pub(super) fn interruption(cancel: &CancelToken) -> Option<CancelReason> {
+fn interruption(cancel: &CancelToken) -> Option<CancelReason> {
     cancel.reason().filter(|reason| *reason != CancelReason::FailedFast)
 }
 

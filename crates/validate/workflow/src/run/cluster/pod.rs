@@ -2,13 +2,13 @@
 
 use super::super::agent::LAUNCHER;
 use super::super::{CancelReason, CancelToken};
-use super::api::{self, Api, interruption};
+use super::api::{self, Api};
 use super::layout::Layout;
 use super::log::LogReader;
 use super::records::Record;
 use super::{AGENT_CONTAINER, ClusterError, INIT_CONTAINER, PROGRAM, quota};
 use kubeclient::pods::{self, container_status, failure, status_summary};
-use kubeclient::{Changes, Container};
+use kubeclient::{Container, Target};
 use object::{ObjectExt, Value};
 use std::io::{Read, Write, empty, sink};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -32,8 +32,7 @@ pub(super) struct Job {
 
 impl Job {
     pub(super) fn create(api: &Arc<Api>, object: &Value, cancel: &CancelToken) -> Result<Self, ClusterError> {
-        let record = api.records.as_deref().map(|directory| Record::write(directory, api, object.name()));
-        let record = record.transpose().map_err(ClusterError::Record)?;
+        let record = api.records.add(api, object.name()).map_err(ClusterError::Record)?;
 
         match api.create("jobs", object, cancel) {
             Ok(object) => Ok(Self { api: api.clone(), object, record, cancel: cancel.clone() }),
@@ -55,20 +54,17 @@ impl Job {
         cancel: &CancelToken,
     ) -> Result<Value, ClusterError> {
         let api = &self.api;
-        let started = api.stopwatch();
         let pods = api::pods_of(&api.namespace, self.object.name());
-        let mut changes = Changes::new(&api.client, &pods);
         let mut is_announced = false;
 
-        while interruption(cancel).is_none() {
+        api.wait(&pods, timeout, cancel, |waited| {
             let namespace = api.namespace.clone();
-            let waited = started.elapsed();
             let is_late = waited > timeout;
 
             if let Some(pod) = api.request("list pods", cancel, async || pods.read(&api.client).await)? {
                 let init = container_status(&pod, INIT_CONTAINER);
                 if !init["state"]["running"].is_null() && !pod["status"]["podIP"].is_null() {
-                    return Ok(pod);
+                    return Ok(Some(pod));
                 }
 
                 if let Some(status) = failure(init) {
@@ -114,12 +110,8 @@ impl Job {
                 }
             }
 
-            // A rejection changes no pod, so the watch does not report it.
-            let limit = timeout.saturating_sub(started.elapsed()).min(REJECTION_GRACE);
-            api.await_change(&mut changes, limit, cancel);
-        }
-
-        Err(ClusterError::Canceled)
+            Ok(None)
+        })
     }
 }
 
@@ -217,6 +209,10 @@ impl Pod {
         Self { job, layout, object, agent, logs, heartbeat }
     }
 
+    pub(super) fn target(&self) -> Target {
+        pods::named(&self.job.api.namespace, self.object.name())
+    }
+
     /// Returns the current state of the pod.
     pub(super) fn get(&self, cancel: &CancelToken) -> Result<Value, ClusterError> {
         let api = &self.job.api;
@@ -235,9 +231,7 @@ impl Pod {
         let names: Vec<String> = names.chain([AGENT_CONTAINER.to_owned()]).collect();
 
         let api = &self.job.api;
-        let mut changes = Changes::new(&api.client, &pods::named(&api.namespace, self.object.name()));
-        let started = api.stopwatch();
-        while interruption(cancel).is_none() {
+        api.wait(&self.target(), timeout, cancel, |waited| {
             let pod = self.get(cancel)?;
             let is_starting = |name: &String| {
                 let status = container_status(&pod, name);
@@ -245,22 +239,21 @@ impl Pod {
                     && status["lastState"].is_empty()
                     && failure(status).is_none()
             };
-            let Some(starting) = names.iter().find(|name| is_starting(name)) else { return Ok(pod) };
+            let Some(starting) = names.iter().find(|name| is_starting(name)) else { return Ok(Some(pod)) };
             // The exit of the init container may have killed the command that caused it.
             let is_held = !container_status(&pod, INIT_CONTAINER)["state"]["running"].is_null();
-            if is_held && started.elapsed() > UNEXPLAINED_TIMEOUT {
+            if is_held && waited > UNEXPLAINED_TIMEOUT {
                 std::mem::replace(&mut sent, Ok(()))?;
             }
-            if pod.is_finished() || started.elapsed() > timeout {
+            if pod.is_finished() || waited > timeout {
                 let status = failure(container_status(&pod, INIT_CONTAINER)).filter(|_| pod.is_finished());
                 let status =
                     status.unwrap_or_else(|| format!("container {starting}: {}", status_summary(&pod)));
                 return Err(ClusterError::PodNotRunning { namespace: api.namespace.clone(), status });
             }
 
-            api.await_change(&mut changes, timeout.saturating_sub(started.elapsed()), cancel);
-        }
-        Err(ClusterError::Canceled)
+            Ok(None)
+        })
     }
 }
 

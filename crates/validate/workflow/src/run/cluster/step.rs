@@ -6,6 +6,7 @@ use super::super::{CancelReason, CancelToken, random_hex, shell};
 use super::log::LogReader;
 use super::pod::Pod;
 use super::{ClusterError, POLL};
+use kubeclient::Changes;
 use kubeclient::pods::{container_status, status_summary};
 use object::{Key, ObjectExt, Value, json, value};
 use std::io::{empty, sink};
@@ -18,6 +19,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long the log may be unavailable although the API server responds.
 const LOG_TIMEOUT: Duration = Duration::from_secs(60);
+/// A log that has ended is opened again after this time, even if its pod has not changed.
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 const OOM_KILLED: &str = "OOMKilled; raise container.resources.limits.memory";
 
 /// Returns the request for the agent in a step's container.
@@ -76,6 +79,8 @@ impl RunningStep<'_> {
         let mut reader = self.pod.logs[self.at].lock().unwrap_or_else(PoisonError::into_inner);
         let mut ended = None;
         let mut last_read = api.stopwatch();
+        let mut changes = Changes::new(&api.client, &self.pod.target());
+
         while cancel.reason().is_none() {
             match self.follow(&mut reader, mark, cancel) {
                 Ok(Some(result)) => return Ok(Some(self.outcome_of_command(&result))),
@@ -105,7 +110,13 @@ impl RunningStep<'_> {
                 }
                 Err(_) => None,
             };
-            std::thread::sleep(POLL);
+
+            if ended.is_some() {
+                // Only the rest of the log is missing, which no change of the pod announces.
+                std::thread::sleep(POLL);
+            } else {
+                api.await_change(&mut changes, RECONNECT_DELAY, cancel);
+            }
         }
         Ok(None)
     }
