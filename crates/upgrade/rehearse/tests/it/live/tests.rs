@@ -163,7 +163,7 @@ fn a_test_replaces_the_job_of_a_killed_run_but_no_other() {
         )
     };
     let is_marked = r"{waitFor: {kind: Job, name: smoke, jsonPath: '.metadata.annotations.seaworthy\.dev/upgrade-test', equals: 'true'}}";
-    let plan = format!("{}- {{name: a Job runs, steps: [{}, {is_marked}]}}", PLAN, create("{}"));
+    let plan = format!("{PLAN}- {{name: a Job runs, steps: [{}, {is_marked}]}}", create("{}"));
     let plan = Plan::parse("plan.yaml", &plan).expect("a plan");
 
     for (annotations, is_replaced) in [("{seaworthy.dev/upgrade-test: 'true'}", true), ("{}", false)] {
