@@ -32,6 +32,11 @@ impl Report {
         self.chapters.iter().find(|chapter| chapter.id == CHAPTER && self.terms.headline.is_about_change)
     }
 
+    /// Returns the chapters that the decision is about.
+    pub(crate) fn deciding_chapters(&self) -> &[Chapter] {
+        self.change().map_or(&self.chapters[..], std::slice::from_ref)
+    }
+
     pub(crate) fn changes(&self) -> Option<&Table> {
         let chapter = self.chapters.iter().find(|chapter| chapter.id == CHAPTER)?;
         chapter.tables.iter().find(|table| table.title == TABLE)

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
-use crate::phrase::plural;
+use crate::phrase::{abbreviate, plural};
 use crate::{Chapter, Finding, ObjectRef, Outcome, Problem, Standing, Unread};
 
 /// The number of subjects that the summary names for each kind. The others are counted.
@@ -270,7 +270,7 @@ impl Coverage {
 
         let mut coverage = Self { summary: String::new(), gaps: gaps.into_iter().collect() };
         coverage.gaps.order_by_key(|gap| (gap.kind, !gap.is_decisive));
-        coverage.summary = coverage.summarize(NAMED_MAX);
+        coverage.summary = coverage.summarize();
         coverage
     }
 
@@ -278,24 +278,18 @@ impl Coverage {
         self.gaps.iter().filter(move |gap| gap.kind == kind)
     }
 
-    /// Returns the summary with fewer names, until it has at most `length` characters. No kind is left out.
-    pub fn summary_within(&self, length: usize) -> String {
-        let mut summaries = (1..=NAMED_MAX).rev().map(|named| self.summarize(named));
-        summaries.find(|summary| summary.chars().count() <= length).unwrap_or_else(|| self.summarize(0))
-    }
-
-    fn summarize(&self, named: usize) -> String {
+    fn summarize(&self) -> String {
         if self.gaps.is_empty() {
             return "no gaps".to_owned();
         }
         let kinds = self.gaps.chunk_by(|one, next| one.kind == next.kind);
-        kinds.map(|gaps| describe(gaps.iter(), named)).collect::<Vec<_>>().join("; ")
+        kinds.map(|gaps| describe(gaps.iter(), NAMED_MAX)).collect::<Vec<_>>().join("; ")
     }
 
-    /// Returns one line for each kind and reason of the gaps that `is_wanted` selects.
-    pub(crate) fn explain(&self, named: usize, is_wanted: fn(&Gap) -> bool) -> Vec<String> {
+    /// Returns one line for each kind and reason.
+    pub(crate) fn explain(&self, named: usize) -> Vec<String> {
         let mut groups: BTreeMap<(GapKind, &str), Vec<&Gap>> = BTreeMap::new();
-        for gap in self.gaps.iter().filter(|gap| is_wanted(gap)) {
+        for gap in &self.gaps {
             groups.entry((gap.kind, &gap.reason)).or_default().push(gap);
         }
 
@@ -311,13 +305,8 @@ fn describe<'a>(gaps: impl Iterator<Item = &'a Gap> + Clone, named: usize) -> St
     let kind = gaps.clone().next().map_or("", |gap| gap.kind.words());
 
     let mut seen = BTreeSet::new();
-    let subjects: Vec<&str> =
-        gaps.clone().map(|gap| gap.subject.as_str()).filter(|name| seen.insert(*name)).collect();
-    let names = match subjects.split_at(named.min(subjects.len())) {
-        (shown, []) => shown.join(", "),
-        ([], others) => others.len().to_string(),
-        (shown, others) => format!("{} and {} more", shown.join(", "), others.len()),
-    };
+    let subjects = gaps.clone().map(|gap| gap.subject.as_str()).filter(|name| seen.insert(*name));
+    let names = abbreviate(subjects, named);
 
     match hidden(gaps) {
         Some(findings) => format!("{kind}: {names}, with {findings}"),

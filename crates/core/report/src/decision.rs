@@ -49,12 +49,23 @@ impl Decision {
 impl Report {
     /// Returns the decision with its conditions: `Go, if the new image works`.
     pub fn decision_words(&self) -> Option<String> {
-        Some(match self.decision? {
-            Decision::Go if !self.assumptions.is_empty() => {
-                format!("Go, if {}", self.assumptions.join("; and if "))
-            }
-            decision => decision.words().to_owned(),
-        })
+        self.decision.map(|_| self.decision_clauses().join(" "))
+    }
+
+    /// Splits [`Report::decision_words`] so that each condition can have its own line.
+    pub(crate) fn decision_clauses(&self) -> Vec<String> {
+        let decision = self.decision.unwrap_or(Decision::Unknown);
+        if decision != Decision::Go || self.assumptions.is_empty() {
+            return vec![decision.words().to_owned()];
+        }
+
+        let mut clauses = Vec::new();
+        for (at, assumption) in self.assumptions.iter().enumerate() {
+            let start = if at == 0 { "Go," } else { "and" };
+            let end = if at + 1 < self.assumptions.len() { ";" } else { "" };
+            clauses.push(format!("{start} if {assumption}{end}"));
+        }
+        clauses
     }
 }
 

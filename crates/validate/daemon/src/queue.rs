@@ -255,12 +255,17 @@ pub(crate) fn state_of(report: &Report) -> &'static str {
     }
 }
 
-/// Returns the report's last line, or the errors of a run that could not check everything.
+/// Returns the report's last line, or the errors of a run that could not check everything, and the decision.
 fn summary(report: &Report) -> String {
     let verdict = &report.verdict;
-    if verdict.exit_code <= 1 || verdict.reasons.is_empty() {
+    let result = if verdict.exit_code <= 1 || verdict.reasons.is_empty() {
         verdict.words.clone()
     } else {
         history::truncated(&verdict.reasons.join("; "), 300)
+    };
+
+    match report.decision_words() {
+        Some(decision) => format!("{result}. Decision: {decision}"),
+        None => result,
     }
 }

@@ -3,8 +3,10 @@
 
 use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed};
 use crate::external::servers::Server;
-use crate::external::tools::debian_program;
+use crate::external::tools::{debian_program, install_once, run_tool, system_program};
 use object::{Value, json, value};
+use report::claims::{ClaimResult, Claims, Event, Proof};
+use report::{Chapter, Draft, Finding, ObjectRef, Outcome, Source};
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 use testkit::{Cli, Unavailable, free_port, poll, with_tools};
@@ -188,6 +190,90 @@ fn under_a_prefix_a_run_for_an_object_shows_colored_steps_and_a_trend() {
         assert_eq!(shown, value!(["red cart", "rgb(185, 38, 38)"]));
         browser.choose("smoke");
         assert!(browser.shows("Last 7 days").contains("100%"));
+        Ok(())
+    });
+}
+
+/// Returns the HTML report of an upgrade that the last of 300 workloads blocks.
+fn report_with_workloads() -> String {
+    let workload =
+        |number: usize| ObjectRef::new("apps/v1", "Deployment", "shop", &format!("app-{number:03}"));
+    let finding = Finding::unregistered("BLOCKED", Outcome::Fail, workload(299), "cannot be evicted");
+
+    let mut claims = Claims::new(Event::Upgrade, (0..300).map(workload));
+    claims.iter_mut().for_each(|claim| claim.prove(Proof::Replaced(2)));
+    claims.entry(&workload(299)).violate(
+        ClaimResult::BlocksDrain,
+        "its PDB allows no eviction",
+        Some(&finding),
+    );
+
+    let mut draft = Draft::new("trial", Source::new("context", "prod"));
+    draft.chapters.push(Chapter::of_claims("upgrade", "Upgrade", claims));
+    draft.chapters[0].findings.push(finding);
+    report::write::html(&draft.conclude()).unwrap()
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn the_table_of_workloads_is_filtered_by_keyboard_and_leads_to_the_finding() {
+    with_tools(|| {
+        let cli = cli();
+        let browser = Browser::start(&cli)?;
+        cli.write("report.html", report_with_workloads());
+        let open = || {
+            browser
+                .send("/url", value!({"url": format!("file://{}/report.html", cli.directory().display())}));
+            browser.shows("Showing 12 of 300.");
+        };
+
+        open();
+        browser.choose("Search workloads");
+        browser.press("APP-2");
+        assert!(!browser.shows("Showing 12 of 100.").contains("app-000"));
+        browser.choose("Show more");
+        assert!(browser.shows("Showing 100 of 100.").contains("app-298"));
+
+        browser.send("/url", value!({"url": "about:blank"}));
+        open();
+        browser.choose("Search workloads");
+        browser.press(&format!("{TAB}v"));
+        browser.shows("Showing 1 of 1.");
+        browser.choose("blocks the drain");
+        browser.shows("Its PDB allows no eviction.");
+        browser.choose("BLOCKED");
+        assert_eq!(browser.read("document.querySelector('.finding:target').open"), value!(true));
+
+        browser.emulate(
+            "setDeviceMetricsOverride",
+            value!({"width": 360, "height": 700, "deviceScaleFactor": 2, "mobile": true}),
+        );
+        assert_eq!(browser.read("document.documentElement.scrollWidth"), value!(360));
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs jq and linters"]
+fn the_script_of_the_report_passes_the_type_checker_and_the_linter() {
+    const TOOLS: [(&str, &str); 2] = [
+        ("typescript@5.9.3", "tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022"),
+        ("oxlint@1.16.0", "oxlint --deny-warnings --deny suspicious"),
+    ];
+
+    with_tools(|| {
+        system_program("npm")?;
+
+        for (package, command) in TOOLS {
+            let install = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", ".", package];
+            let directory = install_once(package, |directory| run_tool(directory, &install))?;
+
+            let mut tool = Command::new("node");
+            tool.current_dir(directory.join("node_modules/.bin")).args(command.split(' '));
+            let output =
+                tool.arg(testkit::in_workspace("crates/core/report/templates/filter.js")).output().unwrap();
+            assert!(output.status.success(), "{output:?}");
+        }
         Ok(())
     });
 }

@@ -9,6 +9,7 @@ mod summary;
 
 pub use assumption::Assumption;
 pub(crate) use status::{assign_statuses, implied_gaps};
+pub(crate) use summary::predicate;
 
 use crate::phrase::plural;
 use crate::{Finding, ObjectRef};
@@ -224,7 +225,7 @@ pub struct Claims {
 }
 
 /// Leaves out the version, which can differ between a manifest, an owner reference and the stored object.
-fn key(object: &ObjectRef) -> [&str; 4] {
+pub(crate) fn key(object: &ObjectRef) -> [&str; 4] {
     let group = object.api_version.split_once('/').map_or("", |(group, _)| group);
     [&object.namespace, &object.name, &object.kind, group]
 }

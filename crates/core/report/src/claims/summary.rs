@@ -55,7 +55,8 @@ fn tally(claims: &[&Claim], noun: &str, harmless: ClaimResult) -> Option<String>
     (!clauses.is_empty()).then(|| clauses.join(", "))
 }
 
-fn predicate(result: Option<ClaimResult>, claims: &[&Claim]) -> String {
+/// Returns the end of a sentence about claims with one result.
+pub(crate) fn predicate(result: Option<ClaimResult>, claims: &[&Claim]) -> String {
     let [of_one, of_several] = match result {
         None => ["is unknown", "are unknown"],
         Some(ClaimResult::Untouched) => ["is not affected", "are not affected"],

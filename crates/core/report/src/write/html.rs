@@ -1,6 +1,6 @@
 //! A self-contained HTML report with a light and a dark theme.
 //!
-//! One inline script adds the search and the namespace filter. Everything else works without it.
+//! One inline script adds the filters of the workloads and the findings. Everything else works without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -9,16 +9,14 @@ use askama::Template;
 use base64ct::{Base64, Encoding};
 
 use super::chart::{Drawing, draw};
+use super::gaps::{Gaps, HOW_TO_ACCEPT, Limits};
 use super::outline::{Outline, TOP_MAX, affected, cause_text, is_open};
 use super::runbook::Banner;
-use super::{
-    WriteError, decisive_gaps, errors, gap_details, is_command, remarks, sentence, source_facts,
-    unread_by_reason,
-};
+use super::{WriteError, errors, gap_details, is_command, remarks, sentence, source_facts, unread_by_reason};
 use crate::figure::number;
 use crate::phrase::plural;
 use crate::rank::Ranked;
-use crate::{Chapter, Code, Decision, Figure, Finding, Outcome, Report, Standing};
+use crate::{Chapter, Code, Figure, Finding, Outcome, Report, Standing};
 
 const SCRIPT: &str = include_str!("../../templates/filter.js");
 
@@ -72,13 +70,10 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         errors: errors(report),
         unread: unread_by_reason(report),
         banner: report.decision.map(|_| Banner::of(report)),
-        window: super::runbook::window(report),
-        decisive_gaps: if report.decision == Some(Decision::Unknown) {
-            decisive_gaps(report)
-        } else {
-            Vec::new()
-        },
-        gaps: gap_details(report),
+        window: super::runbook::window(report).filter(|_| report.change().is_none()),
+        workloads: super::workload_table::html(report, &outline)?,
+        gaps: Gaps::of(report, Limits::DOCUMENT),
+        uncovered: gap_details(report),
         top: top.collect(),
         total: outline.ranked.len(),
         expected: findings().filter(|finding| finding.standing == Standing::Expected).count(),
@@ -107,8 +102,10 @@ struct Page<'a> {
     unread: Vec<(&'a str, Vec<String>)>,
     banner: Option<Banner>,
     window: Option<String>,
-    decisive_gaps: Vec<String>,
-    gaps: Vec<String>,
+    /// The table of workloads, as HTML.
+    workloads: Option<String>,
+    gaps: Gaps<'a>,
+    uncovered: Vec<String>,
     /// The entries of "Fix first", each with the count of the other findings that it stands for.
     top: Vec<(Card<'a>, String)>,
     /// The number of findings.

@@ -73,7 +73,9 @@ fn suite(chapter: &Chapter, places: &Places<'_>) -> TestSuite {
         case.set_classname(format!("{}.{}", chapter.id, check.layer));
         cases.push((first_place(check.findings.iter(), places), case));
     }
-    if chapter.checks.is_empty() || !chapter.findings.is_empty() || !chapter.errors.is_empty() {
+    let has_own_results =
+        chapter.claims.is_some() || !chapter.findings.is_empty() || !chapter.errors.is_empty();
+    if chapter.checks.is_empty() || has_own_results {
         cases.push((first_place(chapter.findings.iter(), places), own_case(chapter, places)));
     }
     cases.order_by_key(|(place, _)| *place);
@@ -85,12 +87,17 @@ fn suite(chapter: &Chapter, places: &Places<'_>) -> TestSuite {
 fn own_case(chapter: &Chapter, places: &Places<'_>) -> TestCase {
     let counted = chapter.findings.iter().filter(|finding| finding.counts()).map(|finding| finding.outcome);
     let error = (!chapter.errors.is_empty()).then_some(Outcome::Error);
-    let skip = chapter.skipped.as_ref().map(|_| Outcome::Skip);
+
+    // A chapter with an unknown claim has not passed.
+    let is_unsettled = chapter.claims.is_some() && chapter.outcome == Outcome::Skip;
+    let skipped = chapter.skipped.as_deref().or(is_unsettled.then_some(chapter.headline.as_str()));
+    let skip = skipped.map(|_| Outcome::Skip);
+
     let case_result = CaseResult {
         outcome: counted.chain(error).chain(skip).max().unwrap_or(Outcome::Pass),
         findings: &chapter.findings,
         errors: &chapter.errors,
-        skipped: chapter.skipped.as_deref(),
+        skipped,
         places,
     };
     let mut case = case_result.case(&chapter.title);

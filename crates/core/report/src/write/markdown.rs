@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use super::gaps::{Gaps, Limits};
 use super::outline::{Outline, cause_text};
-use super::{coverage_lines, errors, remarks, source_facts};
+use super::{errors, remarks, source_facts, workloads};
 use crate::phrase::plural;
 use crate::rank::Ranked;
-use crate::{Outcome, Report};
+use crate::{Chapter, Outcome, Report};
 
 /// Beyond this length findings are summarized by code. A GitHub comment is limited to 65,536 characters.
 pub(super) const LENGTH_MAX: usize = 50_000;
@@ -25,13 +26,9 @@ pub fn markdown(report: &Report) -> String {
 
     let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));
     text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
-    text.extend(coverage_lines(report).map(|line| format!("{}\n\n", plain(&line))));
-
-    for chapter in &report.chapters {
-        let marker = chapter.outcome.marker();
-        let title = plain(&chapter.title);
-        text += &format!("- {marker} **{title}**: {}\n", plain(chapter.one_line()));
-    }
+    text += &decision(report);
+    text.extend(report.coverage.iter().map(|coverage| format!("Coverage: {}\n\n", plain(&coverage.summary))));
+    text.extend(report.chapters.iter().map(section));
 
     list_errors(&mut text, report);
     for remark in remarks(report) {
@@ -60,6 +57,31 @@ pub fn markdown(report: &Report) -> String {
         None => {}
     }
     text
+}
+
+/// Writes the decision, and a paragraph for each entry about its gaps.
+pub(super) fn decision(report: &Report) -> String {
+    if report.decision.is_none() {
+        return String::new();
+    }
+
+    let gaps = Gaps::of(report, Limits::SCREEN).lines();
+    let gaps: String = gaps.iter().map(|line| format!("{}\n\n", clipped(line))).collect();
+    format!("{}\n\n{gaps}", decision_line(report))
+}
+
+pub(super) fn decision_line(report: &Report) -> String {
+    let clauses: Vec<String> = report.decision_clauses().iter().map(|clause| plain(clause)).collect();
+    format!("Decision: {}", clauses.join("<br>"))
+}
+
+/// Writes a chapter as a list item, with the workloads that come to harm.
+pub(super) fn section(chapter: &Chapter) -> String {
+    let marker = chapter.outcome.marker();
+    let mut item = format!("- {marker} **{}**: {}\n", plain(&chapter.title), plain(chapter.one_line()));
+
+    item.extend(workloads::harms(chapter).iter().map(|harm| format!("  - {}\n", plain(harm))));
+    item
 }
 
 pub(super) fn list_errors(text: &mut String, report: &Report) {

@@ -7,6 +7,7 @@
 mod areas;
 mod chart;
 mod fixes;
+mod gaps;
 mod html;
 mod json;
 mod junit;
@@ -18,9 +19,12 @@ mod pull_request;
 mod runbook;
 mod sarif;
 mod text;
+mod workload_table;
+mod workloads;
 
 use crate::phrase::plural;
 use crate::{Evidence, Finding, Outcome, Report, verdict};
+use gaps::{Gaps, Limits};
 use std::collections::BTreeSet;
 
 pub use areas::{Area, areas};
@@ -91,19 +95,24 @@ fn remarks(report: &Report) -> Vec<String> {
 
 /// Returns the lines on the decision and the coverage, for the formats that have no place of their own for them.
 fn coverage_lines(report: &Report) -> impl Iterator<Item = String> {
-    let decision = report.decision_words().map(|words| format!("Decision: {words}"));
-    let coverage = report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary));
-    decision.into_iter().chain(coverage)
+    decision_and_coverage(report, Limits::DOCUMENT).into_iter()
+}
+
+/// Returns the lines of a chat message on the decision, its gaps and the coverage.
+pub fn notification_lines(report: &Report) -> Vec<String> {
+    decision_and_coverage(report, Limits::CHAT.unless_no_go(report))
+}
+
+fn decision_and_coverage(report: &Report, limits: Limits) -> Vec<String> {
+    let mut lines = Vec::from_iter(report.decision_words().map(|words| format!("Decision: {words}")));
+    lines.extend(Gaps::of(report, limits).lines());
+    lines.extend(report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary)));
+    lines
 }
 
 /// Explains the gaps, one line for each reason. Only JSON names every subject of a long list.
 fn gap_details(report: &Report) -> Vec<String> {
-    report.coverage.iter().flat_map(|coverage| coverage.explain(30, |_| true)).collect()
-}
-
-/// Explains the gaps that prevent a "Go".
-fn decisive_gaps(report: &Report) -> Vec<String> {
-    report.coverage.iter().flat_map(|coverage| coverage.explain(3, crate::Gap::is_decisive)).collect()
+    report.coverage.iter().flat_map(|coverage| coverage.explain(30)).collect()
 }
 
 /// Makes a sentence of a lowercase phrase. A first word such as `maxReplicas` keeps its spelling.

@@ -3,6 +3,7 @@
 use crate::codes;
 use crate::rank::{Ranked, rank};
 use crate::{Finding, Impact, ObjectRef, Outcome, Report, Standing, plural};
+use object::OrderBy;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the "Fix first" list.
@@ -14,21 +15,23 @@ const LEADING: usize = 3;
 /// One entry of a short list: a root cause, and the findings that it stands for.
 pub(super) struct Cause<'a> {
     pub(super) entry: Ranked<'a>,
-    /// The number of its symptoms, and of the findings that are like it.
-    pub(super) related: usize,
+    /// Its symptoms, and the warnings that are like it.
+    pub(super) related: Vec<&'a Finding>,
     /// Whether it belongs in "Fix first".
-    pub(super) needs_action: bool,
+    needs_action: bool,
+    /// Whether it is a failure that breaks nothing yet, after another with the same code.
+    is_repeat: bool,
 }
 
 impl Cause<'_> {
     pub(super) fn others(&self) -> String {
-        if self.related == 0 { String::new() } else { format!("(and {} related)", self.related) }
+        if self.related.is_empty() { String::new() } else { format!("(and {} related)", self.related.len()) }
     }
 }
 
 /// Counts the findings that some entries stand for, and names their codes: `3 more findings: A, B`.
 pub(super) fn more(causes: &[Cause<'_>], noun: &str) -> String {
-    let count = causes.iter().map(|cause| 1 + cause.related).sum();
+    let count = causes.iter().map(|cause| 1 + cause.related.len()).sum();
 
     let mut seen = BTreeSet::new();
     let codes =
@@ -59,30 +62,42 @@ impl<'a> Outline<'a> {
 
     /// Returns the counted root causes, the most urgent first: those that need action, and the minor ones.
     ///
-    /// Warnings with the same code are one entry, and so are failures with the same message that break nothing yet.
+    /// Warnings with the same code are one entry. A failure is part of another entry only as a symptom.
     pub(super) fn causes(&self) -> (Vec<Cause<'a>>, Vec<Cause<'a>>) {
         let mut causes: Vec<Cause<'a>> = Vec::new();
         let mut places = BTreeMap::new();
+        let mut risks = BTreeSet::new();
 
         for family in
             self.ranked.chunk_by(|_, next| next.is_symptom).filter(|family| family[0].finding.counts())
         {
             let entry = family[0];
-            let needs_action = family.iter().any(|member| self.needs_action(member.finding));
-            let message = match (entry.finding.outcome, entry.finding.impact) {
-                (Outcome::Fail, Some(Impact::AtRisk)) => Some(&entry.finding.title),
-                (Outcome::Fail, _) => Some(&entry.finding.identity),
+            let root = entry.finding;
+            let members = || family.iter().map(|member| member.finding);
+
+            let needs_action = members().any(|member| self.needs_action(member));
+            let distinction = if members().any(|member| member.outcome == Outcome::Fail) {
+                Some(&root.identity)
+            } else {
                 // Each single point of failure that takes something else down for good needs its own fix.
-                _ if entry.finding.code == codes::LOSS_NOT_SURVIVED => entry.finding.consequences.first(),
-                _ => None,
+                root.consequences.first().filter(|_| root.code == codes::LOSS_NOT_SURVIVED)
             };
 
-            let key = (entry.chapter, &entry.finding.code, message, needs_action);
+            let key = (entry.chapter, &root.code, distinction, needs_action);
             let place = *places.entry(key).or_insert(causes.len());
-            match causes.get_mut(place) {
-                Some(cause) => cause.related += family.len(),
-                None => causes.push(Cause { entry, related: family.len() - 1, needs_action }),
+            if let Some(cause) = causes.get_mut(place) {
+                cause.related.extend(members());
+                continue;
             }
+
+            let is_risk = root.outcome == Outcome::Fail && root.impact == Some(Impact::AtRisk);
+            let is_repeat = is_risk && !risks.insert(&root.code);
+            causes.push(Cause { entry, related: members().skip(1).collect(), needs_action, is_repeat });
+        }
+
+        // A short list should explain each kind of failure before it explains one kind twice.
+        if let Some(last) = causes.iter().rposition(|cause| cause.entry.finding.outcome == Outcome::Fail) {
+            causes[..=last].order_by_key(|cause| cause.is_repeat);
         }
 
         // Many failures of one section must not crowd out what blocks the upgrade or the new manifests.

@@ -1,6 +1,6 @@
 //! Markdown for the review of a change: the verdict, what changes and what fails, with the rest collapsed.
 
-use super::markdown::{LENGTH_MAX, clipped, list_errors, plain, table};
+use super::markdown::{LENGTH_MAX, clipped, decision, list_errors, plain, section, table};
 use super::outline::{Outline, cause_text};
 use super::{gap_details, is_command, source_facts};
 use crate::change::existing_problems;
@@ -17,12 +17,8 @@ pub(super) fn markdown(report: &Report, change: &Chapter) -> String {
     let mut text = format!("### {}\n\n", plain(&report.verdict.words));
     text +=
         &format!("seaworthy {}: {}\n\n", plain(&report.command), clipped(&source_facts(report).join(", ")));
-    text += &format!(
-        "- {} **{}**: {}\n",
-        change.outcome.marker(),
-        plain(&change.title),
-        plain(change.one_line())
-    );
+    text += &decision(report);
+    text += &section(change);
     text.extend(change.prose.iter().map(|paragraph| format!("- Note: {}\n", clipped(paragraph))));
     list_errors(&mut text, report);
     changes(&mut text, report);

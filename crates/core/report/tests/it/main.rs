@@ -3,6 +3,7 @@
 mod claims;
 mod codes;
 mod common;
+mod decisions;
 mod ranking;
 mod schema;
 mod verdict;

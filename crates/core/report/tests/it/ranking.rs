@@ -110,7 +110,7 @@ fn text_links_causes_and_symptoms_and_gives_the_reason_of_a_waiver() {
 }
 
 #[test]
-fn the_ending_and_the_summary_fit_the_screen_with_any_text() {
+fn the_ending_and_the_summary_show_fewer_entries_rather_than_cut_a_text() {
     let wordy = |at: usize| {
         let name = format!("a-deployment-with-a-very-long-name-that-fills-most-of-a-line-{at}");
         let mut finding = failure(&name, Some(Impact::Outage)).remedy("do this and that ".repeat(20));
@@ -123,9 +123,13 @@ fn the_ending_and_the_summary_fit_the_screen_with_any_text() {
     let full = text(&report, &options);
     let short = summary(&report, &options, Frame::default());
     assert!(full.lines().skip_while(|line| *line != "Fix first:").count() < 24, "{full}");
-    assert!(short.lines().count() <= 60 && short.contains("help: do this"), "{short}");
+    assert!((0..9).all(|at| short.contains(&format!("a-line-{at}"))), "{short}");
+
+    let count = |word| short.matches(word).count();
+    assert_eq!(["help:", "this", "title", "consequence"].map(count), [3, 3 * 20, 3 * 30, 3 * 30], "{short}");
     assert!(full.contains("explain POD_CRASH_LOOP\n"), "{full}");
     for written in [full, short] {
+        assert!(!written.contains('…'), "{written}");
         assert!(written.lines().all(|line| line.chars().count() <= 80), "{written}");
         assert!(written.contains("Fix first:") && written.ends_with("\n9 failures\n"), "{written}");
     }

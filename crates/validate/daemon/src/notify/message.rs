@@ -12,6 +12,8 @@ pub(super) const ENTRIES_MAX: usize = 100;
 /// The limit on findings in the text.
 const LISTED_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 300;
+/// The limit on a line about the decision, a gap or the coverage, each of which has several parts.
+const DECISION_CHARS_MAX: usize = 800;
 /// How many lines of a diagnosis a chat message has.
 const DIAGNOSIS_LINES_MAX: usize = 3;
 /// How many consequences a chat message has per finding. They name the workloads that are affected.
@@ -142,7 +144,11 @@ pub(super) struct Message<'a> {
 
 /// Returns text as one line of limited length. It is redacted first, because half a secret is not recognized.
 fn line(text: &str) -> String {
-    truncated(&redact::text(text).replace('\n', " "), LINE_CHARS_MAX)
+    line_within(text, LINE_CHARS_MAX)
+}
+
+fn line_within(text: &str, chars_max: usize) -> String {
+    truncated(&redact::text(text).replace('\n', " "), chars_max)
 }
 
 /// Prevents mentions and hidden links: <https://docs.slack.dev/messaging/formatting-message-text>.
@@ -197,10 +203,8 @@ impl<'a> Message<'a> {
 
     fn text_with(&self, listed: usize) -> String {
         let mut lines = vec![line(&self.report.verdict.words), line(&self.origin())];
-        lines.extend(self.report.decision_words().map(|words| format!("Decision: {words}")));
-        if let Some(coverage) = &self.report.coverage {
-            lines.push(format!("Coverage: {}", line(&coverage.summary_within(LINE_CHARS_MAX))));
-        }
+        let decision = report::write::notification_lines(self.report);
+        lines.extend(decision.iter().map(|text| line_within(text, DECISION_CHARS_MAX)));
         lines.extend(self.entries[..listed].iter().flat_map(|entry| entry.lines(self.run.is_some())));
         let more = self.changes.len() - listed;
         lines.extend((more > 0).then(|| format!("and {more} more")));

@@ -65,6 +65,9 @@ fn is_page(path: &str) -> bool {
     Path::new(path).extension().is_some_and(|extension| extension == "html")
 }
 
+/// The hash of the script in the stored reports of earlier releases, whose search must keep working.
+const EARLIER_SCRIPT: &str = "sha256-RX77LNYVz6Fua5Jvt2E0zjzjudq7hDknEYRfVQiS6rQ=";
+
 /// Who wrote a file, which decides whether it may run the script of HTML reports.
 #[derive(Clone, Copy)]
 enum Author {
@@ -75,7 +78,9 @@ enum Author {
 fn sandboxed(media_type: &'static str, bytes: Vec<u8>, author: Author) -> WebResult {
     let mut response = body(media_type, bytes)?;
     let sandbox = match author {
-        Author::Seaworthy => format!("sandbox allow-scripts; script-src '{}'", report::write::script_hash()),
+        Author::Seaworthy => {
+            format!("sandbox allow-scripts; script-src '{}' '{EARLIER_SCRIPT}'", report::write::script_hash())
+        }
         Author::WorkflowStep => "sandbox".to_owned(),
     };
     let policy = format!("{sandbox}; default-src 'none'; style-src 'unsafe-inline'; img-src data:");

@@ -3,7 +3,8 @@
 use super::schedule::{Schedule, ScheduledStep};
 use super::{Banner, finding_groups, title};
 use crate::runbook::Runbook;
-use crate::write::markdown::plain;
+use crate::write::gaps::{Gaps, Limits};
+use crate::write::markdown::{decision_line, plain};
 use crate::write::outline::{Outline, affected};
 use crate::write::{fixes, is_command, sentence, source_facts};
 use crate::{Finding, Report};
@@ -16,6 +17,8 @@ pub fn runbook_markdown(report: &Report) -> String {
     let mut text =
         format!("# Runbook: {}\n\n{}\n", plain(title(report)), plain(&source_facts(report).join(", ")));
     text += &decision(report);
+    text += &list("Gaps", &Gaps::of(report, Limits::DOCUMENT).lines());
+
     let outline = Outline::of(report);
     for group in finding_groups(report, &outline) {
         text += &format!("\n## {}\n\n{}\n\n", group.heading, group.introduction);
@@ -37,8 +40,7 @@ pub(in crate::write) fn markdown_section(report: &Report) -> Option<String> {
 }
 
 fn decision(report: &Report) -> String {
-    let decision = Banner::of(report);
-    list(&format!("Decision: {}", decision.words), &decision.reasons)
+    list(&decision_line(report), &Banner::of(report).reasons)
 }
 
 /// Writes a section that is a list, unless the list is empty.

@@ -5,9 +5,10 @@ mod schedule;
 
 use askama::Template;
 
+use super::gaps::{Gaps, HOW_TO_ACCEPT, Limits};
 use super::html::cards;
 use super::outline::Outline;
-use super::{WriteError, decisive_gaps, errors, sentence, source_facts};
+use super::{WriteError, errors, sentence, source_facts};
 use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::runbook::Runbook;
@@ -19,7 +20,7 @@ pub(super) use markdown::{fenced, markdown_section};
 
 /// The decision, as a document shows it.
 pub(super) struct Banner {
-    pub(super) words: &'static str,
+    pub(super) clauses: Vec<String>,
     /// The class of the banner in the style sheet.
     pub(super) class: &'static str,
     reasons: Vec<String>,
@@ -30,7 +31,7 @@ impl Banner {
         let decision = report.decision.unwrap_or(Decision::Unknown);
         let counts = &report.verdict.counts;
         let class = match decision {
-            Decision::Go if counts.warnings + counts.not_counted == 0 => "proven",
+            Decision::Go if counts.warnings + counts.not_counted + report.assumptions.len() == 0 => "proven",
             Decision::Go => "qualified",
             Decision::NoGo => "findings",
             Decision::Unknown => "could_not_look",
@@ -38,11 +39,10 @@ impl Banner {
 
         let mut reasons = vec![report.verdict.words.clone()];
         reasons.extend(errors(report));
-        reasons.extend(decisive_gaps(report));
         reasons.extend(report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary)));
 
         let reasons = reasons.iter().map(|reason| sentence(reason.trim_end_matches('.'))).collect();
-        Self { words: decision.words(), class, reasons }
+        Self { clauses: report.decision_clauses(), class, reasons }
     }
 }
 
@@ -93,6 +93,7 @@ struct Page<'a> {
     title: &'a str,
     facts: String,
     decision: Banner,
+    gaps: Gaps<'a>,
     window: Option<String>,
     /// Each group with the HTML of its findings.
     groups: Vec<(FindingGroup<'a>, String)>,
@@ -135,6 +136,7 @@ pub fn runbook_html(report: &Report) -> Result<String, WriteError> {
         title: title(report),
         facts: source_facts(report).join(" · "),
         decision: Banner::of(report),
+        gaps: Gaps::of(report, Limits::DOCUMENT),
         window: window(report),
         groups,
         fixes: super::fixes::html(report)?,

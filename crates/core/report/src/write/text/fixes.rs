@@ -4,16 +4,16 @@ use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::{Fixes, Outcome};
 
 impl Page {
-    /// Says what the patches achieve and where they are, in at most `lines_max` lines each.
-    pub(super) fn fixes_in_brief(&mut self, fixes: &Fixes, lines_max: usize) {
-        self.clipped("Fixes: ", PLAIN, &fixes.summary, lines_max);
-        self.clipped("       ", PLAIN, &fixes.tally(), lines_max);
+    /// Says what the patches achieve and where they are.
+    pub(super) fn fixes_in_brief(&mut self, fixes: &Fixes) {
+        self.wrapped("Fixes: ", PLAIN, &fixes.summary);
+        self.wrapped("       ", PLAIN, &fixes.tally());
     }
 
     /// Writes each patch with its diff and its command, and the findings that got none.
     pub(super) fn fixes(&mut self, fixes: &Fixes) {
         self.gap();
-        self.fixes_in_brief(fixes, usize::MAX);
+        self.fixes_in_brief(fixes);
         self.wrapped("       ", PLAIN, &fixes.downtime_sentence().unwrap_or_default());
 
         for patch in &fixes.patches {
@@ -32,7 +32,7 @@ impl Page {
                 self.line(&format!("    {}", self.paint(style, line)));
             }
             if let Some(command) = &patch.apply {
-                self.step("    apply: ", command, usize::MAX);
+                self.step("    apply: ", command);
             }
         }
 

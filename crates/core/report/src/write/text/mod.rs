@@ -1,18 +1,22 @@
-//! Terminal output: the full report, and the short forms of [`brief`].
+//! Terminal output: the full report, and its short forms.
 
-mod brief;
+mod compact;
+mod decision;
+mod fix_first;
 mod fixes;
 mod page;
 mod summary;
 
+use super::gaps::Limits;
 use super::outline::{Cause, Outline, affected, cause_text};
-use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason};
+use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason, workloads};
 use crate::phrase::plural;
 use crate::rank::Ranked;
-use crate::{Chapter, Code, Outcome, ProblemKind, Report, Standing, Verdict};
+use crate::{Chapter, Code, Decision, Outcome, ProblemKind, Report, Standing, Verdict};
+use fix_first::Place;
 use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
 
-pub use brief::compact;
+pub use compact::compact;
 pub use summary::{Frame, summary};
 
 #[derive(Clone, Copy, Debug)]
@@ -45,9 +49,10 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     let outline = Outline::of(report);
     let mut page = Page::new(*options);
     page.head(report);
-    if report.change().is_none() {
-        page.decision(report, usize::MAX);
-    }
+    page.decision(report);
+    page.gap();
+    page.open_and_accepted_gaps(report, if options.verbose { Limits::NONE } else { Limits::SCREEN });
+
     let is_restricted = report.unread.iter().any(|unread| unread.forbidden && unread.not_given);
     for (at, chapter) in report.chapters.iter().enumerate() {
         page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at), is_restricted);
@@ -64,7 +69,7 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     end.last_lines(report, if causes.is_empty() { &minor } else { &causes });
     page.gap();
     if page.rows + end.rows > SCREEN_ROWS && !causes.is_empty() {
-        page.fix_first(&outline, &causes, false, SCREEN_ROWS.saturating_sub(end.rows));
+        page.fix_first(&outline, &causes, Place::AfterFindings, SCREEN_ROWS.saturating_sub(end.rows));
     }
     page.append(&end);
     page.out
@@ -86,6 +91,7 @@ impl Page {
         self.gap();
         self.wrapped(&format!("{} ", self.badge(chapter.outcome)), BOLD, &chapter.title);
         self.wrapped("      ", PLAIN, &chapter.headline);
+        self.workloads(chapter);
         for error in &chapter.errors {
             self.wrapped("      error: ", colour_of(Outcome::Error), error);
         }
@@ -115,11 +121,22 @@ impl Page {
         }
         for paragraph in &chapter.prose {
             self.gap();
-            self.step("  ", paragraph, usize::MAX);
+            self.step("  ", paragraph);
         }
         self.figures(chapter);
         chapter.tables.iter().for_each(|table| self.table(table));
         self.checks(chapter, is_restricted);
+    }
+
+    /// Names the workloads that come to harm or, with `verbose`, all whose claims do not simply hold.
+    fn workloads(&mut self, chapter: &Chapter) {
+        let lines = match &chapter.claims {
+            Some(claims) if self.options.verbose => workloads::exceptions(claims),
+            _ => workloads::harms(chapter),
+        };
+        for line in lines {
+            self.wrapped("      - ", PLAIN, &line);
+        }
     }
 
     fn finding(&mut self, entry: &Ranked<'_>) {
@@ -186,7 +203,7 @@ impl Page {
         }
 
         for step in &finding.remedy {
-            self.step("    help: ", step, usize::MAX);
+            self.step("    help: ", step);
         }
     }
 
@@ -277,7 +294,7 @@ impl Page {
             let lead = if problem.kind == ProblemKind::Internal { "internal error: " } else { "error: " };
             self.wrapped(lead, colour_of(Outcome::Fail), &problem.message);
             if let Some(hint) = &problem.hint {
-                self.step("  help: ", hint, usize::MAX);
+                self.step("  help: ", hint);
             }
         }
     }
@@ -285,7 +302,7 @@ impl Page {
     fn next(&mut self, report: &Report) {
         self.gap();
         for step in &report.next {
-            self.step("next: ", step, usize::MAX);
+            self.step("next: ", step);
         }
     }
 
@@ -300,6 +317,7 @@ impl Page {
     /// Writes the last line. It is never wrapped, so that `tail -1` gets all of it.
     fn verdict(&mut self, report: &Report) {
         let outcome = match report.verdict.result {
+            Verdict::NothingWrong if report.decision == Some(Decision::Unknown) => Outcome::Error,
             Verdict::Proven | Verdict::NothingWrong if report.verdict.counts.warnings > 0 => Outcome::Warn,
             Verdict::Proven | Verdict::NothingWrong => Outcome::Pass,
             Verdict::CouldNotLook => Outcome::Error,

@@ -69,20 +69,10 @@ impl Page {
 
     /// Writes wrapped text with a hanging indent after `lead`.
     pub(super) fn wrapped(&mut self, lead: &str, style: &str, text: &str) {
-        self.clipped(lead, style, text, usize::MAX);
-    }
-
-    /// Like [`Page::wrapped`], but ends with an ellipsis after `lines_max` lines.
-    pub(super) fn clipped(&mut self, lead: &str, style: &str, text: &str, lines_max: usize) {
         let indent = columns(lead);
         let room = self.width().saturating_sub(indent).max(20);
         let mut lines = wrap(text, room);
-        if lines.len() > lines_max {
-            lines.truncate(lines_max);
-            if let Some(last) = lines.last_mut() {
-                *last = format!("{} …", wrap(last, room - 2).swap_remove(0));
-            }
-        }
+
         let fits_below = |word: &String| (room + 1..=self.width()).contains(&columns(word));
         if !lead.trim().is_empty() && lines.first().is_none_or(fits_below) {
             lines.insert(0, String::new());
@@ -99,11 +89,11 @@ impl Page {
     }
 
     /// Writes a remedy step. A command is not wrapped, so that it can be copied.
-    pub(super) fn step(&mut self, lead: &str, step: &str, lines_max: usize) {
+    pub(super) fn step(&mut self, lead: &str, step: &str) {
         if is_command(step) {
             self.line(&format!("{lead}{step}"));
         } else {
-            self.clipped(lead, PLAIN, step, lines_max);
+            self.wrapped(lead, PLAIN, step);
         }
     }
 

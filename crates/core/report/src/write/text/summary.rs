@@ -1,16 +1,19 @@
 //! The answer of `trial` and `rehearse` on one screen.
 
 use super::TextOptions;
+use super::fix_first::Place;
 use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::change::existing_problems;
 use crate::phrase::plural;
+use crate::write::gaps::Limits;
 use crate::write::outline::{Cause, Outline, more};
-use crate::write::{decisive_gaps, errors, runbook, source_facts};
+use crate::write::{errors, source_facts};
 use crate::{Chapter, Decision, Outcome, Report, Table};
 use object::OrderBy;
 
+/// The lengths that the summary aims for. They only decide how many entries "Fix first" explains.
 const ROWS_IF_PASSED: usize = 25;
-const ROWS_MAX: usize = 60;
+const ROWS_IF_FAILED: usize = 60;
 
 /// An upgrade over many versions has more sections. The best ones then share a line.
 const SECTIONS_MAX: usize = 6;
@@ -31,89 +34,55 @@ pub struct Frame<'a> {
 
 /// Writes the decision, a line per section, the findings worth acting on, the coverage and the verdict.
 pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> String {
-    let rows_max = if report.verdict.exit_code == 0 { ROWS_IF_PASSED } else { ROWS_MAX };
-
-    let page = lay_out(report, options, frame, rows_max, 2);
-    if page.rows <= rows_max { page.out } else { lay_out(report, options, frame, rows_max, 1).out }
-}
-
-/// Lays the summary out with at most `lines_max` lines for each text. "Fix first" gets the rows that remain.
-fn lay_out(
-    report: &Report,
-    options: &TextOptions,
-    frame: Frame<'_>,
-    rows_max: usize,
-    lines_max: usize,
-) -> Page {
     let outline = Outline::of(report);
     let (urgent, minor) = outline.causes();
 
     let mut page = Page::new(*options);
     page.wrapped("", BOLD, frame.first);
     page.gap();
-    if report.change().is_none() {
-        page.decision(report, lines_max);
-    }
-    page.clipped("", DIM, &source_facts(report).join(" · "), lines_max);
+    page.decision(report);
+    page.wrapped("", DIM, &source_facts(report).join(" · "));
     page.gap();
-    page.sections(report.change().map_or(&report.chapters[..], std::slice::from_ref), lines_max);
-    page.first_errors(report, lines_max + 1);
+    page.sections(report.deciding_chapters());
+    page.first_errors(report);
     if let Some(table) = report.changes() {
         page.first_changes(table);
     }
     page.gap();
 
+    // Gaps come first if they are the reason for the decision.
     let mut end = Page::new(*options);
+    let part = if report.decision == Some(Decision::Unknown) { &mut page } else { &mut end };
+    part.open_and_accepted_gaps(report, Limits::SCREEN.unless_no_go(report));
+    page.gap();
+
     if let Some(existing) = existing_problems(&report.chapters) {
-        end.clipped("Not counted: ", DIM, &format!("{existing} that the cluster has without the change"), 1);
+        end.wrapped("Not counted: ", DIM, &format!("{existing} that the cluster has without the change"));
     }
-    end.minor(
-        &minor,
-        if lines_max > 1 && (urgent.len() < 2 || rows_max == ROWS_MAX) { MINOR_MAX } else { 1 },
-    );
+    end.minor(&minor);
     if let Some(fixes) = &report.fixes {
-        end.fixes_in_brief(fixes, lines_max + 1);
+        end.fixes_in_brief(fixes);
     }
     if let Some(coverage) = &report.coverage {
-        // Wrapping between words leaves a part of each line empty.
-        let length = (lines_max + 1) * (end.width() - 20);
-        end.wrapped("Coverage: ", PLAIN, &coverage.summary_within(length));
+        end.wrapped("Coverage: ", PLAIN, &coverage.summary);
     }
     for step in &report.next {
-        end.step("next: ", step, lines_max);
+        end.step("next: ", step);
     }
-    end.clipped("", PLAIN, frame.location, lines_max + 1);
+    end.wrapped("", PLAIN, frame.location);
     end.verdict(report);
     frame.last.lines().for_each(|line| end.line(line));
 
     if !urgent.is_empty() {
-        page.fix_first(&outline, &urgent, true, rows_max.saturating_sub(page.rows + end.rows));
+        let rows = if report.verdict.exit_code == 0 { ROWS_IF_PASSED } else { ROWS_IF_FAILED };
+        page.fix_first(&outline, &urgent, Place::Summary, rows.saturating_sub(page.rows + end.rows));
     }
     page.append(&end);
-    page
+    page.out
 }
 
 impl Page {
-    /// Writes the decision, why it is unknown, and the maintenance window.
-    pub(super) fn decision(&mut self, report: &Report, lines_max: usize) {
-        let Some(decision) = report.decision else { return };
-
-        let colour = colour_of(match decision {
-            Decision::Go => Outcome::Pass,
-            Decision::NoGo => Outcome::Fail,
-            Decision::Unknown => Outcome::Error,
-        });
-        self.line(&self.paint(&format!("1;{colour}"), &format!("Decision: {}", decision.words())));
-
-        if let Some(gap) = decisive_gaps(report).first().filter(|_| decision == Decision::Unknown) {
-            self.clipped("  ", PLAIN, gap, lines_max);
-        }
-        if let Some(window) = runbook::window(report) {
-            self.clipped("", PLAIN, &window, lines_max);
-        }
-    }
-
-    fn sections(&mut self, chapters: &[Chapter], lines_max: usize) {
+    fn sections(&mut self, chapters: &[Chapter]) {
         let mut worst_first: Vec<usize> = (0..chapters.len()).collect();
         worst_first.order_by_key(|at| std::cmp::Reverse(chapters[*at].outcome));
         let count = if chapters.len() > SECTIONS_MAX { SECTIONS_MAX - 1 } else { chapters.len() };
@@ -122,7 +91,8 @@ impl Page {
 
         for chapter in shown.iter().map(|at| &chapters[*at]) {
             let line = format!("{}: {}", chapter.title, chapter.one_line());
-            self.clipped(&format!("{} ", self.badge(chapter.outcome)), PLAIN, &line, lines_max);
+            self.wrapped(&format!("{} ", self.badge(chapter.outcome)), PLAIN, &line);
+            self.workloads(chapter);
         }
         if let Some(worst) = others.first() {
             self.line(&format!(
@@ -142,32 +112,33 @@ impl Page {
         self.table(&shown);
     }
 
-    fn first_errors(&mut self, report: &Report, lines_max: usize) {
+    fn first_errors(&mut self, report: &Report) {
         let errors = errors(report);
         for error in errors.iter().take(ERRORS_MAX) {
-            self.clipped("error: ", colour_of(Outcome::Error), error, lines_max);
+            self.wrapped("error: ", colour_of(Outcome::Error), error);
         }
         if errors.len() > ERRORS_MAX {
             self.line(&format!("error: and {}", plural(errors.len() - ERRORS_MAX, "more error")));
         }
     }
 
-    /// Writes one line for each kind of warning that needs no action now.
-    fn minor(&mut self, causes: &[Cause<'_>], count: usize) {
-        let (shown, others) = causes.split_at(if causes.len() > count { count - 1 } else { causes.len() });
+    /// Writes an entry for each kind of warning that needs no action now.
+    fn minor(&mut self, causes: &[Cause<'_>]) {
+        let (shown, others) =
+            causes.split_at(if causes.len() > MINOR_MAX { MINOR_MAX - 1 } else { causes.len() });
 
         for cause in shown {
             let finding = cause.entry.finding;
-            let line = match cause.related {
+            let line = match cause.related.len() {
                 0 => format!("{} {}: {}", finding.code, finding.shown_object(), finding.title),
                 others => {
                     format!("{} ({} warnings), first on {}", finding.code, others + 1, finding.shown_object())
                 }
             };
-            self.clipped("Minor: ", DIM, &line, 1);
+            self.wrapped("Minor: ", DIM, &line);
         }
         if !others.is_empty() {
-            self.clipped("Minor: ", DIM, &more(others, "warning"), 1);
+            self.wrapped("Minor: ", DIM, &more(others, "warning"));
         }
     }
 }

@@ -1,0 +1,124 @@
+//! The "Fix first" list.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use object::OrderBy;
+
+use super::page::{BOLD, DIM, PLAIN, Page};
+use crate::phrase::abbreviate;
+use crate::write::is_command;
+use crate::write::outline::{Cause, Outline, TOP_MAX, more};
+use crate::{Finding, Outcome};
+
+/// The number of entries that the summary explains.
+const ENTRIES_MIN: usize = 3;
+const ENTRIES_MAX: usize = 7;
+
+/// The number of objects that one list names, if it has failures and if it has only warnings.
+const FAILURES_MAX: usize = 100;
+const WARNINGS_MAX: usize = 3;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Place {
+    /// At the end of the full report, which has shown every finding with its remedy.
+    AfterFindings,
+    Summary,
+}
+
+impl Page {
+    /// Explains as many causes as fit into `rows`. The list takes more rows rather than cut a text or omit a blocker.
+    pub(super) fn fix_first(
+        &mut self,
+        outline: &Outline<'_>,
+        causes: &[Cause<'_>],
+        place: Place,
+        rows: usize,
+    ) {
+        let list = |count: usize| {
+            let (explained, others) = causes.split_at(count.min(causes.len()));
+
+            let mut page = Page::new(self.options);
+            page.wrapped("", BOLD, "Fix first:");
+            for (at, cause) in explained.iter().enumerate() {
+                page.cause(outline, at + 1, cause, place);
+            }
+
+            match place {
+                _ if others.is_empty() => {}
+                Place::AfterFindings => page.wrapped("   and ", DIM, &more(others, "more finding")),
+                Place::Summary => page.names_by_code(others),
+            }
+            page.gap();
+            page
+        };
+
+        let (fewest, most) = if place == Place::Summary { (ENTRIES_MIN, ENTRIES_MAX) } else { (1, TOP_MAX) };
+        let fitting = (fewest + 1..=most).rev().map(list).find(|page| page.rows <= rows);
+        let page = fitting.unwrap_or_else(|| list(fewest));
+        self.append(&page);
+    }
+
+    fn cause(&mut self, outline: &Outline<'_>, number: usize, cause: &Cause<'_>, place: Place) {
+        let finding = cause.entry.finding;
+        let object = finding.shown_object();
+        let chapter = outline.chapter_of(&cause.entry).map(|title| format!("[{title}]")).unwrap_or_default();
+        self.fields(
+            &format!("{number}. {} ", self.badge(finding.outcome)),
+            &[(BOLD, &object), (PLAIN, &finding.code), (DIM, &chapter), (DIM, &cause.others())],
+        );
+
+        self.wrapped("   ", PLAIN, &finding.title);
+        if let Some(observation) = finding.diagnosis.first() {
+            self.wrapped(&format!("   {}: ", observation.kind.as_str()), PLAIN, &observation.text);
+        }
+        if let Some(consequence) = finding.consequences.first() {
+            self.wrapped("   impact: ", PLAIN, consequence);
+        }
+        if place == Place::AfterFindings {
+            return;
+        }
+
+        // Most commands only show more, so a step that says what to change is the better fix.
+        if let Some(step) = finding.remedy.iter().find(|step| !is_command(step)).or(finding.remedy.first()) {
+            self.step("   help: ", step);
+        }
+
+        let mut related = cause.related.clone();
+        related.retain(|other| other.shown_object() != object);
+        if !related.is_empty() {
+            self.wrapped("   related: ", DIM, &objects(&related));
+        }
+    }
+
+    /// Names the objects of the causes that there is no room to explain.
+    fn names_by_code(&mut self, causes: &[Cause<'_>]) {
+        let mut groups: Vec<Vec<&Finding>> = Vec::new();
+        for cause in causes {
+            for &finding in [&cause.entry.finding].into_iter().chain(&cause.related) {
+                let is_alike =
+                    |other: &Finding| other.code == finding.code && other.outcome == finding.outcome;
+                match groups.iter_mut().find(|alike| is_alike(alike[0])) {
+                    Some(alike) => alike.push(finding),
+                    None => groups.push(vec![finding]),
+                }
+            }
+        }
+        groups.order_by_key(|alike| Reverse(alike[0].outcome));
+
+        self.wrapped("", BOLD, "Then:");
+        for alike in groups {
+            let lead = format!("   {} ", self.badge(alike[0].outcome));
+            self.fields(&lead, &[(PLAIN, &objects(&alike)), (DIM, &alike[0].code)]);
+        }
+    }
+}
+
+fn objects(findings: &[&Finding]) -> String {
+    let has_failure = findings.iter().any(|finding| finding.outcome == Outcome::Fail);
+
+    let mut seen = BTreeSet::new();
+    let names =
+        findings.iter().map(|finding| finding.shown_object()).filter(|name| seen.insert(name.clone()));
+    abbreviate(names, if has_failure { FAILURES_MAX } else { WARNINGS_MAX })
+}
