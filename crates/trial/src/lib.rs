@@ -29,7 +29,6 @@
 //! - A lookalike that does not look broken is an error of the chapter, because it proves nothing. So is a
 //!   route on which the check and the simulated data plane disagree.
 
-mod already_down;
 pub mod codes;
 mod demo;
 mod fixes;
@@ -40,7 +39,6 @@ mod resilience;
 mod upgrade;
 mod validate;
 
-pub use already_down::unreported_outages;
 pub use demo::actions::ActionError;
 pub use demo::run::{DemoCluster, DemoError, RouteResponse, run_demo};
 pub use demo::self_test::{expect_demo_upgrade, self_test_summary, validate_demo};

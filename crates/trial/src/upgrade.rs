@@ -1,14 +1,13 @@
 //! Chapters 3 and 4: the upgrade to the next minor version, and its rollback.
 
 use object::Selector;
-use rehearse::{
-    CONTROL_PLANE_UPGRADE, NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, upgrade_headline,
-};
+use rehearse::{CONTROL_PLANE_UPGRADE, NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy};
+use report::claims::Event;
 use report::runbook::Runbook;
 use report::{Chapter, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Table};
 use rules::Parameters;
 use scenario::InitialState;
-use scenario::simulation::{ControllerManagerLookup, STAND_INS};
+use scenario::simulation::{ControllerManagerLookup, STAND_INS, claims};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use view::View;
@@ -38,14 +37,14 @@ impl UpgradeTest<'_> {
         let view = self.view;
         let to = match Plan::next_version(view, None) {
             Ok(to) => to,
-            Err(error) => return (vec![skipped(error.to_string())], None),
+            Err(error) => return (vec![skipped(view, error.to_string())], None),
         };
 
         let plan = Plan::new(view, None, &to.to_string())
             .and_then(|plan| plan.with_parameters(view, parameters.clone()));
         match plan.and_then(|plan| self.run(&Plan { simulates_every_pod, ..plan })) {
             Ok((chapters, runbook)) => (chapters, Some(runbook)),
-            Err(error) => (vec![failed(&error)], None),
+            Err(error) => (vec![failed(view, &error)], None),
         }
     }
 
@@ -64,8 +63,7 @@ impl UpgradeTest<'_> {
                 chapter.checks.retain(|check| plan.parameters.rules().rule(&check.name).is_none());
                 remove_health_checks(chapter);
                 if runbook.steps.is_empty() {
-                    chapter.headline = "the version does not change".to_owned();
-                    chapter.skipped = Some(chapter.headline.clone());
+                    chapter.skipped = Some("there is nothing to upgrade".to_owned());
                 }
             } else if chapter.id == format!("back-from-{}", to.minor) {
                 chapter.id = IDS[1].to_owned();
@@ -84,10 +82,9 @@ fn remove_health_checks(chapter: &mut Chapter) {
     let codes: BTreeSet<&str> = repeated.iter().map(|finding| finding.code.as_str()).collect();
 
     chapter.judge();
-    chapter.headline = upgrade_headline(chapter);
-    if !codes.is_empty() {
+    if let Some(claims) = chapter.claims.as_mut().filter(|_| !codes.is_empty()) {
         let codes = codes.into_iter().collect::<Vec<_>>().join(", ");
-        chapter.headline += &format!("; before the upgrade, also fix {codes} (listed under Health)");
+        claims.remarks.push(format!("before the upgrade, also fix {codes} (listed under Health)"));
     }
 
     // `rehearse` would fail here, so the section must not pass.
@@ -97,21 +94,21 @@ fn remove_health_checks(chapter: &mut Chapter) {
     }
 }
 
-fn not_simulated(subject: &str, reason: &str) -> Gap {
-    Gap::new(GapKind::NotSimulated, subject, reason)
+fn not_simulated(view: &View, reason: &str) -> Chapter {
+    let mut chapter = Chapter::of_claims(IDS[0], TITLE, claims::list(Event::Upgrade, view));
+    chapter.gaps.push(Gap::new(GapKind::NotSimulated, "the upgrade", reason));
+    chapter
 }
 
-fn skipped(reason: String) -> Chapter {
-    let mut chapter = Chapter::new(IDS[0], TITLE, report::Examined::NOTHING);
-    chapter.gaps.push(not_simulated("the upgrade", &reason));
+fn skipped(view: &View, reason: String) -> Chapter {
+    let mut chapter = not_simulated(view, &reason);
     chapter.skipped = Some(reason);
     chapter.judge();
     chapter
 }
 
-fn failed(error: &PlanError) -> Chapter {
-    let mut chapter = Chapter::new(IDS[0], TITLE, report::Examined::NOTHING);
-    chapter.gaps.push(not_simulated("the upgrade", &error.to_string()));
+fn failed(view: &View, error: &PlanError) -> Chapter {
+    let mut chapter = not_simulated(view, &error.to_string());
     chapter.errors.push(error.to_string());
     chapter.judge();
     chapter

@@ -152,7 +152,7 @@ fn host_path_data_on_replaced_nodes_prevents_a_go_until_it_is_waived() {
 
     let has_gap = |flags: &str| {
         run(&cli, &format!("rehearse --controllers model -o json {flags}"), 0)
-            .contains("needs the data on its nodes")
+            .contains("fix or waive UPGRADE_LOCAL_DATA_LOST")
     };
     assert!(has_gap("--platform eks"));
     assert!(!has_gap("--platform eks --waive UPGRADE_LOCAL_DATA_LOST=cache"));

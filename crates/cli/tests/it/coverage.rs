@@ -132,8 +132,8 @@ fn go_needs_a_whole_cluster_and_tests_that_can_pass() {
         "plan.yaml",
         plan.replace("name: cart", "name: crat").replace("name: checkout", "name: chekout"),
     );
-    let misspelled = report(&cli, "trial --kubeconfig config --plan plan.yaml", 0);
-    assert_eq!(misspelled["decision"], "unknown");
+    let misspelled = report(&cli, "trial --kubeconfig config --plan plan.yaml", 1);
+    assert_eq!(misspelled["decision"], "no_go");
     assert_eq!(misspelled["chapters"][2]["findings"][0]["code"], "UPGRADE_TEST_INCONCLUSIVE");
 
     for (options, decision) in [("", "go"), (" -n shop", "unknown")] {

@@ -117,9 +117,6 @@ impl Job for Trial<'_> {
     }
 
     fn finish(&self, cluster: &Cluster<'_>, draft: &mut Draft) {
-        let is_selected = |workload: &object::Value| cluster.scope.has_object(workload);
-        draft.gaps.extend(trial::unreported_outages(&cluster.loaded.view, &draft.chapters[0], &is_selected));
-
         if self.change.is_some() {
             crate::change::conclude(cluster, draft, self.upgrade.is_chosen());
         }

@@ -4,6 +4,7 @@ use crate::failure::Failure;
 use crate::frontend::{Frontend, until_interrupted};
 use real_control_plane::{Binaries, BinariesError, StartingVersion, Version};
 use rehearse::Release;
+use report::claims::Event;
 use report::{Chapter, Draft, Gap, GapKind, Headline, Problem, ProblemKind};
 use std::path::Path;
 use view::View;
@@ -64,7 +65,9 @@ impl RealControlPlane {
         let result = result?;
 
         if let Some(version) = self.not_simulated {
-            let mut simulation = Chapter::new("simulation", "Simulated upgrade", report::Examined::NOTHING);
+            // A control plane without kubelets starts no pod, so it settles no claim.
+            let claims = scenario::simulation::claims::list(Event::Upgrade, view);
+            let mut simulation = Chapter::of_claims("simulation", "Simulated upgrade", claims);
             simulation.skipped = Some(format!(
                 "the simulator does not know Kubernetes {version}, so the preflight checks, node drains and \
                  Service outages were not tested"

@@ -4,14 +4,14 @@ use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise, i
 use super::prove::Attempt;
 use object::CollectMap;
 use report::runbook::Runbook;
-use report::{Chapter, Decision, Draft, RemainingDowntime, Standing, plural};
+use report::{Chapter, Decision, Draft, RemainingDowntime, Report, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most Services that the summary names.
 const NAMED_MAX: usize = 2;
 
-/// Returns the decision that the cluster would get with the patches.
-pub(super) fn decision(original: &Draft, control: &Attempt, patched: &Attempt) -> Option<Decision> {
+/// Returns the report that the cluster would get with the patches.
+pub(super) fn report(original: &Draft, control: &Attempt, patched: &Attempt) -> Report {
     let mut draft = original.clone();
     draft.chapters.clone_from(&patched.run.chapters);
     draft.runbook.clone_from(&patched.run.runbook);
@@ -45,7 +45,15 @@ pub(super) fn decision(original: &Draft, control: &Attempt, patched: &Attempt) -
     unseen.errors.extend(errors.cloned());
     draft.chapters.push(unseen);
 
-    draft.conclude().decision
+    // The same goes for gaps: a copy starts a pod that is stuck in the cluster.
+    let of_control = control.run.chapters.iter().flat_map(|chapter| &chapter.gaps);
+    let of_control: BTreeSet<&str> = of_control.map(|gap| gap.subject.as_str()).collect();
+    for chapter in &mut draft.chapters {
+        let gaps = original.chapters.iter().filter(|it| it.id == chapter.id).flat_map(|it| &it.gaps);
+        chapter.gaps.extend(gaps.filter(|gap| !of_control.contains(gap.subject.as_str())).cloned());
+    }
+
+    draft.conclude()
 }
 
 /// Returns the longest downtime of each Service over all steps of an upgrade.
@@ -63,12 +71,8 @@ pub(super) fn downtimes(runbook: Option<&Runbook>) -> Vec<RemainingDowntime> {
 }
 
 /// Says what the patches achieve: "With these 3 patches the upgrade is Go, and shop/checkout has no downtime."
-pub(super) fn summary(
-    original: &Draft,
-    control: &Attempt,
-    patched: &Attempt,
-    after: Option<Decision>,
-) -> String {
+pub(super) fn summary(original: &Draft, control: &Attempt, patched: &Attempt, report: &Report) -> String {
+    let after = report.decision;
     let before = original.clone().conclude().decision;
     let count = patched.patches.len();
     let these = if count == 1 { "this patch".to_owned() } else { format!("these {count} patches") };
@@ -95,13 +99,16 @@ pub(super) fn summary(
     };
 
     match after {
-        Some(Decision::Go) if before != after => format!("With {these} the upgrade is Go{downtime}."),
+        Some(Decision::Go) if before != after => match report.assumptions.join("; and if ") {
+            none if none.is_empty() => format!("With {these} the upgrade is Go{downtime}."),
+            conditions => format!("With {these} the upgrade is Go{downtime}, if {conditions}."),
+        },
         Some(Decision::NoGo) if before != after => {
             format!("With {these} {gone}{downtime}, but the upgrade is No-go in their trial.")
         }
         Some(Decision::NoGo) => format!("With {these} {gone}{downtime}, but the upgrade is still No-go."),
         Some(Decision::Unknown) => {
-            format!("With {these} {gone}{downtime}, but the upgrade is not fully tested.")
+            format!("With {these} {gone}{downtime}, but the upgrade is Undecided.")
         }
         Some(Decision::Go) | None => format!("With {these} {gone}{downtime}."),
     }

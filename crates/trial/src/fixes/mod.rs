@@ -93,8 +93,9 @@ impl FixSearch<'_> {
             return Ok(Vec::new());
         };
 
-        fixes.decision = benefit::decision(self.draft, &proof.control, passed);
-        fixes.summary = benefit::summary(self.draft, &proof.control, passed, fixes.decision);
+        let patched = benefit::report(self.draft, &proof.control, passed);
+        fixes.decision = patched.decision;
+        fixes.summary = benefit::summary(self.draft, &proof.control, passed, &patched);
         fixes.downtimes = benefit::downtimes(passed.run.runbook.as_ref());
         fixes.patches = passed.patches.iter().map(|patch| self.describe(patch, &proof.proven)).collect();
         Ok(passed.patches.clone())

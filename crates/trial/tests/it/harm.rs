@@ -5,7 +5,7 @@ use crate::losses::{HOST, deployment, lose, node, preferring, service, start, wo
 use crate::sampling::budget;
 use object::{Value, value};
 use rehearse::Plan;
-use report::{Chapter, Examined, Impact, Outcome};
+use report::{Chapter, Impact, Outcome};
 use scenario::InitialState;
 use std::collections::BTreeSet;
 use trial::LossSelection;
@@ -119,13 +119,9 @@ fn half_of_an_even_number_of_members_is_no_majority() {
 #[test]
 fn a_workload_that_is_down_without_a_finding_prevents_a_go() {
     let stuck = deployment("mailer", 1, value!({"nodeSelector": {"pool": "gone"}}));
-    let view = start(vec![node("a1", 8), stuck, deployment("web", 1, Value::map())], Vec::new()).view();
-
     let gaps =
-        trial::unreported_outages(&view, &Chapter::new("validate", "Health", Examined::NOTHING), &|_| true);
+        upgrade(&start(vec![node("a1", 8), stuck, deployment("web", 1, Value::map())], Vec::new())).gaps;
 
-    assert!(
-        matches!(&gaps[..], [gap] if gap.subject == "Deployment shop/mailer" && gap.is_decisive()),
-        "{gaps:?}"
-    );
+    let doubted: Vec<String> = gaps.iter().flat_map(report::Gap::objects).map(ToString::to_string).collect();
+    assert_eq!(doubted, ["Deployment shop/mailer"], "{gaps:?}");
 }

@@ -100,10 +100,20 @@ fn check(view: &View, planted: &[&str]) -> String {
     assert_eq!(outcomes(&by_default), outcomes(&in_full));
 
     let is_sampled = about_sample(&by_default).contains("It left out");
-    assert_eq!(by_default[0].headline.contains("with a sample of"), is_sampled, "{}", by_default[0].headline);
+    assert_eq!(remarks(&by_default[0]).contains("with a sample of"), is_sampled);
+
+    let settled = |chapters: &[Chapter]| {
+        let claims = chapters[..2].iter().flat_map(|chapter| chapter.claims.as_ref().unwrap().iter());
+        claims.map(|claim| claim.result().map(report::claims::ClaimResult::is_lasting)).collect::<Vec<_>>()
+    };
+    assert_eq!(settled(&by_default), settled(&in_full));
 
     assert_eq!(about_sample(&in_full), "");
     about_sample(&by_default)
+}
+
+fn remarks(chapter: &Chapter) -> String {
+    chapter.claims.as_ref().unwrap().remarks.join("; ")
 }
 
 fn about_sample(chapters: &[Chapter]) -> String {
@@ -178,7 +188,8 @@ fn the_headline_of_several_seeds_mentions_the_sample() {
     let plan = Plan::new(&view, Some("1.36"), "1.37").unwrap();
 
     let chapters = rehearse::rehearse(&view, &plan, 1..3, &|_| None, &|_| {}).unwrap().chapters;
-    assert!(chapters[0].headline.contains("in 2 rehearsals (with a sample of"), "{}", chapters[0].headline);
+    let remarks = remarks(&chapters[0]);
+    assert!(remarks.contains("with a sample of") && remarks.contains("2 seeds"), "{remarks}");
 }
 
 #[test]

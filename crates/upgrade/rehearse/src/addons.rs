@@ -4,18 +4,22 @@
 mod results;
 
 pub use results::{breaking_changes, in_rollback, unchecked_add_ons};
-pub(crate) use results::{conclude_rollback, report_not_simulated, restarted_workloads, why_not_simulated};
+pub(crate) use results::{report_not_simulated, restarted_workloads, why_not_simulated};
 
 use crate::{AddOnChange, ClusterPart, Plan, PlanStep, Release};
 use object::{ObjectExt, Value, value};
-use report::{Gap, GapKind, ObjectRef};
+use report::claims::{Assumption, Claims};
+use report::{Chapter, Gap, GapKind, ObjectRef};
+use rules::harm::object_of;
 use schema::Schema;
-use view::View;
+use view::{PodSpec, View};
 
 /// The resources in `kube-system` that are searched for add-ons.
 const KINDS: [&str; 2] = ["daemonsets.apps", "deployments.apps"];
 /// The programs that are released with Kubernetes. Others, such as kube-ovn, have versions of their own.
 const PROGRAMS: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler"];
+
+const NEW_IMAGE: &str = "the new image works in";
 
 impl Plan {
     /// Returns whether the plan leaves Kubernetes itself alone.
@@ -44,18 +48,40 @@ pub(crate) fn are_all_add_ons(steps: &[PlanStep]) -> bool {
     !steps.is_empty() && steps.iter().all(|step| step.part == ClusterPart::AddOns)
 }
 
-/// Returns a gap for each add-on that follows the cluster's version, but whose next image only its vendor knows.
-pub(crate) fn of_vendors(view: &View) -> Vec<Gap> {
-    let workloads = KINDS.into_iter().flat_map(|kind| view.list_in(kind, "kube-system"));
-    let gaps = workloads.filter_map(|workload| {
+/// Records the add-ons that follow the cluster's version, but whose next image only their vendor knows.
+pub(crate) fn report_vendors(chapter: &mut Chapter, view: &View) {
+    for workload in KINDS.into_iter().flat_map(|kind| view.list_in(kind, "kube-system")) {
         let containers = workload["spec"]["template"]["spec"]["containers"].items();
-        let (_, tag) = containers.iter().filter_map(kubernetes_image).find(|(_, tag)| has_suffix(tag))?;
+        let Some((_, tag)) = containers.iter().filter_map(kubernetes_image).find(|(_, tag)| has_suffix(tag))
+        else {
+            continue;
+        };
+        let name = ObjectRef::of(workload);
 
-        let subject = format!("the upgrade of {}", ObjectRef::of(workload));
+        // The platform ships a build for each version, so the claim has an assumption instead.
         let reason = format!("its tag {tag} is a vendor's, so upgrade it as your platform describes");
-        Some(Gap::new(GapKind::NotSimulated, subject, reason))
-    });
-    gaps.collect()
+        chapter.gaps.push(
+            Gap::new(GapKind::NotSimulated, format!("the upgrade of {name}"), reason).affecting_no_claim(),
+        );
+
+        if let Some(claim) = chapter.claims.as_mut().and_then(|claims| claims.get_mut(&name)) {
+            claim.assumptions.insert(Assumption::new(NEW_IMAGE, name.full_name()));
+        }
+    }
+}
+
+/// Marks the workloads to which a step gave another image, apart from those of Kubernetes itself. The simulator runs none.
+pub(crate) fn assume_new_images(claims: &mut Claims, before: &View, after: &View) {
+    for claim in claims.iter_mut() {
+        let specs = [before, after].map(|view| object_of(view, &claim.object).and_then(PodSpec::of));
+        let [Some(old), Some(new)] = specs else { continue };
+
+        let is_new =
+            |container: &&Value| old.all_containers().all(|known| known["image"] != container["image"]);
+        if new.all_containers().filter(is_new).any(|container| kubernetes_image(container).is_none()) {
+            claim.assumptions.insert(Assumption::new(NEW_IMAGE, claim.object.full_name()));
+        }
+    }
 }
 
 /// Returns the name and the tag of an image that is tagged with a version of Kubernetes: `registry.k8s.io/kube-proxy:v1.35.12`.

@@ -7,6 +7,7 @@
 //! # Invariants
 //!
 //! - This crate is deterministic: it does no I/O and reads no clock.
+//! - A simulated upgrade or rollback lists its workloads first, and only evidence settles their claims.
 //! - An upgrade is only blamed for what does not also happen without it. A simulation is compared with a
 //!   control run, and a live upgrade with the cluster before the first step.
 
@@ -36,7 +37,7 @@ pub use live::{
     Connection, Direction, LiveClient, Observers, Prober, Review, StateError, StateStore, UpgradeError,
     UpgradeResult, UpgradeState, restore_cordons, upgrade,
 };
-pub use lossy::{LossyEviction, lossy_eviction_notice, unaccepted_data_loss};
+pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{AddOnChange, ClusterPart, Plan, PlanError, PlanStep};
 pub use platform::PLATFORM_PARAMETER;
 pub use pod_times::WorkloadTimes;
@@ -46,6 +47,6 @@ pub use scenario::simulation::{Minor, Release};
 pub use simulated::progress::{Progress, Stage};
 pub use simulated::sample::Bystanders;
 pub use simulated::unknown_version::CONTROL_PLANE_UPGRADE;
-pub use simulated::upgrade::{NODE_DRAIN, upgrade_headline};
+pub use simulated::upgrade::NODE_DRAIN;
 pub use simulated::{RehearsalResult, rehearse, rehearse_copy};
 pub use smoke_tests::{LoadTest, NotHttp, SmokeTest, TestKind, VolumeTest};

@@ -1,13 +1,16 @@
 //! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
 
+mod claims;
 mod empty_dir;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use claims::{is_assumed, settle};
+
 use crate::{ClusterPart, Direction, Plan, PlanStep};
 use empty_dir::{Contents, EmptyDir};
 use object::{ObjectExt, OrderBy, Value};
-use report::{Chapter, Evidence, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, plural};
+use report::{Chapter, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_per_node_pod;
@@ -151,8 +154,7 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
     chapter.findings.extend(unmanaged.into_iter().map(|(workload, pods)| {
         // A pod that runs to completion, such as the one that exported the dump, may be gone before the upgrade.
         let mut objects = pods.iter().filter_map(|pod| view.get("pods", &pod.namespace, &pod.name));
-        let keeps_running =
-            objects.any(|pod| !matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure"));
+        let keeps_running = !objects.all(runs_to_completion);
 
         let mut finding = Finding::new(
             crate::codes::UPGRADE_POD_LOST,
@@ -232,22 +234,8 @@ fn job_without_retry(view: &View, pod: &Value) -> Option<ObjectRef> {
     (retries <= 0 && !ignores_evictions).then(|| ObjectRef::of(job))
 }
 
-/// Returns a gap for each open warning about data on replaced nodes. Only the user knows whether that data is a cache, and says
-/// so with a waiver.
-pub fn unaccepted_data_loss(chapters: &[Chapter]) -> Vec<Gap> {
-    let mut gaps = Vec::new();
-
-    for finding in chapters.iter().flat_map(Chapter::unranked_findings) {
-        if finding.code == rules::codes::UPGRADE_LOCAL_DATA_LOST
-            && finding.outcome == Outcome::Warn
-            && finding.counts()
-        {
-            let subject = format!("whether {} needs the data on its nodes", finding.object);
-            let reason = "a new node does not have it; move it, or waive UPGRADE_LOCAL_DATA_LOST";
-            gaps.push(Gap::new(GapKind::NotVerified, subject, reason));
-        }
-    }
-    gaps
+fn runs_to_completion(pod: &Value) -> bool {
+    matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure")
 }
 
 /// Returns the notice that lists the evictions. It is empty if there are none.

@@ -48,6 +48,22 @@ impl SmokeTestResult {
     }
 }
 
+impl crate::Plan {
+    /// Returns whether it has tests that were not generated for this cluster.
+    pub fn has_own_tests(&self, view: &view::View) -> bool {
+        let generated = tests(view);
+        self.tests.iter().any(|test| is_users(test, &generated))
+    }
+}
+
+fn is_users(test: &SmokeTest, generated: &[SmokeTest]) -> bool {
+    !test.is_among(generated) && !is_for_live_runs(test)
+}
+
+fn is_for_live_runs(test: &SmokeTest) -> bool {
+    matches!(test.kind, TestKind::Connectivity | TestKind::Volume(_))
+}
+
 fn reference(test: &SmokeTest) -> ObjectRef {
     ObjectRef::new("", "Test", "", &test.name)
 }
@@ -71,16 +87,15 @@ pub(crate) fn inconclusive(test: &SmokeTest, title: String) -> Finding {
 ///
 /// A test of the user that proves nothing prevents a "Go". One of the `generated` tests does not, because it may not
 /// suit the cluster, as a scale-up does not suit a Deployment with one replica on every node.
+/// `never_passing` is the outcome of a test of the user that fails both before and after the upgrade.
 pub(crate) fn report_results(
     chapter: &mut Chapter,
     tests: &[SmokeTest],
     generated: &[SmokeTest],
     before: &[SmokeTestResult],
     after: &[SmokeTestResult],
+    never_passing: Outcome,
 ) {
-    let is_for_live_runs =
-        |test: &SmokeTest| matches!(test.kind, TestKind::Connectivity | TestKind::Volume(_));
-
     // Every generated plan has such tests, and the report of a simulation says anyway that no application ran.
     let mut results: Vec<_> = tests.iter().zip(before).zip(after).collect();
     results.retain(|((test, _), after)| !(is_for_live_runs(test) && **after == SmokeTestResult::NeedsLive));
@@ -95,10 +110,13 @@ pub(crate) fn report_results(
     for ((test, before), after) in results {
         table.row([test.name.as_str(), before.word(), after.word()]);
 
-        let is_users = !test.is_among(generated) && !is_for_live_runs(test);
-        let mut warn = |title: String| {
+        let is_users = is_users(test, generated);
+        let mut report = |outcome: Outcome, title: String| {
             let mut finding = inconclusive(test, title);
-            finding.impact = is_users.then_some(Impact::AtRisk);
+            if is_users {
+                finding.outcome = outcome;
+                finding.impact = Some(Impact::AtRisk);
+            }
             chapter.findings.push(finding);
         };
 
@@ -112,11 +130,11 @@ pub(crate) fn report_results(
                 continue;
             }
             (_, SmokeTestResult::Failed { message }) => {
-                warn(format!("smoke test fails before and after the upgrade: {message}"));
+                report(never_passing, format!("smoke test fails before and after the upgrade: {message}"));
                 (GapKind::NotSimulated, "it also fails without the upgrade")
             }
             (_, SmokeTestResult::Inconclusive { message }) => {
-                warn(format!("smoke test is inconclusive: {message}"));
+                report(Outcome::Warn, format!("smoke test is inconclusive: {message}"));
                 (GapKind::NotVerified, "it is inconclusive")
             }
             (_, SmokeTestResult::NeedsLive) if matches!(test.kind, TestKind::Load(_)) => {
@@ -166,11 +184,10 @@ pub(crate) fn run_simulated(
         })
     };
     let result = |(at, test): (usize, &SmokeTest)| {
-        if simulated_steps(test).is_some() {
-            failure(at).map_or(SmokeTestResult::Passed, |message| SmokeTestResult::Failed { message })
-        } else {
-            SmokeTestResult::NeedsLive
-        }
+        let Some(steps) = simulated_steps(test) else { return SmokeTestResult::NeedsLive };
+
+        let failure = failure(at).or_else(|| steps.iter().find_map(|step| simulation.dropped_field(step)));
+        failure.map_or(SmokeTestResult::Passed, |message| SmokeTestResult::Failed { message })
     };
     Ok(tests.iter().enumerate().map(result).collect())
 }

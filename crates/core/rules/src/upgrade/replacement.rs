@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, Selector, Value};
 use report::{Finding, ObjectRef, Outcome};
 use view::{View, stays_on_node};
 
@@ -229,6 +229,10 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
         }
     }
 
+    for (workload, paths) in host_data_without_pods(view, nodes) {
+        lost.entry((workload, false)).or_default().0.extend(paths);
+    }
+
     // The PVCs of DaemonSets, of CronJobs and of workloads that are scaled to zero.
     let hosts: BTreeSet<&str> = nodes.iter().flat_map(|node| host_names(node)).collect();
     for claim in
@@ -261,6 +265,31 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value], replacement: Rep
         }
         replacement.report(context, finding.affecting(pods));
     }
+}
+
+/// Returns the host directories with data of the workloads that can run on these nodes, and whose pods are not in the input.
+fn host_data_without_pods(view: &View, nodes: &[&Value]) -> BTreeMap<ObjectRef, Vec<String>> {
+    let mut found = BTreeMap::new();
+
+    for Template { workload, spec, wants, .. } in templates(view) {
+        let pod = view::PodTemplate::in_spec(&workload["spec"]).value;
+        let volumes = spec["volumes"].items().iter();
+        let paths: Vec<String> =
+            volumes.filter_map(|volume| host_data(pod, volume)).map(str::to_owned).collect();
+        if paths.is_empty() || workload.kind() == "DaemonSet" || !matches!(wants, DesiredState::Pods) {
+            continue;
+        }
+
+        let own = Selector::from_map(pod.labels());
+        let has_pods = view.pods_matching(workload.namespace(), &own).next().is_some();
+        let is_selected = |node: &&Value| {
+            spec["nodeSelector"].entries().all(|(key, value)| node.labels()[key.as_str()] == *value)
+        };
+        if !has_pods && nodes.iter().any(is_selected) {
+            found.insert(ObjectRef::of(workload), paths);
+        }
+    }
+    found
 }
 
 /// Returns the name of a volume's PVC, if its data is on the node.

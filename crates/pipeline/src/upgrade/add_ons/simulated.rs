@@ -60,7 +60,10 @@ impl AddOns {
                 let subject = format!("step {} after the steps before it", at + 1);
                 let reason =
                     "only the charts and manifests at the start of a plan are simulated with the other steps";
-                rehearsed.upgrade.gaps.push(Gap::new(GapKind::NotSimulated, subject, reason));
+                rehearsed.upgrade.gaps.push(
+                    Gap::new(GapKind::NotSimulated, subject, reason)
+                        .remedy("move the step to the start of the plan"),
+                );
             }
 
             for mut chapter in [rehearsed.upgrade, rehearsed.rollback] {
@@ -77,7 +80,14 @@ impl AddOns {
         if let Some(first) = chapters.first_mut().filter(|_| rest.steps.is_empty() && !plan.tests.is_empty())
         {
             let reason = "without a step that upgrades Kubernetes, they run only with --live";
-            first.gaps.push(Gap::new(GapKind::NotSimulated, "the tests of the plan", reason));
+            let gap = Gap::new(GapKind::NotSimulated, "the tests of the plan", reason);
+
+            // The generated tests are about Kubernetes itself.
+            first.gaps.push(if plan.has_own_tests(&cluster.loaded.view) {
+                gap
+            } else {
+                gap.affecting_no_claim()
+            });
         }
         Ok(SimulatedAddOns { view, rest, with_commands, chapters, forecasts })
     }

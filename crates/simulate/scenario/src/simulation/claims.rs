@@ -149,11 +149,16 @@ fn of_server<'t>(
 
     // The end of a rollout or an autoscaler may have reduced it.
     needed = needed.min(after.desired().unwrap_or(needed).max(1));
-    if after.ready() < needed {
+
+    // A DaemonSet is rolled out node by node, which can take longer than the event. Its first new pods stand for the others.
+    let new = before.count_new(after.serving());
+    let daemons = after.object.filter(|object| object.kind() == "DaemonSet").map(Replicas::of);
+    let is_rolling = new > 0 && daemons.is_some_and(|it| it.updated < it.current);
+    if after.ready() < needed && !is_rolling {
         return Err(Unproven::NotReplaced);
     }
 
-    match before.count_new(after.serving()) {
+    match new {
         0 if before.serving().any(removes) => {
             Ok(Proof::KeepsPods("it keeps all the Ready pods that it needs"))
         }

@@ -10,7 +10,7 @@ mod unverified;
 mod user_rules;
 
 pub use assumptions::record_assumptions;
-pub use ignored::ignored_input;
+pub use ignored::{ignored_input, unknown_field};
 pub use known_failures::{KnownFailures, new_failures};
 pub use release::{Minor, Release};
 pub use unverified::{added_node, unverified_nodes, unverified_placement};

@@ -2,7 +2,7 @@
 
 use crate::codes;
 use crate::simulated::upgrade::step_name;
-use crate::{ClusterPart, PlanStep, format};
+use crate::{ClusterPart, PlanStep};
 use object::ObjectExt;
 use report::{Basis, Chapter, Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::Parameters;
@@ -35,7 +35,7 @@ pub fn unchecked_add_ons(findings: &[Finding]) -> impl Iterator<Item = Gap> {
     let unchecked = findings.iter().filter(|finding| finding.code == rules::codes::UPGRADE_ADDON_UNKNOWN);
     unchecked.map(|finding| {
         let subject = format!("the breaking changes of {}", finding.object);
-        Gap::new(GapKind::NotVerified, subject, &finding.title)
+        Gap::new(GapKind::NotVerified, subject, &finding.title).remedy("read the release notes of the add-on")
     })
 }
 
@@ -80,6 +80,9 @@ pub(crate) fn report_not_simulated(forward: &mut Chapter, back: &mut Chapter, st
             let reason = format!("step \"{name}\" has no `back` steps");
             back.gaps.push(Gap::new(GapKind::NotPlanned, "rollback of the add-ons", &reason));
             back.skipped.get_or_insert(reason);
+
+            // A plan need not have a rollback, and then nothing is claimed about one.
+            back.claims = None;
         }
     }
 }
@@ -97,15 +100,4 @@ pub fn in_rollback(failure: Finding) -> Finding {
     finding.evidence = failure.evidence;
     finding.diagnosis = failure.diagnosis;
     finding
-}
-
-/// Sets the outcome and the headline of a rollback that leaves Kubernetes itself alone.
-pub(crate) fn conclude_rollback(back: &mut Chapter) {
-    back.judge();
-    back.headline = match (format::findings(back), &back.skipped) {
-        _ if !back.errors.is_empty() => "the rollback could not be checked completely".to_owned(),
-        (Some(found), _) => format!("found {found}"),
-        (None, Some(reason)) => format!("not verified: {reason}"),
-        (None, None) => "succeeded in simulation".to_owned(),
-    };
 }

@@ -152,7 +152,14 @@ impl<'a> TestResults<'a> {
     }
 
     pub(super) fn report(&self, chapter: &mut Chapter) {
-        smoke_tests::report_results(chapter, self.tests, &[], &self.before, &self.after());
+        smoke_tests::report_results(
+            chapter,
+            self.tests,
+            &[],
+            &self.before,
+            &self.after(),
+            report::Outcome::Warn,
+        );
         chapter.gaps.extend(self.gaps.iter().cloned());
 
         for (test, run) in self.tests.iter().zip(&self.latest) {

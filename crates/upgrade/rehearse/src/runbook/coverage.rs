@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use view::View;
 use view::externally_managed::{is_fargate_node, is_virtual_node};
 
-/// Returns the gaps. Each of them prevents a "Go".
+/// Returns the gaps. All claims depend on each of them.
 pub(super) fn gaps(
     cluster: &Cluster<'_>,
     has_stages: bool,
@@ -52,7 +52,10 @@ fn of_input(view: &View, plan: &Plan) -> Vec<Gap> {
     let mut gaps = Vec::new();
 
     if view.count("nodes") == 0 {
-        gaps.push(Gap::new(GapKind::NotSimulated, "node drains", "the input has no Nodes"));
+        gaps.push(
+            Gap::new(GapKind::NotSimulated, "node drains", "the input has no Nodes")
+                .remedy("add the output of `kubectl get nodes -o yaml` to the input"),
+        );
     }
 
     if let Some(runs) =

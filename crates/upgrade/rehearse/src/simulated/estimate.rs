@@ -184,13 +184,17 @@ impl Runner<'_> {
         for pod in pods.filter(|pod| !pod.is_finished()) {
             let replaced = workloads.entry(rules::workload_of(view, pod)).or_insert_with_key(|workload| {
                 let mut times = self.times.of(workload, pod);
-                times.start.longest +=
-                    OVERHEAD + if self.has_new_disks() { IMAGE_PULL } else { Duration::ZERO };
+                times.start.longest += self.start_overhead();
                 ReplacedPods { example: pod, count: 0, times }
             });
             replaced.count += 1;
         }
         workloads
+    }
+
+    /// Returns what the cluster may add to the start of a pod.
+    pub(super) fn start_overhead(&self) -> Duration {
+        OVERHEAD + if self.has_new_disks() { IMAGE_PULL } else { Duration::ZERO }
     }
 
     fn has_new_disks(&self) -> bool {

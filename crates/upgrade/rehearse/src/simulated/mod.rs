@@ -3,6 +3,7 @@
 //! The steps are compared with a control run of the same length, so a plan that changes no version produces
 //! no findings.
 
+mod claims;
 mod estimate;
 mod minimize;
 mod minor_upgrade;
@@ -17,9 +18,10 @@ pub(crate) mod upgrade;
 mod user_rules;
 
 use crate::pod_times::WorkloadTimes;
-use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, format, platform};
+use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, platform};
 use object::{CollectMap, ObjectExt, Value};
 use progress::ProgressCounter;
+use report::claims::Event;
 use report::runbook::Runbook;
 use report::{Chapter, Evidence, Figure, Gap, GapKind, Outcome, plural};
 use runner::{ClusterCopy, Runner};
@@ -57,14 +59,11 @@ impl RehearsalResult {
         if let (Some(gap), Some(first)) = (unplanned, self.chapters.first_mut()) {
             first.errors.push(gap.reason.clone());
             first.judge();
-            first.headline = upgrade::upgrade_headline(first);
         }
 
         if self.chapters.first().is_some_and(|first| !first.errors.is_empty()) {
             for later in self.chapters.iter_mut().skip(1).filter(|chapter| chapter.outcome == Outcome::Pass) {
-                let reason = "the upgrade before it was not fully tested";
-                later.headline = format!("not verified: {reason}");
-                later.skipped = Some(reason.to_owned());
+                later.skipped = Some("the upgrade before it was not fully tested".to_owned());
             }
         }
 
@@ -102,7 +101,8 @@ pub fn rehearse_copy(
     let copy = match simulation::start_workloads(imported.clone(), seeds.start) {
         Ok(copy) => copy,
         Err(error) => {
-            let mut chapter = Chapter::new("rehearse", "Upgrade", report::Examined::NOTHING);
+            let mut chapter =
+                Chapter::of_claims("rehearse", "Upgrade", claims::list(Event::Upgrade, view, &[]));
             chapter.errors.push(error.to_string());
             chapter.judge();
             return Ok(RehearsalResult { chapters: vec![chapter], forecast: Forecast::default() });
@@ -159,6 +159,7 @@ pub fn rehearse_copy(
                 managers: &managers,
                 times,
                 input: view,
+                whole: &copy,
                 sample,
                 seed: *seed,
                 settle,
@@ -197,10 +198,8 @@ pub fn rehearse_copy(
         first.gaps.extend(placement::gaps(&copy, plan));
         first.errors.extend(simulation::read_errors(view));
         first.judge();
-        if !first.errors.is_empty() {
-            first.headline = upgrade::upgrade_headline(first);
-        }
     }
+    claims::pass_on_gaps(&mut chapters);
 
     Ok(RehearsalResult { chapters, forecast })
 }
@@ -211,7 +210,10 @@ fn unverified_surge(copy: &InitialState, waves: &[&[String]]) -> Vec<Gap> {
     let reasons = copy.stand_ins().unverified_replacements(copy.stored(), &nodes);
 
     let gap = |reason: String| Gap::new(GapKind::NotSimulated, "replacement of Karpenter's nodes", reason);
-    reasons.into_iter().map(|reason| gap(reason)).collect()
+    reasons
+        .into_iter()
+        .map(|reason| gap(reason).remedy("make sure that the limits of the NodePool allow one more node"))
+        .collect()
 }
 
 /// Returns the objects that the simulator could not load.
@@ -228,13 +230,18 @@ fn left_out(copy: &InitialState) -> Vec<Gap> {
 
     let mut gaps = Vec::new();
     for objects in built_in.into_iter().filter(|objects| !RECORDS.contains(&objects.kind.as_str())) {
-        let subject = format!("{} {}", objects.count, objects.what);
-        gaps.push(Gap::new(GapKind::NotSimulated, subject, &objects.why));
+        let gap = Gap::new(GapKind::NotSimulated, format!("objects of kind {}", objects.what), &objects.why);
+        gaps.push(gap.remedy("correct the objects, or remove them from the input"));
     }
     if !custom.is_empty() {
         let subject = plural(custom.iter().map(|objects| objects.count).sum(), "custom resource");
         let kinds = simulation::abbreviate(custom.iter().map(|objects| &objects.kind));
-        gaps.push(Gap::new(GapKind::NotSimulated, subject, format!("their operators do not run: {kinds}")));
+
+        // Those that run pods have claims of their own.
+        gaps.push(
+            Gap::new(GapKind::NotSimulated, subject, format!("their operators do not run: {kinds}"))
+                .affecting_no_claim(),
+        );
     }
     gaps
 }
@@ -275,6 +282,9 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
                 known.findings.push(finding);
             }
         }
+        if let (Some(known), Some(claims)) = (&mut known.claims, chapter.claims) {
+            known.merge(claims);
+        }
         known.skipped = known.skipped.take().or(chapter.skipped);
         known.gaps.extend(chapter.gaps);
         known.errors.extend(chapter.errors);
@@ -296,15 +306,7 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
             .push(format!("The upgrade was rehearsed {count} times, each time with a different seed."));
 
         chapter.judge();
-        chapter.headline = match format::findings(chapter) {
-            _ if !chapter.errors.is_empty() => "some rehearsals could not be completed".to_owned(),
-            None => chapter.skipped.as_ref().map_or_else(
-                || format!("no problems found in {count} rehearsals"),
-                |reason| format!("not verified: {reason}"),
-            ),
-            Some(found) => format!("found {found} in {count} rehearsals"),
-        };
-        chapter.headline.extend(upgrade::sample_clause(chapter));
+        claims::remark(chapter, format!("the worst of {count} seeds"));
     }
 
     merged

@@ -93,7 +93,9 @@ impl Rehearsal<'_> {
                 .retain(|finding| drained.contains(finding.owner.as_ref().unwrap_or(&finding.object)));
             for finding in &check.findings {
                 let subject = format!("the restart of {}", finding.shown_object());
-                chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, &finding.title));
+                let gap = Gap::new(GapKind::NotSimulated, subject, &finding.title)
+                    .remedy("restore the missing object, or remove the reference to it");
+                chapter.gaps.push(gap.about(finding.owner.as_ref().unwrap_or(&finding.object).clone()));
             }
 
             if !check.findings.is_empty() {

@@ -46,6 +46,7 @@ pub(crate) struct RollbackResult {
     restarted_add_ons: usize,
     restarted_on_retry: usize,
     pub(crate) findings: Vec<Finding>,
+    pub(crate) outages: Vec<Outage>,
     /// The copy after the rollback.
     pub(crate) ended_on: ClusterCopy,
 }
@@ -57,6 +58,7 @@ impl Runner<'_> {
         let mut simulation = self.start(copy);
         let mut drained = Duration::ZERO;
         let mut is_blocked = false;
+        let mut outages = Vec::new();
         for (at, (nodes, upgrade_time)) in waves.iter().enumerate() {
             // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.
             if at == 0 {
@@ -64,6 +66,7 @@ impl Runner<'_> {
                 is_blocked =
                     nodes.iter().filter_map(|node| drain_of(&run, node)).any(|drain| drain.failure.is_some());
                 drained += took(&run);
+                outages = run.outages;
             } else {
                 drained += *upgrade_time;
             }
@@ -74,7 +77,8 @@ impl Runner<'_> {
         let with_new_add_ons = simulation.copy().state.view();
         // Add-ons are rolled back while the new API servers still serve all their fields.
         for addon in addons.iter().rev().filter(|addon| !addon.back.is_empty()) {
-            let (_, failed) = simulation.run_steps(&addon.back, &value!([]))?;
+            let (run, failed) = simulation.run_steps(&addon.back, &value!([]))?;
+            outages.extend(run.outages);
             findings.extend(failed.iter().map(|error| undo_failed(addon, step, error)));
         }
         let restarted_add_ons = restarted_workloads(&with_new_add_ons, &simulation.copy().state.view());
@@ -83,6 +87,7 @@ impl Runner<'_> {
         findings.extend(rollback_losses(&unread, step));
         simulation = self.start_after_rollback(&old, Some(copy.components));
         let back = simulation.soak(&value!([]))?;
+        outages.extend_from_slice(&back.outages);
         let ended_on = simulation.copy();
 
         // Upgrade again, to see which pods a second attempt would restart.
@@ -99,6 +104,7 @@ impl Runner<'_> {
             restarted_add_ons,
             restarted_on_retry: violations(&forward, UNDISTURBED).len() + restarted_add_ons,
             findings,
+            outages,
             ended_on,
         })
     }

@@ -8,9 +8,10 @@ use controlplane::{Component, Programs};
 use object::{ObjectExt, Value, value};
 use rules::property::Violation;
 use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, UpgradeData};
-use scenario::simulation::{RealControllerManager, SimulationError};
+use scenario::simulation::{RealControllerManager, SimulationError, unknown_field};
 use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, StepResult, Unreadable};
-use std::collections::BTreeMap;
+use schema::Schema;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::time::Duration;
 use view::View;
@@ -53,6 +54,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) times: &'a WorkloadTimes<'a>,
     /// The cluster as it was read.
     pub(crate) input: &'a View,
+    /// The copy before the first step, with every pod.
+    pub(crate) whole: &'a InitialState,
     /// What is left out of the copy, if anything.
     pub(crate) sample: Option<&'a Sample<'a>>,
     pub(crate) seed: u64,
@@ -193,8 +196,63 @@ impl Simulation<'_> {
             )),
             _ => None,
         });
-        let failed = failed.collect();
+        let failed = failed.chain(steps.items().iter().filter_map(|step| self.dropped_field(step))).collect();
         Ok((run, failed))
+    }
+
+    /// Returns a message if a step patches or creates a field that the API server does not know, and so drops without an error.
+    pub(crate) fn dropped_field(&self, step: &Value) -> Option<String> {
+        let schema = self.apis.minor.is_known().then(|| Schema::for_version(self.apis.api()))?;
+        let in_body = |kind: &str, body: &Value| {
+            let resource = schema.find(kind)?;
+            let (group, version) = body["apiVersion"]
+                .as_str()
+                .map_or((&*resource.group, &*resource.version), schema::split_api_version);
+
+            let field = unknown_field(body, schema.type_for_kind(group, version, &resource.kind)?)?;
+            Some(format!(
+                "{} has no field {field:?} in Kubernetes {}, so the API server drops it",
+                resource.kind, self.apis.minor
+            ))
+        };
+
+        if let Some(patch) = step.get("patch") {
+            return in_body(patch["kind"].str(), &patch["merge"]);
+        }
+        let created = step.get("create")?;
+        created.items().iter().chain([created]).find_map(|object| in_body(object.kind(), object))
+    }
+
+    /// Deletes one pod of each DaemonSet on those of some nodes that are new machines, and returns their UIDs. No drain evicts
+    /// these pods, but a new machine needs new ones.
+    pub(crate) fn replace_daemons<'n>(
+        &mut self,
+        nodes: impl Iterator<Item = &'n String>,
+    ) -> Result<BTreeSet<String>, SimulationError> {
+        let platforms = self.runner.platforms;
+        let is_new = |node: &&String| {
+            platforms
+                .of(node)
+                .is_some_and(|row| matches!(row.facts.nodes, NodeUpgrade::Replaced | NodeUpgrade::Reimaged))
+        };
+        let stored = self.running.state().stored().clone();
+
+        let mut by_owner = BTreeMap::new();
+        for pod in nodes.filter(is_new).flat_map(|node| stored.on_node(node)).filter(|pod| pod.is_ready()) {
+            if let Some(owner) = pod.controller_of().filter(|owner| owner.kind == "DaemonSet") {
+                by_owner.entry(owner.uid).or_insert(pod);
+            }
+        }
+
+        let mut deletes = Vec::new();
+        for pod in by_owner.values() {
+            let target = value!({"kind": "Pod", "namespace": pod.namespace(), "name": pod.name()});
+            deletes.push(value!({"delete": target.with(&["gracePeriodSeconds"], 0)}));
+        }
+        if !deletes.is_empty() {
+            self.run(&deletes.into(), &value!([]), 2 * self.runner.settle)?;
+        }
+        Ok(by_owner.values().map(|pod| pod.uid().to_owned()).collect())
     }
 
     /// Runs with steps and faults.

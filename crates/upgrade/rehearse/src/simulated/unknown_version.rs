@@ -17,9 +17,9 @@ pub(super) fn label(chapter: &mut Chapter, from: Release, to: Release) {
     let reason = format!("Kubernetes {} was simulated with the API of {}", unknown.minor, unknown.api());
 
     let entry = simulation::check_entry(CONTROL_PLANE_UPGRADE, "the control plane upgrade restarts no pods");
-    chapter.checks.push(entry.with_skipped(reason));
+    chapter.checks.push(entry.with_skipped(&reason));
+    super::claims::remark(chapter, reason);
 
-    // The short report shows only the start of a long reason, and the advice must not be cut off.
     let advice = format!("only --control-plane real tests {}", unknown.minor);
     let subject = format!("control plane upgrade to {}", to.minor);
     chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, advice));
@@ -33,9 +33,4 @@ pub(super) fn label(chapter: &mut Chapter, from: Release, to: Release) {
         .because("only the preflight checks and the node drains say something about this upgrade")
         .remedy("test the binaries of both versions with seaworthy rehearse --control-plane real");
     chapter.findings.push(finding);
-}
-
-/// Returns the reason that [`label`] has recorded.
-pub(super) fn reason(chapter: &Chapter) -> Option<&str> {
-    chapter.checks.iter().find(|check| check.name == CONTROL_PLANE_UPGRADE)?.skipped.as_deref()
 }

@@ -1,5 +1,6 @@
 //! Simulates the steps of a plan in order, and builds the chapters.
 
+use super::claims::{self, RolledBack, Upgraded, remark};
 use super::minor_upgrade::{ControlRun, MinorUpgrade};
 use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
@@ -8,13 +9,10 @@ use crate::blocked_drains::crash_loops;
 use crate::codes;
 use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took};
 use crate::waves::canary_step;
-use crate::{
-    ClusterPart, Forecast, Plan, PlanStep, Release, StepForecast, addons, findings, format, lossy,
-    smoke_tests,
-};
+use crate::{ClusterPart, Forecast, Plan, PlanStep, Release, addons, findings, lossy, smoke_tests};
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Code, Figure, Gap, GapKind, Outcome, Table, duration};
-use rules::Platform;
+use report::claims::Event;
+use report::{Chapter, Code, Examined, Figure, Finding, Gap, GapKind, Outcome, Table, duration};
 use rules::harm::Outage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -46,6 +44,8 @@ pub(crate) struct Rehearsal<'a> {
     progress: &'a ProgressCounter<'a>,
     /// The identities of reported findings. A problem that affects several versions is reported once.
     pub(super) reported: BTreeSet<String>,
+    /// The findings of the preflight checks so far. They also hold for later versions.
+    predicted: Vec<Finding>,
 }
 
 /// The simulations that start from the states of an upgrade and do not depend on each other.
@@ -58,7 +58,7 @@ struct SideRuns {
 
 impl<'a> Rehearsal<'a> {
     pub(crate) fn new(view: &'a View, runner: Runner<'a>, progress: &'a ProgressCounter<'a>) -> Self {
-        Self { view, runner, progress, reported: BTreeSet::new() }
+        Self { view, runner, progress, reported: BTreeSet::new(), predicted: Vec::new() }
     }
 
     /// Simulates the whole plan.
@@ -79,25 +79,27 @@ impl<'a> Rehearsal<'a> {
                 true => format!("Upgrade from {from} to {to}"),
                 false => format!("Upgrade from {} to {}", from.minor, to.minor),
             };
-            let mut forward = Chapter::new(
-                &format!("rehearse-{}", to.minor),
-                &title,
-                report::Examined::count(steps.len(), "step"),
-            );
+            let new_chapter = |id: &str, title: &str, event| {
+                let claims = claims::list(event, self.view, &chapters);
+                let mut chapter = Chapter::of_claims(&format!("{id}-{}", to.minor), title, claims);
+                chapter.examined = Examined::count(steps.len(), "step");
+                chapter
+            };
+
+            let mut forward = new_chapter("rehearse", &title, Event::Upgrade);
             let title = if is_idle {
                 "Rollback of the add-ons".to_owned()
             } else {
                 format!("Rollback from {} to {}", to.minor, from.minor)
             };
-            let mut back = Chapter::new(
-                &format!("back-from-{}", to.minor),
-                &title,
-                report::Examined::count(steps.len(), "step"),
-            );
+            let mut back = new_chapter("back-from", &title, Event::Rollback);
 
             if !is_idle {
                 self.preflight(&mut forward, &copy, to);
+                self.predicted.extend(forward.unranked_findings().cloned());
                 unknown_version::label(&mut forward, from, to);
+            } else if !is_add_on_upgrade {
+                remark(&mut forward, "the version does not change");
             }
             if chapters.is_empty() {
                 let results =
@@ -108,7 +110,7 @@ impl<'a> Rehearsal<'a> {
                     .extend(results.into_iter().filter(|result| !is_idle || result.skipped.is_none()));
             }
             if !is_idle && !steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
-                forward.checks.push(skipped_drain(self.view));
+                report_skipped_drain(&mut forward, self.view);
             }
 
             let predicted = forward.findings.len();
@@ -116,6 +118,7 @@ impl<'a> Rehearsal<'a> {
             if let Some(sample) = self.runner.sample {
                 let pods = sample.state.stored().count("pods");
                 forward.figures.push(Figure::new(SAMPLED_PODS, pods as f64, "pods"));
+                remark(&mut forward, format!("with a sample of {pods} pods"));
 
                 match &upgraded {
                     Ok((end, _)) if forward.errors.is_empty() && back.errors.is_empty() => {
@@ -130,7 +133,13 @@ impl<'a> Rehearsal<'a> {
             lossy::predict(&mut forward, self.view, steps);
             addons::report_not_simulated(&mut forward, &mut back, steps);
             if !is_idle {
-                forward.gaps.extend(addons::of_vendors(self.view));
+                addons::report_vendors(&mut forward, self.view);
+            }
+
+            // The claims also need the findings that an earlier version has reported.
+            if let Ok((_, upgraded)) = &upgraded {
+                self.runner.settle_upgrade(&mut forward, upgraded, &self.predicted);
+                self.runner.settle_rollback(&mut back, &forward, upgraded);
             }
 
             let has_losses =
@@ -147,23 +156,18 @@ impl<'a> Rehearsal<'a> {
             }
 
             forward.judge();
-            forward.headline = if is_idle && !is_add_on_upgrade && forward.outcome == Outcome::Pass {
-                "the version does not change, and no problems were found".to_owned()
-            } else if is_drain_blocked && forward.outcome == Outcome::Pass {
+            if is_drain_blocked && forward.outcome == Outcome::Pass {
                 forward.skipped = Some("an earlier upgrade does not finish".to_owned());
                 forward.judge();
-                "no new problems, but the drains are blocked as in the earlier upgrade".to_owned()
-            } else {
-                upgrade_headline(&forward)
-            };
+            }
             chapters.push(forward);
 
-            let Ok((after, estimates)) = upgraded else { break };
+            let Ok((after, upgraded)) = upgraded else { break };
             copy = after;
-            forecast.steps.extend(estimates);
+            forecast.steps.extend(upgraded.forecasts);
 
             if !back.tables.is_empty() && is_idle {
-                addons::conclude_rollback(&mut back);
+                back.judge();
                 chapters.push(back);
             } else if !back.tables.is_empty() {
                 back.prose.extend(new_kinds_note(self.view, to.api(), from.api()));
@@ -181,7 +185,7 @@ impl<'a> Rehearsal<'a> {
         (chapters, forecast)
     }
 
-    /// Adds what the platforms offer to the chapter of a rollback, and sets its outcome and headline.
+    /// Adds what the platforms offer to the chapter of a rollback, and sets its outcome.
     fn conclude_rollback(&self, back: &mut Chapter, is_drain_blocked: bool, has_losses: bool) {
         let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
         back.prose.extend(offered.filter(|text| !text.is_empty()));
@@ -189,25 +193,34 @@ impl<'a> Rehearsal<'a> {
             block_rollback(back);
         }
 
-        back.judge();
-        back.headline = rollback_headline(back, &self.runner.platforms.main().facts, has_losses);
-
-        if !self.runner.platforms.main().facts.rolls_back_control_plane {
-            let reason = "the platform does not offer it";
-            back.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of the control plane", reason));
-            back.skipped.get_or_insert_with(|| "the platform cannot roll back its control plane".to_owned());
-            back.judge();
+        if has_losses {
+            remark(back, "it does not restore the pods and data that the drains delete");
         }
+
+        let platform = &self.runner.platforms.main().facts;
+        if !platform.rolls_back_control_plane {
+            // No test could close this gap, and it does not make the upgrade fail.
+            let gap = Gap::new(
+                GapKind::NotSimulated,
+                "rollback of the control plane",
+                "the platform does not offer it",
+            );
+            back.gaps.push(gap.affecting_no_claim());
+            back.skipped.get_or_insert_with(|| {
+                format!("on {} you cannot roll back the control plane", platform.title)
+            });
+        }
+        back.judge();
     }
 
-    /// Simulates the steps of one minor version, and returns the resulting copy and the estimates of the steps.
-    fn upgrade_minor(
+    /// Simulates the steps of one minor version, and returns the resulting copy and the evidence for the claims.
+    fn upgrade_minor<'s>(
         &self,
         forward: &mut Chapter,
         back: &mut Chapter,
-        steps: &[PlanStep],
+        steps: &'s [PlanStep],
         copy: &ClusterCopy,
-    ) -> Result<(ClusterCopy, Vec<StepForecast>), SimulationError> {
+    ) -> Result<(ClusterCopy, Upgraded<'s>), SimulationError> {
         let from = copy.apis;
         let begin = || MinorUpgrade::begin(&self.runner, copy);
         let (mut minor, mut simulation) =
@@ -230,6 +243,16 @@ impl<'a> Rehearsal<'a> {
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
+
+        let deleted_daemons = simulation.replace_daemons(steps.iter().flat_map(PlanStep::nodes))?;
+        let mut upgraded = Upgraded {
+            steps,
+            before: minor.before.state.view(),
+            after: simulation.copy().state,
+            deleted_daemons,
+            forecasts: Vec::new(),
+            rollbacks: Vec::new(),
+        };
 
         let tests = &self.runner.plan.tests;
         let tests_after =
@@ -264,6 +287,13 @@ impl<'a> Rehearsal<'a> {
             block_rollback(back);
         }
         for (result, point) in rollback_results.iter_mut().zip(&rollback_points) {
+            upgraded.rollbacks.push(RolledBack {
+                before: point.copy.state.view(),
+                after: result.ended_on.state.clone(),
+                drained: point.waves.first().map(|(nodes, _)| nodes.clone()).unwrap_or_default(),
+                outages: control.baseline.new_outages(&result.outages),
+            });
+
             result.restarted.retain(|of| control.baseline.is_new(UNDISTURBED, of));
             back.findings.extend(
                 result.restarted.iter().map(|of| findings::restarted_by_rollback(of, point.copy.apis)),
@@ -305,6 +335,7 @@ impl<'a> Rehearsal<'a> {
         forward.gaps.extend(unverified_nodes(&after, &control.copy));
         forward.errors.append(&mut minor.errors);
         let (findings, estimates) = minor.finish(&control);
+        upgraded.forecasts = estimates;
         forward.gaps.extend(crate::unchecked_add_ons(&findings));
         forward.findings.extend(findings);
 
@@ -314,8 +345,9 @@ impl<'a> Rehearsal<'a> {
             &smoke_tests::tests(self.view),
             &control.tests?,
             &tests_after?,
+            Outcome::Fail,
         );
-        Ok((after, estimates))
+        Ok((after, upgraded))
     }
 
     /// Reports the total time of the drains, and the risks that any drain has.
@@ -402,7 +434,10 @@ impl<'a> Rehearsal<'a> {
 /// Returns a gap for each node that the upgrade needed, and that the real autoscaler might not add.
 fn unverified_nodes(after: &ClusterCopy, control: &ClusterCopy) -> Vec<Gap> {
     let [needed, anyway] = [after, control].map(|copy| simulation::unverified_nodes(&copy.state));
-    let gap = |reason: &String| Gap::new(GapKind::NotInInput, "new nodes for evicted pods", reason);
+    let gap = |reason: &String| {
+        Gap::new(GapKind::NotInInput, "new nodes for evicted pods", reason)
+            .remedy("check that the autoscaler can add a node, or add one before the upgrade")
+    };
     needed.difference(&anyway).map(gap).collect()
 }
 
@@ -475,15 +510,19 @@ fn report_restore(
     }));
 }
 
-/// Returns the entry for drains that were not rehearsed, with the reason.
-fn skipped_drain(view: &View) -> CheckResult {
+/// Says why no drain was rehearsed.
+fn report_skipped_drain(chapter: &mut Chapter, view: &View) {
     let is_drainable = |node: &&Value| !is_virtual_node(node) && node.is_ready();
     let reason = match view.list("nodes").filter(is_drainable).count() {
         _ if view.count("nodes") == 0 => "the input has no Nodes",
         0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods have no other node",
         _ => "the plan upgrades no node",
     };
-    simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(reason)
+
+    chapter
+        .checks
+        .push(simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(reason));
+    remark(chapter, format!("node upgrade not rehearsed: {reason}"));
 }
 
 pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
@@ -525,54 +564,11 @@ fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -
     })
 }
 
-/// Returns what a headline must add if the chapter's copy was a sample.
-pub(super) fn sample_clause(chapter: &Chapter) -> Option<String> {
-    let pods = chapter.figures.iter().find(|figure| figure.name == SAMPLED_PODS)?;
-    Some(format!(" (with a sample of {:.0} pods)", pods.value))
-}
-
-/// Summarizes the findings of an upgrade chapter, and says if no node was upgraded.
-pub fn upgrade_headline(chapter: &Chapter) -> String {
-    let mut result = match format::findings(chapter) {
-        _ if !chapter.errors.is_empty() => return "the rehearsal could not be completed".to_owned(),
-        None if chapter.outcome == Outcome::Error => "some checks could not be evaluated".to_owned(),
-        None => "succeeded in simulation".to_owned(),
-        Some(found) => format!("found {found}"),
-    };
-
-    result.extend(sample_clause(chapter));
-    result.extend(unknown_version::reason(chapter).map(|reason| format!("; {reason}")));
-
-    let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
-    match drain.and_then(|check| check.skipped.as_ref()) {
-        Some(reason) => format!("{result}; node upgrade not rehearsed: {reason}"),
-        None => result,
-    }
-}
-
 /// Keeps a rollback from passing, because its nodes could not be drained.
 fn block_rollback(chapter: &mut Chapter) {
     chapter.skipped = Some(BLOCKED_ROLLBACK.to_owned());
-    chapter.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of nodes", "a drain does not finish"));
-}
-
-fn rollback_headline(chapter: &Chapter, platform: &Platform, has_losses: bool) -> String {
-    match format::findings(chapter) {
-        _ if !chapter.errors.is_empty() => "the rollback could not be checked completely".to_owned(),
-        Some(found) => format!("found {found}"),
-        None if chapter.skipped.is_some() => {
-            format!("not verified: {}", chapter.skipped.as_deref().unwrap_or_default())
-        }
-        None if !platform.rolls_back_control_plane => {
-            format!(
-                "succeeded in simulation, but on {} you cannot roll back the upgraded control plane",
-                platform.title
-            )
-        }
-        None if has_losses => {
-            "succeeded in simulation, but does not restore the pods and data that the drains delete"
-                .to_owned()
-        }
-        None => "succeeded in simulation; no objects or fields were lost".to_owned(),
-    }
+    chapter.gaps.push(
+        Gap::new(GapKind::NotSimulated, "rollback of nodes", "a drain does not finish")
+            .remedy("fix what blocks the drain"),
+    );
 }

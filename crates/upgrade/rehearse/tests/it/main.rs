@@ -1,5 +1,6 @@
 //! Integration tests of upgrade plans and rehearsals.
 
+mod claims;
 mod crash_loops;
 mod live;
 mod platforms;

@@ -1,11 +1,11 @@
 //! Tests what a rehearsal predicts on each platform: durations, downtimes, and what drains and new machines lose.
 
-use crate::simulated::{cluster, found, play, view};
+use crate::simulated::{cluster, conclude, found, play, view};
 use object::{Value, value};
 use rehearse::{Plan, RehearsalResult, rehearse};
 use report::Outcome;
 
-fn with_node_label(mut objects: Vec<Value>, key: &str) -> Vec<Value> {
+pub(crate) fn with_node_label(mut objects: Vec<Value>, key: &str) -> Vec<Value> {
     let nodes = objects.iter_mut().filter(|object| object["kind"] == "Node");
     nodes.for_each(|node| node.set(&["metadata", "labels", key], "pool"));
     objects
@@ -44,7 +44,7 @@ fn a_rollback_does_not_restore_what_the_drains_delete() {
     let mut warnings = found(objects.clone(), "1.35", "1.36", Outcome::Warn);
     warnings.sort();
     assert_eq!(warnings, [lost, down]);
-    let rollback = |objects| play(objects, "1.35", "1.36").unwrap().remove(1).headline;
+    let rollback = |objects| conclude(play(objects, "1.35", "1.36").unwrap()).chapters.remove(1).headline;
     assert!(rollback(objects).contains("does not restore"));
     assert!(!rollback(cluster()).contains("does not restore"));
 }
@@ -263,8 +263,9 @@ fn a_rollback_reports_the_workloads_that_it_restarts() {
 #[test]
 #[ignore = "slow"]
 fn a_rollback_is_not_promised_where_the_platform_has_none() {
-    let headline =
-        |label: &str| play(with_node_label(cluster(), label), "1.35", "1.36").unwrap().remove(1).headline;
+    let headline = |label: &str| {
+        conclude(play(with_node_label(cluster(), label), "1.35", "1.36").unwrap()).chapters.remove(1).headline
+    };
     assert!(headline("kubernetes.azure.com/agentpool").contains("on AKS you cannot roll back"));
     assert!(!headline("eks.amazonaws.com/nodegroup").contains("cannot"));
 }
@@ -289,7 +290,9 @@ fn a_drain_that_needs_a_new_node_is_verified_only_if_the_limits_are_known() {
 
         let upgrade = play(objects, "1.35", "1.36").unwrap().remove(0);
         let is_blocked = upgrade.findings.iter().any(|finding| finding.code == "UPGRADE_DRAIN_BLOCKED");
-        let has_gap = upgrade
+        let has_gap = conclude(vec![upgrade])
+            .coverage
+            .unwrap()
             .gaps
             .iter()
             .any(|gap| gap.is_decisive() && gap.reason.contains("limits of node group pool"));
@@ -316,7 +319,7 @@ fn karpenter_needs_room_within_its_limits_to_replace_a_full_node() {
             })
         }));
 
-        let gaps = play(objects, "1.35", "1.36").unwrap().remove(0).gaps.into_iter();
+        let gaps = conclude(play(objects, "1.35", "1.36").unwrap()).coverage.unwrap().gaps.into_iter();
         let reasons =
             gaps.filter(|gap| gap.is_decisive() && gap.subject.contains("Karpenter")).map(|gap| gap.reason);
         reasons.collect::<String>()

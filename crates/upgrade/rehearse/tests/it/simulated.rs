@@ -118,6 +118,13 @@ pub(crate) fn play(objects: Vec<Value>, from: &str, to: &str) -> Result<Vec<Chap
     Ok(rehearse(&view, &plan, 1..2, &|_| None, &|_| {})?.chapters)
 }
 
+pub(crate) fn conclude(chapters: Vec<Chapter>) -> report::Report {
+    let mut draft = report::Draft::new("rehearse", report::Source::default());
+    draft.chapters = chapters;
+    draft.records_coverage = true;
+    draft.conclude()
+}
+
 /// Rehearses an upgrade, and returns the code and object of each finding with this outcome.
 pub(crate) fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome) -> Vec<(String, String)> {
     let chapters = play(objects, from, to).unwrap();
@@ -142,7 +149,7 @@ fn only_the_affected_patch_version_restarts_statefulsets() {
 #[ignore = "slow"]
 fn moving_a_pod_with_a_device_claim_is_not_verified() {
     let gaps = |objects| {
-        let gaps = play(objects, "1.34.3", "1.35").unwrap().swap_remove(0).gaps;
+        let gaps = conclude(play(objects, "1.34.3", "1.35").unwrap()).coverage.unwrap().gaps;
         gaps.into_iter().filter(|gap| gap.reason.contains("DRA")).collect::<Vec<_>>()
     };
     assert_eq!(gaps(cluster()), []);
@@ -153,7 +160,7 @@ fn moving_a_pod_with_a_device_claim_is_not_verified() {
     let found = gaps(objects);
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].kind == report::GapKind::NotVerified && found[0].is_decisive(), "{found:?}");
-    assert!(found[0].subject.ends_with("shop/db-1"), "{found:?}");
+    assert!(found[0].subject.ends_with("StatefulSet shop/db"), "{found:?}");
 }
 
 /// A controller manager that crashes on a Service from before dual-stack, as 1.36.1 does (kubernetes#138735).
@@ -273,7 +280,7 @@ fn a_pdb_that_allows_no_disruption_blocks_the_drain() {
         "spec": {"minAvailable": 2, "selector": {"matchLabels": {"app": "db"}}},
     }));
     let blocked = ("UPGRADE_DRAIN_BLOCKED".to_owned(), "StatefulSet shop/db".to_owned());
-    let chapters = play(objects, "1.35", "1.37").unwrap();
+    let chapters = conclude(play(objects, "1.35", "1.37").unwrap()).chapters;
     let failures = chapters.iter().flat_map(Chapter::all_findings).filter(|of| of.outcome == Outcome::Fail);
     let failures: Vec<_> = failures.map(|of| ((of.code.clone(), of.object.to_string()), of.impact)).collect();
     assert_eq!(
@@ -284,7 +291,7 @@ fn a_pdb_that_allows_no_disruption_blocks_the_drain() {
     let rollback = &chapters[1].headline;
     assert!(rollback.ends_with("also block the rollback of nodes"), "{rollback}");
     let second_upgrade = &chapters[2].headline;
-    assert!(second_upgrade.contains("the drains are blocked"), "{second_upgrade}");
+    assert!(second_upgrade.contains("1 of 1 workload blocks the drain"), "{second_upgrade}");
 }
 
 #[test]
@@ -370,6 +377,22 @@ fn a_failed_add_on_step_is_reported() {
     let [failed] = &found[..] else { panic!("{found:?}") };
     assert_eq!((failed.code.as_str(), failed.object.name.as_str()), ("UPGRADE_STEP_FAILED", "addOns"));
     assert!(failed.title.contains("\"nowhere\" not found"), "{}", failed.title);
+}
+
+#[test]
+fn a_patch_of_an_unknown_field_fails_its_step() {
+    let patch = |field: &str| {
+        let patch =
+            format!("{{kind: StatefulSet, namespace: shop, name: db, merge: {{spec: {{{field}: 3}}}}}}");
+        follow(cluster(), &format!("- {{upgrade: addOns, to: 1.35, steps: [{{patch: {patch}}}]}}\n"))
+    };
+    assert_eq!(patch("replicas"), []);
+
+    let found = patch("replics");
+    assert!(
+        found[0].outcome == Outcome::Fail && found[0].title.contains("no field \"replics\""),
+        "{found:?}"
+    );
 }
 
 #[test]

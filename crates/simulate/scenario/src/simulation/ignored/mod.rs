@@ -4,6 +4,8 @@ mod objects;
 mod table;
 mod unmatched;
 
+pub use unmatched::unknown_field;
+
 use crate::{MODEL, Scenario, Settings};
 use controlplane::{Clients, Component, Edition};
 use object::{ObjectExt, Selector, Value};

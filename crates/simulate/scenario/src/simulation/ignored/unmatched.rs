@@ -24,7 +24,8 @@ pub(super) fn fields(survey: &Survey<'_>) -> BTreeSet<String> {
     survey.objects.iter().filter_map(describe).collect()
 }
 
-fn unknown_field<'a>(value: &'a Value, declared: TypeRef<'_>) -> Option<&'a str> {
+/// Returns the name of the first field, at any depth, that a type does not have.
+pub fn unknown_field<'a>(value: &'a Value, declared: TypeRef<'_>) -> Option<&'a str> {
     if let Some(item) = declared.items() {
         return value.items().iter().find_map(|value| unknown_field(value, item));
     }

@@ -46,6 +46,8 @@ pub(crate) struct Sample<'a> {
     by_node: BTreeMap<&'a str, Vec<(&'a Value, usize)>>,
     /// The Deployments that stand for others.
     representatives: BTreeSet<ObjectRef>,
+    /// The representative of each Deployment that is left out.
+    pub(super) equivalents: BTreeMap<ObjectRef, ObjectRef>,
     /// The Services whose outage would also have hit what is left out.
     must_stay_up: BTreeSet<ObjectRef>,
     drain_timeout: Duration,
@@ -96,13 +98,16 @@ impl<'a> Sample<'a> {
         }
 
         let mut omitted = Vec::new();
-        let mut representatives = BTreeSet::new();
+        let mut equivalents = BTreeMap::new();
         for mut members in classes.into_values().filter(|members| members.len() > 1) {
             // The one that is slowest to drain would be the first to block a drain.
             members.order_by_key(|member| (member.time, Reverse(member.deployment.pods.len())));
             let kept = members.pop().expect("the class has members");
 
-            representatives.insert(ObjectRef::of(kept.deployment.object));
+            for member in &members {
+                equivalents
+                    .insert(ObjectRef::of(member.deployment.object), ObjectRef::of(kept.deployment.object));
+            }
             if !kept.goes_down {
                 must_stay_up.extend(kept.deployment.services.into_iter().map(ObjectRef::of));
             }
@@ -128,7 +133,8 @@ impl<'a> Sample<'a> {
             whole,
             omitted,
             by_node,
-            representatives,
+            representatives: equivalents.values().cloned().collect(),
+            equivalents,
             must_stay_up,
             drain_timeout: plan.drain_timeout,
             refutations: Mutex::default(),
