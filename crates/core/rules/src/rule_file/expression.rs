@@ -42,8 +42,10 @@ pub(super) struct Compiler<'t> {
     pub(super) related: BTreeMap<String, KindName>,
     /// The line that first names each kind.
     pub(super) kind_lines: BTreeMap<KindName, usize>,
-    /// The reads of custom resources, each with the line of its expression.
+    /// The reads that the built-in schemas do not confirm, each with the line of its expression.
     pub(super) field_uses: Vec<(usize, FieldUse)>,
+    /// The types and statuses of conditions that are named, each with the line of its expression.
+    pub(super) condition_uses: Vec<(usize, FieldUse)>,
     tracer: Tracer,
 }
 
@@ -59,7 +61,15 @@ impl<'t> Compiler<'t> {
         let mut tracer = Tracer::default();
         tracer.variables.push((object.to_owned(), Origin::object(kinds.iter().cloned())));
         let kind_lines = kinds.iter().map(|kind| (kind.clone(), line)).collect();
-        Self { text, environment, related: BTreeMap::new(), kind_lines, field_uses: Vec::new(), tracer }
+        Self {
+            text,
+            environment,
+            related: BTreeMap::new(),
+            kind_lines,
+            field_uses: Vec::new(),
+            condition_uses: Vec::new(),
+            tracer,
+        }
     }
 
     /// Compiles a variable and declares it for later expressions.
@@ -173,10 +183,13 @@ impl<'t> Compiler<'t> {
         let origin = self.tracer.trace(program.syntax());
         for (at, field) in std::mem::take(&mut self.tracer.uses) {
             field.check(|_| None).map_err(|cause| self.error_at(node, offset + at, cause.to_string()))?;
-            if field.sources.iter().any(|(kind, _)| !kind.is_built_in()) {
+            if field.sources.iter().any(|(kind, _)| !kind.is_built_in())
+                || field.unknown_constant(|_| None).is_some()
+            {
                 self.field_uses.push((line_of(node), field));
             }
         }
+        self.condition_uses.extend(self.tracer.conditions.drain(..).map(|field| (line_of(node), field)));
 
         let joins = Join::all_of(program.syntax());
         Ok(Expression { text: source.trim().to_owned(), program, joins, origin })

@@ -4,6 +4,7 @@ use object::Value;
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
 use super::field_uses::{FieldUse, JsonType, Origin, Step, Tracer};
+use super::spelling::is_misspelling;
 use super::{KindName, path};
 
 /// Why a field can never have the value that an expression expects.
@@ -13,6 +14,13 @@ pub struct FieldError {
     /// The number of valid steps. Of several kinds and versions, the one that fits best is reported.
     depth: usize,
     message: String,
+}
+
+/// A string that the schemas allow neither as a value of a field nor as a key.
+pub(super) struct UnknownConstant {
+    pub(super) message: String,
+    /// Whether it is close to an allowed one. Otherwise, a version that is not known here may have it.
+    pub(super) is_typo: bool,
 }
 
 /// A place in a schema.
@@ -97,9 +105,16 @@ impl<'a> Shape<'a> {
         }
     }
 
+    fn has(self, keyword: &str) -> bool {
+        matches!(self, Self::OpenApi(schema) if schema[keyword].bool() || schema[keyword].as_map().is_some())
+    }
+
+    fn allows_other_fields(self) -> bool {
+        self.has("x-kubernetes-preserve-unknown-fields") || self.has("additionalProperties")
+    }
+
     fn field(self, name: &str) -> Result<Self, String> {
-        let has = |keyword: &str| matches!(self, Self::OpenApi(schema) if schema[keyword].bool() || schema[keyword].as_map().is_some());
-        if has("x-kubernetes-embedded-resource") && ["apiVersion", "kind", "metadata"].contains(&name) {
+        if self.has("x-kubernetes-embedded-resource") && ["apiVersion", "kind", "metadata"].contains(&name) {
             return Ok(Self::Any);
         }
 
@@ -107,7 +122,7 @@ impl<'a> Shape<'a> {
         if let Some((_, field)) = fields.iter().find(|(known, _)| *known == name) {
             return Ok(*field);
         }
-        if fields.is_empty() || has("x-kubernetes-preserve-unknown-fields") || has("additionalProperties") {
+        if fields.is_empty() || self.allows_other_fields() {
             return Ok(self.values());
         }
 
@@ -115,20 +130,36 @@ impl<'a> Shape<'a> {
         Err(format!("has no field {name:?}; {}", document::suggestion(name, &names)))
     }
 
-    /// Returns the values of a field that is an enumeration.
-    fn allowed_values(self, step: &Step) -> Vec<&'a str> {
-        let Step::Named(name) = step else { return Vec::new() };
-
+    /// Returns the values of a field that is an enumeration, or a list of one.
+    fn allowed_values(self, name: &str) -> Vec<&'a str> {
         match self {
             Self::BuiltIn(ty) => {
                 let fields = ty.fields().filter(|field| field.name() == name);
                 fields.flat_map(|field| field.enum_values()).map(|value| &**value).collect()
             }
             Self::OpenApi(schema) => {
-                schema["properties"][name.as_str()]["enum"].items().iter().map(Value::str).collect()
+                let field = &schema["properties"][name];
+                field.get("items").unwrap_or(field)["enum"].items().iter().map(Value::str).collect()
             }
             Self::Any => Vec::new(),
         }
+    }
+
+    /// Returns the strings that a path can yield, which are none if it can yield any. Returns `None` for an invalid path.
+    fn allowed_at(mut self, steps: &[Step]) -> Option<Vec<&'a str>> {
+        let mut allowed = Vec::new();
+        for step in steps {
+            allowed = match step {
+                _ if self.json_type() == Some(JsonType::List) => allowed,
+                Step::Named(name) => self.allowed_values(name),
+                Step::Element if !self.allows_other_fields() => {
+                    self.fields().into_iter().map(|(name, _)| name).collect()
+                }
+                Step::Element | Step::AnyValue => Vec::new(),
+            };
+            self = self.child(step).ok()?;
+        }
+        Some(allowed)
     }
 
     fn check(mut self, kind: &KindName, steps: &[Step], field: &FieldUse) -> Result<(), FieldError> {
@@ -136,17 +167,8 @@ impl<'a> Shape<'a> {
             depth,
             message: format!("{} {problem}", describe_place(kind, &steps[..depth])),
         };
-        let mut allowed = Vec::new();
         for (depth, step) in steps.iter().enumerate() {
-            allowed = self.allowed_values(step);
             self = self.child(step).map_err(|problem| error(depth, problem))?;
-        }
-
-        // Another version may have further values, so only a wrong case is certainly a mistake.
-        if let Some(constant) = field.constant.as_deref().filter(|constant| !allowed.contains(constant))
-            && let Some(meant) = allowed.iter().find(|value| value.eq_ignore_ascii_case(constant))
-        {
-            return Err(error(steps.len(), format!("is never {constant:?}; did you mean {meant:?}?")));
         }
 
         let Some((own, other)) =
@@ -223,6 +245,10 @@ impl FieldUse {
         &self,
         crd_of: impl Fn(&KindName) -> Option<&'v Value>,
     ) -> Result<(), FieldError> {
+        if let Some(UnknownConstant { message, is_typo: true }) = self.unknown_constant(&crd_of) {
+            return Err(FieldError { depth: 0, message });
+        }
+
         let mut errors = Vec::new();
         for (kind, steps) in &self.sources {
             let mut versions = versions(kind, steps.first(), crd_of(kind)).peekable();
@@ -237,6 +263,41 @@ impl FieldUse {
         }
 
         errors.into_iter().rev().max_by_key(|error| error.depth).map_or(Ok(()), Err)
+    }
+
+    /// Describes the constant if no version of any of the kinds allows it.
+    pub(super) fn unknown_constant<'v>(
+        &self,
+        crd_of: impl Fn(&KindName) -> Option<&'v Value>,
+    ) -> Option<UnknownConstant> {
+        let constant = self.constant.as_deref().filter(|constant| !constant.is_empty())?;
+
+        let mut known = Vec::new();
+        let mut place = None;
+        for (kind, steps) in &self.sources {
+            let mut versions = versions(kind, steps.first(), crd_of(kind)).peekable();
+            versions.peek()?;
+
+            for allowed in versions.filter_map(|version| version.allowed_at(steps)) {
+                if allowed.is_empty() || allowed.contains(&constant) {
+                    return None;
+                }
+                known.extend(allowed);
+                place.get_or_insert((kind, steps));
+            }
+        }
+
+        let (kind, steps) = place?;
+        let mut message = match &steps[..] {
+            [container @ .., Step::Element] => {
+                format!("{} never contains {constant:?}", describe_place(kind, container))
+            }
+            _ => format!("{} is never {constant:?}", describe_place(kind, steps)),
+        };
+
+        let meant = known.into_iter().find(|name| is_misspelling(constant, name));
+        message.extend(meant.map(|meant| format!("; did you mean {meant:?}?")));
+        Some(UnknownConstant { message, is_typo: meant.is_some() })
     }
 }
 

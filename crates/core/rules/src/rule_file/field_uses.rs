@@ -46,6 +46,16 @@ pub(super) struct FieldUse {
     pub(super) constant: Option<String>,
 }
 
+impl FieldUse {
+    /// Returns `type` or `status`, if it reads that field of a condition.
+    pub(super) fn part_of_condition(&self) -> Option<&str> {
+        let (_, steps) = self.sources.first()?;
+        let [.., Step::Named(list), _, Step::Named(part)] = &steps[..] else { return None };
+
+        (list == "conditions" && (part == "type" || part == "status")).then_some(part.as_str())
+    }
+}
+
 /// What is known about the value of an expression.
 #[derive(Clone, Debug)]
 pub(super) enum Origin {
@@ -57,6 +67,8 @@ pub(super) enum Origin {
     /// One of these fields, or the constant that stands for an absent field.
     Field(BTreeSet<Source>, Option<Literal>),
     ListOf(Box<Origin>),
+    /// The result of `condition()` or a field of it, which exists whatever the schema says.
+    Condition(Box<Origin>),
 }
 
 impl Origin {
@@ -78,6 +90,7 @@ impl Origin {
                 Self::Field(sources.into_iter().map(extend).collect(), None)
             }
             Self::ListOf(item) => *item,
+            Self::Condition(inner) => Self::Condition(Box::new(inner.child(step))),
             _ => Self::Unknown,
         }
     }
@@ -106,6 +119,8 @@ pub(super) struct Tracer {
     /// The variables in scope, the innermost last.
     pub(super) variables: Vec<(String, Origin)>,
     pub(super) uses: Vec<(usize, FieldUse)>,
+    /// The comparisons of a string with the type or the status of a condition.
+    pub(super) conditions: Vec<FieldUse>,
 }
 
 impl Tracer {
@@ -170,6 +185,15 @@ impl Tracer {
                 self.select(expr, of.clone(), [key])
             }
             ("_[_]" | "_[?_]", [of, _]) => of.clone().child(&Step::AnyValue),
+            ("condition", [of, name]) => {
+                let named = |name: &str| Step::Named(name.to_owned());
+                let item =
+                    of.clone().child(&named("status")).child(&named("conditions")).child(&Step::AnyValue);
+                let condition = Origin::Condition(Box::new(item));
+
+                self.compare(expr, &condition.clone().child(&named("type")), name);
+                condition
+            }
             ("lookup", [Constant(Literal::Str(kind)), ..]) => object(kind),
             ("objects" | "allObjects", [Constant(Literal::Str(kind)), ..])
             | ("owners" | "owned", [_, Constant(Literal::Str(kind))]) => object(kind).list(),
@@ -217,7 +241,25 @@ impl Tracer {
         };
         let constant =
             if let Origin::Constant(Literal::Str(text)) = other { Some(text.to_string()) } else { None };
+        if let Some(constant) = &constant {
+            self.record_condition(field, constant);
+        }
         self.record(at, field, Some(other_type), constant);
+    }
+
+    fn record_condition(&mut self, origin: &Origin, constant: &str) {
+        match origin {
+            Origin::Condition(inner) => self.record_condition(inner, constant),
+            Origin::Field(sources, _) => {
+                let field = FieldUse {
+                    sources: sources.clone(),
+                    compared_with: None,
+                    constant: Some(constant.to_owned()),
+                };
+                self.conditions.extend(field.part_of_condition().is_some().then_some(field));
+            }
+            _ => {}
+        }
     }
 
     fn comprehension(&mut self, fold: &Fold) -> Origin {

@@ -1,4 +1,4 @@
-//! Finds the mistakes in a user's rule that only the kinds and CRDs of a cluster reveal.
+//! Finds the mistakes in a user's rule that only the objects and CRDs of a cluster reveal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,8 +25,6 @@ impl FileRule {
         let mut mistakes = Mistakes::default();
         let custom: BTreeSet<&KindName> = self.all_kinds().filter(|kind| !kind.is_built_in()).collect();
         let known: Vec<KnownKind> = if custom.is_empty() { Vec::new() } else { view.known_kinds().collect() };
-        let error =
-            |line: usize, message: &str| format!("{}:{line}: rule {}: {message}", self.file, self.code);
 
         let mut crds: BTreeMap<&KindName, &Value> = BTreeMap::new();
         for name in custom {
@@ -37,7 +35,7 @@ impl FileRule {
                 }
                 None => match self.suggest(name, &known) {
                     Some(Suggestion::Typo(message)) => {
-                        mistakes.errors.push(error(self.line_of(name), &message))
+                        mistakes.errors.push(self.located(self.line_of(name), &message))
                     }
                     Some(Suggestion::Possible(message)) => mistakes.doubts.push(message),
                     // Otherwise the rule is reported for matching nothing.
@@ -51,24 +49,19 @@ impl FileRule {
 
         let out_of_scope = self.kinds_outside_namespaces(&known);
         if out_of_scope.len() == self.kinds.len() {
-            mistakes.errors.push(error(self.line_of(&self.kinds[0]), &out_of_scope[0]));
+            mistakes.errors.push(self.located(self.line_of(&self.kinds[0]), &out_of_scope[0]));
         } else {
             mistakes.doubts.extend(out_of_scope);
         }
 
-        if view.readable("namespaces").is_ok() && view.count("namespaces") > 0 {
-            let exists = |pattern: &str| {
-                view.list("namespaces").any(|namespace| crate::glob::matches(pattern, namespace.name()))
-            };
-            let unknown = self.namespaces.iter().filter(|pattern| !exists(pattern));
-            mistakes.doubts.extend(unknown.map(|pattern| format!("no namespace matches {pattern:?}")));
-        }
+        self.check_namespaces(view, &mut mistakes);
+        self.check_constants(view, &crds, &mut mistakes);
 
         // Without CRDs, the parser has already checked all that can be checked.
-        if !crds.is_empty() {
+        if !crds.is_empty() && mistakes.errors.is_empty() {
             mistakes.errors.extend(self.field_uses.iter().find_map(|(line, field)| {
                 let wrong = field.check(|kind| crds.get(kind).copied()).err()?;
-                (!is_read_by_built_in_rule(field)).then(|| error(*line, &wrong.to_string()))
+                (!is_read_by_built_in_rule(field)).then(|| self.located(*line, &wrong.to_string()))
             }));
         }
 
@@ -78,6 +71,49 @@ impl FileRule {
         let mut unverified = self.field_uses.iter().map(|(_, field)| field).filter(without_schema);
         mistakes.doubts.extend(unverified.find_map(|field| absent_field(field, view)));
         mistakes
+    }
+
+    fn check_namespaces(&self, view: &View, mistakes: &mut Mistakes) {
+        if view.readable("namespaces").is_err() || view.count("namespaces") == 0 {
+            return;
+        }
+
+        for pattern in &self.namespaces {
+            if view.list("namespaces").any(|namespace| crate::glob::matches(pattern, namespace.name())) {
+                continue;
+            }
+
+            let doubt = format!("no namespace matches {pattern:?}");
+            match self.meant_namespace(pattern, view) {
+                Some(meant) => mistakes
+                    .errors
+                    .push(self.located(self.line, &format!("{doubt}; did you mean {meant:?}?"))),
+                None => mistakes.doubts.push(doubt),
+            }
+        }
+    }
+
+    /// Checks the strings with which the rule compares fields.
+    fn check_constants(&self, view: &View, crds: &BTreeMap<&KindName, &Value>, mistakes: &mut Mistakes) {
+        for (line, field) in &self.field_uses {
+            match field.unknown_constant(|kind| crds.get(kind).copied()) {
+                Some(unknown) if unknown.is_typo => {
+                    mistakes.errors.push(self.located(*line, &unknown.message))
+                }
+                Some(unknown) if !is_read_by_built_in_rule(field) => mistakes.doubts.push(unknown.message),
+                _ => {}
+            }
+        }
+
+        for (line, field) in &self.condition_uses {
+            mistakes
+                .errors
+                .extend(self.misspelled_condition(field, view).map(|message| self.located(*line, &message)));
+        }
+    }
+
+    fn located(&self, line: usize, message: &str) -> String {
+        format!("{}:{line}: rule {}: {message}", self.file, self.code)
     }
 
     fn line_of(&self, kind: &KindName) -> usize {

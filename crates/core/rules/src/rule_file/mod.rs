@@ -17,6 +17,7 @@ mod kind;
 mod mistakes;
 mod parse;
 mod path;
+mod spelling;
 mod states;
 pub(crate) mod upgrade_data;
 
@@ -106,8 +107,10 @@ pub struct FileRule {
     related: BTreeMap<String, KindName>,
     /// The line that first names each kind.
     kind_lines: BTreeMap<KindName, usize>,
-    /// The fields that only a CRD can verify, each with the line of its expression.
+    /// The reads that the built-in schemas do not confirm, each with the line of its expression.
     field_uses: Vec<(usize, FieldUse)>,
+    /// The types and statuses of conditions that are named, each with the line of its expression.
+    condition_uses: Vec<(usize, FieldUse)>,
 }
 
 impl FileRule {

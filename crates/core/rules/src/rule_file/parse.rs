@@ -134,6 +134,7 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         related: compiler.related,
         kind_lines: compiler.kind_lines,
         field_uses: compiler.field_uses,
+        condition_uses: compiler.condition_uses,
         file: node.document.file.clone(),
         line: line_of(node),
         documentation: documentation.to_owned(),

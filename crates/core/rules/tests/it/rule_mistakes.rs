@@ -13,6 +13,7 @@ const CLUSTER: &str = r"
   kind: Deployment
   metadata: {name: loom, namespace: mill, labels: {app.kubernetes.io/name: loom}}
   spec: {replicas: 1, template: {spec: {containers: [{name: first}, {name: last}]}}}
+  status: {conditions: [{type: Available, status: 'True'}]}
 - {apiVersion: weave.example.com/v1, kind: Spindle, metadata: {name: one}, spec: {speed: 3}}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
@@ -31,6 +32,7 @@ const CLUSTER: &str = r"
               type: object
               properties:
                 speed: {type: integer}
+                mode: {type: string, enum: [Steady, HTTP, gear1]}
                 port: {x-kubernetes-int-or-string: true}
                 tags: {type: object, additionalProperties: {type: string}}
                 free: {type: object, x-kubernetes-preserve-unknown-fields: true, properties: {a: {type: string}}}
@@ -108,6 +110,14 @@ fn mistakes_about_built_in_kinds_are_parse_errors() {
         ("pod.field('containers[*].image', '') == ''", "selects one value"),
         ("object.field('metadata.labels.a.io/b', '') == ''", "in brackets"),
         ("object.field('spec..replicas', 1) == 1", "invalid field path"),
+        (
+            "!('replcas' in object.spec)",
+            "spec of Deployment never contains \"replcas\"; did you mean \"replicas\"?",
+        ),
+        ("pod.containers.all(c, !('securityContxt' in c))", "\"securityContext\""),
+        ("object.spec.strategy.type != 'Recrate'", "\"Recreate\""),
+        ("object.spec.strategy.type != 'recreate'", "\"Recreate\""),
+        ("objects('pvc').all(c, !('ReadWriteMnay' in c.spec.accessModes))", "\"ReadWriteMany\""),
         ("objects('Deployment.batch') == []", "did you mean \"Deployment\"?"),
     ] {
         let error = parse("Deployment", require, "variables: {pod: object.spec.template.spec}");
@@ -131,6 +141,12 @@ fn valid_rules_raise_no_alarm() {
         ("Service", "object.spec.ports.all(p, p.targetPort == 80 || p.targetPort == 'http')"),
         ("hpa", "has(object.spec.targetCPUUtilizationPercentage) || has(object.spec.metrics)"),
         ("Pod", "has(object.spec.resourceClaims[0].source)"),
+        ("Deployment, DaemonSet", "'replicas' in object.spec || 'future' in object.spec"),
+        ("Deployment", "'nam' in object.metadata.labels || 'nam' in object.metadata.finalizers"),
+        ("Deployment", "object.condition('ReplicaFailure').status in ['', 'False']"),
+        ("Deployment", "object.condition('Unavailable').status == 'True'"),
+        (SPINDLE, "object.condition('Ready').status in ['Degraded', 'true']"),
+        (SPINDLE, "object.spec.mode in ['HTTPS', 'gear2', 'Unsteady'] || 'A' in object.spec.free"),
         ("ControllerRevision", "has(object.data.spec.template)"),
         (SPINDLE, "has(object.old) || has(object.spec.free.b.c) || object.spec.tags.any == 'a'"),
         (SPINDLE, "object.spec.port == 1 || object.spec.port == 'a' || object.metadata.name == 'a'"),
@@ -157,6 +173,48 @@ fn mistakes_about_custom_kinds_are_errors_of_the_rule() {
             error.starts_with(&format!("mine.yaml:{line}:")) && error.contains(expected),
             "{kinds}: {error}"
         );
+    }
+}
+
+#[test]
+fn misspelled_conditions_and_keys_are_errors_of_the_rule() {
+    for (kinds, require, meant) in [
+        ("Deployment", "object.condition('Availble').status != 'True'", "Available"),
+        ("Deployment", "object.status.conditions.all(c, c.type != 'available')", "Available"),
+        ("Node", "object.condition('Ready').status != 'Flase'", "False"),
+        ("Node", "object.condition('Ready').status != 'NotReady'", "True, False, Unknown"),
+        (SPINDLE, "!(object.condition('Ready').status in ['False', 'Unkown'])", "Unknown"),
+        (SPINDLE, "!('sped' in object.spec)", "speed"),
+        (SPINDLE, "object.spec.mode != 'Stedy'", "Steady"),
+    ] {
+        let error = run(kinds, require, "").errors.concat();
+        assert!(error.starts_with("mine.yaml:6:") && error.contains(meant), "{require}: {error}");
+    }
+}
+
+#[test]
+fn a_key_that_no_schema_has_is_a_gap() {
+    let result = run("Deployment", "!('replicaCount' in object.spec)", "");
+
+    assert_eq!(result.outcome, Outcome::Pass);
+    assert!(result.gaps[0].reason.contains("never contains \"replicaCount\""), "{:?}", result.gaps);
+}
+
+#[test]
+fn a_misspelled_namespace_is_an_error_but_a_sibling_is_not() {
+    let namespace =
+        |name: &str| object::value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+    let view = View::from_objects(["mill", "team-ab", "prod1"].map(namespace), Time::UNIX_EPOCH);
+    let outcome = |names: &str| {
+        let rules = parse("Namespace", "true", &format!("namespaces: [{names}]")).unwrap();
+        rules.run("MINE", &view, &Parameters::default()).outcome
+    };
+
+    for names in ["mil", "mlil", "prod1, tem-ab"] {
+        assert_eq!(outcome(names), Outcome::Error, "{names}");
+    }
+    for names in ["mall", "mills", "team-a", "team-ba", "prod", "prod2", "mil, mill"] {
+        assert_ne!(outcome(names), Outcome::Error, "{names}");
     }
 }
 
