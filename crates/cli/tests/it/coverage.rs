@@ -308,3 +308,19 @@ fn a_baseline_does_not_make_a_run_pass_that_checked_nothing() {
         assert_eq!(report["chapters"][3]["skipped"], reason);
     }
 }
+
+#[test]
+fn a_selected_code_does_not_pass_without_the_resource_that_it_needs() {
+    let cli = cli();
+    cli.write("shop.yaml", SHOP);
+    cli.write("dump.yaml", include_str!("../fixtures/verdicts/clusters/healthy.yaml"));
+
+    assert_eq!(
+        gaps(&report(&cli, "check -f shop.yaml --only LABEL_GONE", 3), "not_verified"),
+        ["LABEL_GONE"]
+    );
+    assert!(gaps(&report(&cli, "check -f dump.yaml --only LABEL_GONE", 0), "not_verified").is_empty());
+
+    let with_other_code = report(&cli, "check -f shop.yaml --only LABEL_GONE,CONFIG_EDITED", 0);
+    assert_eq!(gaps(&with_other_code, "not_verified"), ["LABEL_GONE"]);
+}

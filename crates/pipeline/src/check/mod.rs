@@ -4,6 +4,7 @@ mod in_trial;
 mod logs;
 mod only;
 mod probes;
+mod required;
 
 use crate::config::Config;
 use crate::failure::Failure;
@@ -112,20 +113,6 @@ impl<'a> Checks<'a> {
         self.options.logs || self.built_in.iter().any(|check| check.reads_logs())
     }
 
-    /// Returns the resources that must be readable even with a small role, because the flags are about them.
-    fn named_resources(&self) -> BTreeSet<String> {
-        let CheckOptions { only, require_secrets, .. } = &self.options;
-
-        let mut named: BTreeSet<&str> =
-            only.iter().filter_map(|code| rules::find_rule(code)?.1.requires).collect();
-        match require_secrets {
-            Some(true) => named.insert("secrets"),
-            Some(false) => named.remove("secrets"),
-            None => false,
-        };
-        named.into_iter().map(str::to_owned).collect()
-    }
-
     /// Returns a gap for each flag that selects checks.
     fn filter_gaps(&self, kind: GapKind) -> Vec<Gap> {
         let CheckOptions { only, layer, stage, .. } = &self.options;
@@ -187,6 +174,7 @@ impl<'a> Checks<'a> {
             }
         }
 
+        self.note_unchecked_codes(&cluster.loaded.view, &mut results, draft);
         Ok(results)
     }
 

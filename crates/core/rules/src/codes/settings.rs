@@ -74,6 +74,7 @@ report::define_codes! {
         remedy: &["replace the deprecated label with its successor"],
         advice: &["The finding names the successor. Use it in the `nodeSelector`, affinity or topology key."],
         source: "reference/labels-annotations-taints",
+        requires: Some("nodes"),
         is_drift: true,
     }
 
