@@ -147,7 +147,7 @@ fn usage_error(mut error: clap::Error) -> Failure {
     let is_upgrade = matches!(error.get(ContextKind::InvalidSubcommand), Some(ContextValue::String(name)) if name == "upgrade");
     if is_upgrade {
         // clap would suggest `up`, which starts a simulated cluster.
-        error.insert(ContextKind::SuggestedSubcommand, ContextValue::String("rehearse".to_owned()));
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::String("trial".to_owned()));
     }
     let usage = error.remove(ContextKind::Usage).map(|usage| usage.to_string());
     let text = error.render().to_string();
@@ -164,7 +164,7 @@ fn usage_error(mut error: clap::Error) -> Failure {
     }
     if is_upgrade {
         hints.push(
-            "to test an upgrade on a simulated copy, run `seaworthy rehearse --current-cluster --to VERSION`"
+            "to test an upgrade on a simulated copy, run `seaworthy trial --current-cluster --to VERSION`"
                 .to_owned(),
         );
     }
@@ -231,6 +231,7 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
 
     /// Splits the `seaworthy` command of an example into words, up to a pipe or a redirection.
     fn words_of(example: &str) -> Vec<OsString> {
@@ -252,6 +253,34 @@ mod tests {
             let groups = crate::help::GROUPS.iter().filter(|(_, names)| names.contains(&command.get_name()));
             assert_eq!(groups.count(), 1, "{}", command.get_name());
         }
+    }
+
+    /// The flags of `check` and `rehearse` that `trial` lacks, after the reason.
+    const NOT_ON_TRIAL: [(&str, &[&str]); 3] = [
+        ("they create pods, or configure those", &["active", "probe", "dry_run", "image", "step_timeout"]),
+        ("they upgrade a real cluster", &["live", "yes", "start_at", "back_from"]),
+        ("it never ends, so it gives no decision; `serve` repeats a trial", &["watch"]),
+    ];
+
+    #[test]
+    fn trial_takes_every_read_only_flag_of_check_and_rehearse() {
+        let root = command();
+        let flags = |name: &str| root.find_subcommand(name).unwrap().get_arguments();
+
+        let mut missing = BTreeSet::new();
+        for flag in flags("check").chain(flags("rehearse")) {
+            if !flags("trial")
+                .any(|own| own.get_long() == flag.get_long() && own.get_short() == flag.get_short())
+            {
+                missing.insert(flag.get_id().as_str());
+            }
+        }
+
+        let exempt: BTreeSet<&str> = NOT_ON_TRIAL.iter().flat_map(|(_, ids)| ids.iter().copied()).collect();
+        assert_eq!(
+            missing, exempt,
+            "declare the flag in HealthArgs or UpgradeArgs, or give a reason in NOT_ON_TRIAL"
+        );
     }
 
     #[test]

@@ -29,11 +29,11 @@ const HELP_SUMMARY: &str = "Print the help of a command";
 
 const EXAMPLES: &str = "\
 Examples:
-  # Check the current cluster, and test its next upgrade on a simulated copy
-  seaworthy trial --current-cluster
-
-  # Only find what is broken now
+  # What is broken now?
   seaworthy check
+
+  # What would a lost node or the next upgrade break?
+  seaworthy trial --current-cluster
 
   # As in kubectl, connection flags can come before the command
   seaworthy --context prod -n shop check deploy/cart

@@ -7,11 +7,21 @@ use object::OrderBy;
 const ROWS_MAX: usize = 24;
 const COLUMNS: usize = 80;
 
-/// The commands with too many flags to choose from automatically.
-const MAIN_COMMANDS: [&str; 3] = ["check", "rehearse", "trial"];
+/// The commands with too many flags to choose from automatically, and the flags that each shows.
+const MAIN_COMMANDS: [(&str, &str); 3] = [
+    (
+        "check",
+        "objects context manifests namespace logs probe active only rules baseline output verbose rbac",
+    ),
+    (
+        "trial",
+        "current_cluster context manifests to with fixes runbook require_go logs baseline output verbose rbac",
+    ),
+    ("rehearse", "context to with plan_only run plan live start_at back_from controllers output verbose"),
+];
 
-/// The flags that those commands show if they have them, each with a description of one line.
-const MAIN_FLAGS: [(&str, &str); 17] = [
+/// A description of one line for each of those flags.
+const MAIN_FLAGS: &[(&str, &str)] = &[
     ("objects", "Report only on these objects"),
     ("current_cluster", "Use the current kubeconfig context"),
     ("context", "Use this kubeconfig context"),
@@ -23,7 +33,16 @@ const MAIN_FLAGS: [(&str, &str); 17] = [
     ("with", "Test these manifests or this chart"),
     ("only", "Run only these checks"),
     ("baseline", "Count only what is new since this report"),
-    ("slack", "Post the result to Slack (env:NAME)"),
+    ("logs", "Also read the logs of containers"),
+    ("probe", "Test dependencies from temporary pods"),
+    ("active", "Test DNS, network and storage with test pods"),
+    ("fixes", "Write tested patches to this directory"),
+    ("require_go", "Exit with code 3 if the decision is Undecided"),
+    ("plan_only", "Print the upgrade plan and exit"),
+    ("run", "The plan's command that upgrades a node"),
+    ("live", "Drain and upgrade the real cluster"),
+    ("start_at", "Resume the real upgrade at this step"),
+    ("back_from", "Roll the real upgrade back from this step"),
     ("output", "Print a format, or write the report to a file"),
     ("verbose", "Show everything, with evidence"),
     ("rbac", "Print the ClusterRole that the command needs"),
@@ -80,12 +99,15 @@ fn commands(parent: &Command) -> Vec<(String, String)> {
 
 /// Returns the flags with their descriptions, the most useful first.
 fn flags(command: &Command, examples: &str) -> Vec<(String, String)> {
-    if MAIN_COMMANDS.contains(&command.get_name()) {
-        let find = |id: &str| command.get_arguments().find(|flag| flag.get_id() == id);
-        return MAIN_FLAGS
-            .iter()
-            .filter_map(|(id, text)| Some((name(find(id)?), (*text).to_owned())))
-            .collect();
+    if let Some((_, ids)) = MAIN_COMMANDS.iter().find(|(main, _)| *main == command.get_name()) {
+        let row = |id: &str| {
+            let flag =
+                command.get_arguments().find(|flag| flag.get_id() == id).expect("the command has the flag");
+            let (_, text) =
+                MAIN_FLAGS.iter().find(|(known, _)| *known == id).expect("the flag has a description");
+            (name(flag), (*text).to_owned())
+        };
+        return ids.split(' ').map(row).collect();
     }
 
     let is_in_example = |flag: &Arg| {

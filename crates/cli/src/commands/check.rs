@@ -46,6 +46,8 @@ Examples:
 ///
 /// With -f, check reads files instead of a cluster. The files can contain any part of a cluster, even a single pod. The
 /// report lists the kinds of objects that the checks needed but did not find in the files.
+///
+/// To find out what a lost node, an upgrade or a change would break, use `seaworthy trial`.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 #[command(mut_arg("context", |context| {

@@ -16,41 +16,35 @@ use rehearse::Direction;
 
 const EXAMPLES: &str = "\
 Examples:
-  # Test the upgrade to 1.37 with simulated controllers (no Go build)
-  seaworthy rehearse --to 1.37 --context prod --controllers model
+  # Upgrade the staging cluster with the commands of a plan
+  seaworthy rehearse --context staging --plan plan.yaml --live
 
-  # Test a dump, and write an HTML report
-  seaworthy rehearse --to 1.37 -f dump/ --controllers model -o upgrade.html
+  # Write that plan, with your command that upgrades a node
+  seaworthy rehearse --context staging --to 1.37 --run ./upgrade.sh \\
+    --plan-only > plan.yaml
 
-  # Test the upgrade of an add-on, and its rollback
-  seaworthy rehearse --context prod --with ./traefik --values prod.yaml
+  # Only simulate the plan, with simulated controllers (no Go build)
+  seaworthy rehearse --context staging --plan plan.yaml --controllers model
 
-  # Write a runbook for the maintenance window
-  seaworthy rehearse --to 1.37 --context prod --runbook runbook.html
-
-  # Write the upgrade plan, to edit it
-  seaworthy rehearse --to 1.37 --context prod --plan-only > plan.yaml
-
-  # Test the edited plan with 10 seeds
-  seaworthy rehearse --plan plan.yaml -f dump/ --controllers model --seeds 10";
+  # Simulate the upgrade of an add-on, and its rollback
+  seaworthy rehearse --context staging --with ./traefik --values staging.yaml";
 
 const WITH: &str = "Upgrade an add-on from manifests, a Kustomize directory or a Helm chart. Can be repeated, except for a chart";
 const WITH_DETAILS: &str = "The add-on is upgraded and rolled back. With --to, Kubernetes is upgraded after it. -n sets the \
     namespace of objects that have none. Charts and Kustomize directories are rendered with your helm or kubectl.";
 
-/// Test a Kubernetes upgrade on a simulated copy
+/// Run an upgrade on a staging cluster, or simulate its plan
 ///
-/// The cluster is only read. A simulated copy is upgraded one minor version at a time: API servers, controllers,
-/// add-ons, a canary node, then the other nodes. The rollback is simulated too. The report shows removed APIs,
-/// blocked drains, restarted pods and Services that lose their endpoints.
-///
-/// If Go is installed, Seaworthy first builds the real Kubernetes controllers. The build takes several minutes, and is
-/// needed only once for each version. Use --controllers model to skip the build.
+/// To find out what an upgrade would break, start with `seaworthy trial`, which only reads the cluster.
 ///
 /// With --live, the plan runs on the real cluster, which should be a staging cluster. Seaworthy drains and
 /// uncordons the nodes, and your commands in the plan upgrade them. One replica of each workload is tried on the
 /// canary node, and the plan's tests run after each step. The run stops at the first new failure and prints the
 /// commands to resume or roll back.
+///
+/// Without --live, the cluster is only read, and the plan and its rollback run on a simulated copy. If Go is installed,
+/// Seaworthy first builds the real Kubernetes controllers, which takes several minutes for each new version. Use
+/// --controllers model to skip the build.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 #[command(mut_arg("controllers", |kind| kind.default_value("real")))]

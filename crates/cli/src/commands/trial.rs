@@ -41,12 +41,19 @@ const DEFAULT_DIRECTORY: &str = "seaworthy-report";
 
 const TRIAL_EXAMPLES: &str = "\
 Examples:
-  # Check a live cluster, simulate failures and rehearse the next upgrade
+  # Check a live cluster, and simulate failures and the next upgrade
   seaworthy trial --current-cluster
 
   # Write a runbook, compare with an earlier run, and post to Slack
   seaworthy trial --context prod --to 1.36 --runbook runbook.html \\
     --baseline known.json --slack env:SLACK_URL
+
+  # In CI, succeed only if the decision is Go
+  seaworthy trial --context prod --require-go
+
+  # Write the upgrade plan, and test your edited version with 10 seeds
+  seaworthy trial --context prod --to 1.37 --plan-only > plan.yaml
+  seaworthy trial --context prod --plan plan.yaml --seeds 10
 
   # Write patches for the findings, and test them on the simulated copy
   seaworthy trial --context prod --fixes fixes
@@ -68,10 +75,13 @@ Examples:
   # Use another demo cluster, without its memory leak
   seaworthy demo --seed 7 --without memory-leak";
 
-/// Check a cluster, simulate failures, rehearse an upgrade
+/// Find what a lost node, an upgrade or a change would break
 ///
-/// Seaworthy only reads the cluster that you select with --current-cluster, --context, --kubeconfig or -f. The failures
-/// and the upgrade are tested on a simulated copy. The answer fits on one screen; -v and the HTML report have the rest.
+/// Seaworthy only reads the cluster that you select with --current-cluster, --context, --kubeconfig or -f. It runs the
+/// checks of `seaworthy check`, and then tests failures, the upgrade and your change on a simulated copy. The decision is
+/// Go, No-go or Undecided; -v and the HTML report have the evidence.
+///
+/// If --only, --layer or --stage leaves out some checks, the decision is at best Undecided.
 /// Without --controllers, the real Kubernetes controllers are used only if they are already built.
 ///
 /// If you select no cluster, this command runs `seaworthy demo`.

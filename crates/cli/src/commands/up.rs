@@ -31,7 +31,7 @@ Examples:
 /// Start a simulated cluster for kubectl and other clients
 ///
 /// Serves the Kubernetes API until Ctrl-C or SIGTERM. The API server, etcd, the controllers, the scheduler and the kubelets
-/// are simulated, and no containers run. To test an upgrade, use seaworthy rehearse instead.
+/// are simulated, and no containers run. To test an upgrade, use seaworthy trial instead.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct UpArgs {

@@ -57,6 +57,7 @@ mod summary;
 mod support;
 mod temporary_pods;
 mod trial;
+mod trial_flags;
 mod up;
 mod upgrade_data;
 mod verdicts;
