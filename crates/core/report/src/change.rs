@@ -5,7 +5,7 @@ use crate::claims::{Claim, ClaimResult, Claims, Status};
 use crate::decision::Settlement;
 use crate::duration::rounded_up;
 use crate::phrase::abbreviate;
-use crate::{Chapter, Decision, Finding, Outcome, Report, Standing, Table, count_of};
+use crate::{Chapter, Finding, Outcome, Report, Standing, Table, count_of};
 use std::collections::BTreeSet;
 
 /// The ID of the chapter about the change.
@@ -22,11 +22,6 @@ pub const PRUNED: &str = "objects pruned";
 const NAMED_MAX: usize = 2;
 
 impl Report {
-    /// Returns the decision about the upgrade. A run that only tests a change makes none, because existing problems do not count.
-    pub(crate) fn runbook_decision(&self) -> Decision {
-        self.decision.filter(|_| self.change().is_none()).unwrap_or(Decision::Unknown)
-    }
-
     /// Returns the chapter about the change, if the verdict is about nothing else.
     pub(crate) fn change(&self) -> Option<&Chapter> {
         self.chapters.iter().find(|chapter| chapter.id == CHAPTER && self.terms.headline.is_about_change)

@@ -67,11 +67,11 @@ pub(super) fn decision(report: &Report) -> String {
 
     let gaps = Gaps::of(report, Limits::SCREEN).lines();
     let gaps: String = gaps.iter().map(|line| format!("{}\n\n", clipped(line))).collect();
-    format!("{}\n\n{gaps}", decision_line(report))
+    format!("{}\n\n{gaps}", decision_line(&report.decision_clauses()))
 }
 
-pub(super) fn decision_line(report: &Report) -> String {
-    let clauses: Vec<String> = report.decision_clauses().iter().map(|clause| plain(clause)).collect();
+pub(super) fn decision_line(clauses: &[String]) -> String {
+    let clauses: Vec<String> = clauses.iter().map(|clause| plain(clause)).collect();
     format!("Decision: {}", clauses.join("<br>"))
 }
 

@@ -40,7 +40,8 @@ pub(in crate::write) fn markdown_section(report: &Report) -> Option<String> {
 }
 
 fn decision(report: &Report) -> String {
-    list(&decision_line(report), &Banner::of(report).reasons)
+    let banner = Banner::of_upgrade(report);
+    list(&decision_line(&banner.clauses), &banner.reasons)
 }
 
 /// Writes a section that is a list, unless the list is empty.

@@ -44,6 +44,20 @@ impl Banner {
         let reasons = reasons.iter().map(|reason| sentence(reason.trim_end_matches('.'))).collect();
         Self { clauses: report.decision_clauses(), class, reasons }
     }
+
+    /// Returns the decision for a runbook. That about a change will not do, because it ignores the cluster's existing problems.
+    fn of_upgrade(report: &Report) -> Self {
+        let mut banner = Self::of(report);
+
+        if report.change().is_some() && report.decision != Some(Decision::NoGo) {
+            let reason =
+                "This run judges only the change. Pass --to or --plan for a decision about the upgrade.";
+            banner.clauses = vec![Decision::Unknown.words().to_owned()];
+            banner.class = "could_not_look";
+            banner.reasons.insert(0, reason.to_owned());
+        }
+        banner
+    }
 }
 
 /// Returns the sentence that gives the length of the maintenance window.
@@ -119,7 +133,7 @@ fn procedure(report: &Report, decision: Option<Banner>) -> Result<Option<String>
 
 /// Writes the runbook as a part of the HTML report, which already lists the findings.
 pub(super) fn html_section(report: &Report) -> Result<Option<String>, WriteError> {
-    procedure(report, Some(Banner::of(report)))
+    procedure(report, Some(Banner::of_upgrade(report)))
 }
 
 /// Writes the runbook as one HTML file without scripts or outside references. The report of a failed command gives a
@@ -135,7 +149,7 @@ pub fn runbook_html(report: &Report) -> Result<String, WriteError> {
         report,
         title: title(report),
         facts: source_facts(report).join(" · "),
-        decision: Banner::of(report),
+        decision: Banner::of_upgrade(report),
         gaps: Gaps::of(report, Limits::DOCUMENT),
         window: window(report),
         groups,
