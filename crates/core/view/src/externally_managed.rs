@@ -11,27 +11,68 @@ pub enum OnCordon {
     Release,
 }
 
-/// The label that such a PDB selects, its value (empty for any), and what the operator does.
-const BUDGETS: [(&str, &str, OnCordon); 5] = [
-    // CloudNativePG: cloudnative-pg/cloudnative-pg#2570.
-    ("cnpg.io/cluster", "", OnCordon::Switchover),
-    // Zalando's postgres-operator: docs/administrator.md, "Pod Disruption Budget".
-    ("spilo-role", "", OnCordon::Switchover),
-    // Longhorn, once the node's volumes are detached: longhorn/longhorn-manager#707.
-    ("longhorn.io/component", "instance-manager", OnCordon::Release),
-    // Rook, for the failure domain that is drained: design/ceph/ceph-managed-disruptionbudgets.md.
-    ("app", "rook-ceph-osd", OnCordon::Release),
-    // KubeVirt, which migrates the virtual machine: user guide, "Node maintenance".
-    ("kubevirt.io/created-by", "", OnCordon::Release),
+/// An operator that unblocks its own PodDisruptionBudgets.
+#[derive(Clone, Copy, Debug)]
+pub struct KnownOperator {
+    pub name: &'static str,
+    /// The API group of its custom resources.
+    pub group: &'static str,
+    pub on_cordon: OnCordon,
+    /// The label that its PDBs select, and the value (empty for any).
+    label: [&'static str; 2],
+}
+
+const OPERATORS: [KnownOperator; 5] = [
+    // cloudnative-pg/cloudnative-pg#2570.
+    KnownOperator {
+        name: "CloudNativePG",
+        group: "postgresql.cnpg.io",
+        on_cordon: OnCordon::Switchover,
+        label: ["cnpg.io/cluster", ""],
+    },
+    // docs/administrator.md, "Pod Disruption Budget".
+    KnownOperator {
+        name: "Zalando's postgres-operator",
+        group: "acid.zalan.do",
+        on_cordon: OnCordon::Switchover,
+        label: ["spilo-role", ""],
+    },
+    // Once the node's volumes are detached: longhorn/longhorn-manager#707.
+    KnownOperator {
+        name: "Longhorn",
+        group: "longhorn.io",
+        on_cordon: OnCordon::Release,
+        label: ["longhorn.io/component", "instance-manager"],
+    },
+    // For the failure domain that is drained: design/ceph/ceph-managed-disruptionbudgets.md.
+    KnownOperator {
+        name: "Rook",
+        group: "ceph.rook.io",
+        on_cordon: OnCordon::Release,
+        label: ["app", "rook-ceph-osd"],
+    },
+    // It migrates the virtual machine: user guide, "Node maintenance".
+    KnownOperator {
+        name: "KubeVirt",
+        group: "kubevirt.io",
+        on_cordon: OnCordon::Release,
+        label: ["kubevirt.io/created-by", ""],
+    },
 ];
 
-/// Returns what the operator of a PodDisruptionBudget does during a drain, if it is one of the known operators.
-pub fn on_cordon(budget: &Value) -> Option<OnCordon> {
+/// Returns the operator of a PodDisruptionBudget, if it is a known one.
+pub fn known_operator(budget: &Value) -> Option<KnownOperator> {
     let selected = &budget["spec"]["selector"]["matchLabels"];
-    let matches = |label: &str, value: &str| {
-        selected[label].as_str().is_some_and(|found| value.is_empty() || found == value)
-    };
-    BUDGETS.iter().find(|(label, value, _)| matches(label, value)).map(|(.., action)| *action)
+
+    OPERATORS.into_iter().find(|operator| {
+        let [key, value] = operator.label;
+        selected[key].as_str().is_some_and(|found| value.is_empty() || found == value)
+    })
+}
+
+/// Returns what a known operator does about its PodDisruptionBudget during a drain.
+pub fn on_cordon(budget: &Value) -> Option<OnCordon> {
+    known_operator(budget).map(|operator| operator.on_cordon)
 }
 
 /// Returns whether a node is one of EKS Fargate's, which exist for one pod each.

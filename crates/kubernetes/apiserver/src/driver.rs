@@ -147,6 +147,16 @@ pub trait Driver {
         Err(call.refused())
     }
 
+    /// Returns the user that webhooks and policies see, if the client simulates one with another identity.
+    fn real_sender(&self, _user_agent: &str, _object: &Value) -> Option<api::User> {
+        None
+    }
+
+    /// Returns whether the binding of a policy is ignored, because the cluster is a copy that lacks what the policy reads.
+    fn skips_binding(&self, _binding: &Value, _has_sender: bool) -> bool {
+        false
+    }
+
     /// Returns whether conversion webhooks are called. By default they are not, and a custom resource is
     /// stored in the version in which it was submitted.
     fn asks_converters(&self) -> bool {

@@ -115,7 +115,10 @@ pub use relay::{
 };
 pub use reorder::{Ordering, Reorder};
 pub use server::EVENTS_UNREAD_MAX;
-pub use stand_ins::{StandIn, StandIns};
+pub use stand_ins::{
+    Duty, LimitedPolicy, NodeImages, Operator, PolicyNeed, Presence, StandIn, StandIns,
+    WEBHOOK_CONFIGURATIONS,
+};
 pub use traffic::{LOAD_AGENT, Traffic, TrafficGenerator};
 pub use trigger::{Armed, Trigger};
 pub use webhooks::{

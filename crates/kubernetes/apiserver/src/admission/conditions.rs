@@ -89,7 +89,7 @@ impl<D: Driver> Call<'_, D> {
             params: Value::Null,
             asker: RequestAuthorizer {
                 roles,
-                user: self.request.user.clone(),
+                user: self.sender(object),
                 resource: AccessRequest {
                     group: self.storage.group.to_string(),
                     resource: self.storage.resource.to_string(),

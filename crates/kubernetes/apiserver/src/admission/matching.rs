@@ -7,7 +7,7 @@ use crate::driver::{Driver, ReadAt};
 use crate::resources::NAMESPACES;
 use crate::status::StatusError;
 use crate::watch::in_version;
-use api::{Request, Verb};
+use api::{Request, User, Verb};
 use object::{ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
@@ -126,6 +126,11 @@ impl<'c, D: Driver> Call<'c, D> {
         MatchedResource { resource: self.resource }
     }
 
+    /// Returns the user that webhooks and policies see.
+    pub(super) fn sender(&self, object: &Value) -> User {
+        self.driver.real_sender(&self.request.user_agent, object).unwrap_or_else(|| self.request.user.clone())
+    }
+
     /// Builds the `request` that webhooks and policies see, without its objects.
     ///
     /// Upstream: `CreateV1AdmissionReview` in `plugin/webhook/request`.
@@ -146,7 +151,7 @@ impl<'c, D: Driver> Call<'c, D> {
         let mut request = value!({
             "kind": kind(found), "resource": resource(found), "requestKind": kind(own),
             "requestResource": resource(own), "operation": admission.operation.as_str(),
-            "userInfo": crate::access::user_info(&self.request.user), "dryRun": self.request.options.is_dry_run(),
+            "userInfo": crate::access::user_info(&self.sender(object)), "dryRun": self.request.options.is_dry_run(),
             "options": options_of(self.request),
         });
         let name = if self.request.name.is_empty() { object.name() } else { &*self.request.name };

@@ -148,6 +148,7 @@ impl<D: Driver> Call<'_, D> {
     ) -> Result<bool, StatusError> {
         let resources = &binding["spec"]["matchResources"];
         Ok(binding["spec"]["policyName"] == policy.name()
+            && !self.driver.skips_binding(binding, !self.sender(object).name.is_empty())
             && (resources.is_null() || self.constrained(admission, object, resources).await?.is_some()))
     }
 

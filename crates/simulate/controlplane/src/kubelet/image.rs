@@ -15,6 +15,17 @@ const PULL_PAUSE_MIN: Duration = Duration::from_secs(10);
 const PULL_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 impl PodWorker {
+    /// Keeps a container waiting until its pod is deleted.
+    async fn fail_for_good(&self, at: usize, container: &Container, reason: &'static str) {
+        self.record_event(container, EventType::Warning, "Failed", format_args!("Error: {reason}"));
+        self.set_waiting(at, reason);
+
+        while !self.is_ending() {
+            self.report().await;
+            self.wait(None).await;
+        }
+    }
+
     /// Waits for an image; false when the pod was deleted in the meantime.
     pub(super) async fn pull(&self, at: usize, container: &Container) -> bool {
         let mut pause = PULL_PAUSE_MIN;
@@ -24,14 +35,21 @@ impl PodWorker {
             || self.kubelet.world.stand_ins().is_some_and(|copy| copy.has_started_image(&container.image));
         if let Some(invalid_name) = name_error(&container.image).filter(|_| !has_started()) {
             self.record_event(container, EventType::Warning, "InspectFailed", &invalid_name);
-            self.record_event(container, EventType::Warning, "Failed", "Error: InvalidImageName");
-            self.set_waiting(at, "InvalidImageName");
-            while !self.is_ending() {
-                self.report().await;
-                self.wait(None).await;
-            }
+            self.fail_for_good(at, container, "InvalidImageName").await;
             return false;
         }
+
+        if container.spec["imagePullPolicy"] == "Never"
+            && let Some(copy) = self.kubelet.world.stand_ins()
+            && copy.node_images().is_on(&container.image, &self.kubelet.config.name) == Some(false)
+        {
+            let message =
+                format!("Container image {:?} is not present with pull policy of Never", container.image);
+            self.record_event(container, EventType::Warning, "ErrImageNeverPull", &message);
+            self.fail_for_good(at, container, "ErrImageNeverPull").await;
+            return false;
+        }
+
         loop {
             let image = &container.image;
             let has_it = self.kubelet.images.borrow().contains(image);

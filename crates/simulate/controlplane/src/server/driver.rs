@@ -4,7 +4,7 @@
 use super::process::ApiServer;
 use crate::edition::Correction;
 use crate::wire::{EtcdReply, EtcdRequest};
-use apiserver::{CommitError, Driver, ReadAt, ReadError, Request, WebhookCall, WebhookError};
+use apiserver::{CommitError, Driver, ReadAt, ReadError, Request, User, WebhookCall, WebhookError};
 use object::{GroupResource, Text, Time, Value};
 use std::rc::Rc;
 use std::time::Duration;
@@ -144,6 +144,14 @@ impl Driver for RequestDriver {
         let world = &self.server.world;
         world.disk.borrow().current().count(bindings) > 0
             && world.edition.applies(Correction::MutatingPolicies)
+    }
+
+    fn real_sender(&self, user_agent: &str, object: &Value) -> Option<User> {
+        self.server.world.stand_ins()?.sender(&self.client, user_agent, object)
+    }
+
+    fn skips_binding(&self, binding: &Value, has_sender: bool) -> bool {
+        self.server.world.stand_ins().is_some_and(|copy| copy.skips_binding(binding, has_sender))
     }
 
     fn asks_converters(&self) -> bool {

@@ -1,6 +1,6 @@
 //! Admission that works in a real cluster and cannot be evaluated in its copy.
 
-use super::{StandIn, StandIns};
+use super::{Purpose, StandIn, StandIns};
 use object::{ObjectExt, Selector, Value, value};
 use view::View;
 
@@ -31,14 +31,15 @@ impl StandIns {
                         self.note(StandIn::Admission, format!("conversion of {}", object.name()));
                     }
                 }
-                "ValidatingAdmissionPolicyBinding" => {
+                // A trial keeps its policies, and decides for each request whether it can evaluate them.
+                "ValidatingAdmissionPolicyBinding" if self.purpose == Purpose::Scenario => {
                     let name = object["spec"]["policyName"].str();
                     if dump.get(POLICIES, "", name).is_some_and(needs_more_than_the_object) {
                         self.note(StandIn::Admission, format!("policy {name}"));
                         return false;
                     }
                 }
-                "MutatingAdmissionPolicyBinding" => {
+                "MutatingAdmissionPolicyBinding" if self.purpose == Purpose::Scenario => {
                     let policy = dump.get(MUTATING_POLICIES, "", object["spec"]["policyName"].str());
                     if let Some(policy) =
                         policy.filter(|policy| needs_more_than_the_object(policy) || lacks_params(dump, policy, object))
@@ -86,7 +87,7 @@ fn lacks_params(dump: &View, policy: &Value, binding: &Value) -> bool {
     !kind.is_null() && (kind.kind() != "ConfigMap" || params.is_none_or(view::is_metadata_only))
 }
 
-/// Returns whether a policy reads custom resources as parameters, or the identity of the client. A copy has neither.
+/// Returns whether a policy reads custom resources as parameters, or the identity of the client. A scenario has neither.
 fn needs_more_than_the_object(policy: &Value) -> bool {
     let spec = policy["spec"].to_string();
     !matches!(policy["spec"]["paramKind"]["apiVersion"].str(), "" | "v1")

@@ -1,7 +1,7 @@
 //! The process that acts for the stand-ins through the API, as the operators would.
 
 use super::owners::original_of;
-use super::{NamespaceStandIns, PROCESS, StandIns, workload_name};
+use super::{Duty, NamespaceStandIns, PROCESS, StandIns, workload_name};
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::controllers::controller_reference;
 use crate::hashed::Map;
@@ -14,6 +14,8 @@ use crate::machinery::{
 use apiserver::{PatchType, Request, Verb};
 use object::{ObjectExt, Selector, Text, Time, Value, value};
 use sim::Ctx;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +38,8 @@ pub(super) struct Controller {
     pub(super) pods: Lister,
     nodes: Lister,
     budgets: Lister,
+    /// The pods that wait for an operator to be Ready again.
+    waiting: Rc<RefCell<BTreeSet<ObjectKey>>>,
 }
 
 pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<StandIns>) {
@@ -49,7 +53,15 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     let pods = lister(&PODS);
     let nodes = lister(&NODES);
     let budgets = lister(&BUDGETS);
-    let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
+    let controller = Rc::new(Controller {
+        ctx: ctx.clone(),
+        client,
+        stand_ins,
+        pods,
+        nodes,
+        budgets,
+        waiting: Rc::default(),
+    });
 
     let namespaces: Rc<WorkQueue<Text>> = WorkQueue::new(&ctx, "namespaces");
     let new_pods: Rc<WorkQueue<ObjectKey>> = WorkQueue::new(&ctx, "pods");
@@ -69,8 +81,19 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     let namespace_queue = namespaces.clone();
     let pod_queue = new_pods.clone();
     let synced = to_sync.clone();
+    let stand_ins = controller.stand_ins.clone();
+    let waiting = controller.waiting.clone();
     controller.pods.informer().handle(move |notification| {
         let pod = notification.object();
+        if stand_ins.is_operator(pod) && pod.is_ready() {
+            for namespace in &synced {
+                namespace_queue.add(namespace.clone());
+            }
+            for key in waiting.take() {
+                pod_queue.add(key);
+            }
+        }
+
         let namespace = text(&pod["metadata"]["namespace"]);
         if !has_fast_paths || synced.binary_search(&namespace).is_ok() {
             namespace_queue.add(namespace);
@@ -138,6 +161,29 @@ impl Controller {
         self.node_of(pod)["spec"]["unschedulable"].bool()
     }
 
+    /// Returns whether the real operator could act now.
+    fn can(&self, duty: &Duty) -> bool {
+        let operator = self.stand_ins.operators.get(duty);
+        let Some(operator) = operator.filter(|it| !it.workloads.is_empty()) else { return true };
+
+        // A pod stays Ready for a while after its node has lost power.
+        let control = self.ctx.control();
+        let runs = |pod: &Value| {
+            let machine = control.find(&format!("kubelet-{}", pod.node_name()));
+            pod.is_ready() && !pod.is_deleting() && machine.is_none_or(|it| !control.is_machine_down(it))
+        };
+        operator.workload_names().any(|name| self.pods.grouped::<ByWorkload>(&name).values().any(runs))
+    }
+
+    /// Like [`Self::can`], but otherwise has the pod synced again when an operator is back.
+    fn can_or_defer(&self, duty: &Duty, pod: &Value) -> bool {
+        let can = self.can(duty);
+        if !can {
+            self.waiting.borrow_mut().insert(ObjectKey::of(pod));
+        }
+        can
+    }
+
     async fn sync_namespace(&self, namespace: &str) -> Result<(), ApiError> {
         let Some(here) = self.stand_ins.namespaces.get(namespace) else { return Ok(()) };
         let members: Vec<_> =
@@ -149,7 +195,12 @@ impl Controller {
         let guarded: Vec<Vec<Value>> = here.budgets.iter().map(guarded).collect();
         let mut result = Ok(());
         for (roles, pods) in here.roles.iter().zip(&members) {
-            for (pod, role) in roles.changes(pods.values(), |pod| self.is_cordoned(pod)) {
+            if !self.can(&Duty::SetRoles { workload: roles.workload().to_owned() }) {
+                continue;
+            }
+
+            let sees_cordon = self.can(&Duty::MovePrimary { workload: roles.workload().to_owned() });
+            for (pod, role) in roles.changes(pods.values(), |pod| sees_cordon && self.is_cordoned(pod)) {
                 let patch = value!({"metadata": {"labels": role}});
                 result = result
                     .and(idempotent(self.client.merge_patch(&PODS, namespace, pod.name(), "", patch).await));
@@ -168,6 +219,10 @@ impl Controller {
         let blocks: Vec<bool> =
             guarded.iter().map(|pods| pods.iter().any(|pod| self.is_cordoned(pod))).collect();
         for (budget, blocks) in here.budgets.iter().zip(blocks) {
+            if !self.can(&Duty::ReleaseBudget { budget: budget.full_name() }) {
+                continue;
+            }
+
             let namespace = budget.namespace();
             let name = budget.name();
             match (blocks, self.budgets.get(namespace, name).is_some()) {
@@ -186,8 +241,14 @@ impl Controller {
     /// Recreates a pod, and returns a new pod what it waits for: PVCs for its ephemeral volumes, a Fargate
     /// node, its readiness gates.
     async fn sync_pod(&self, key: &ObjectKey) -> Result<(), ApiError> {
+        if let Some(pod) = self.pods.get_key(key).filter(ObjectExt::is_deleting) {
+            self.remove_finalizers(&pod).await?;
+        }
+
         let here = self.stand_ins.namespaces.get(&key.namespace);
-        if let Some(wanted) = here.and_then(|here| here.pods.get(&*key.name)) {
+        if let Some(wanted) = here.and_then(|here| here.pods.get(&*key.name))
+            && self.can_or_defer(&Duty::ReplacePods { workload: workload_name(wanted) }, wanted)
+        {
             self.recreate(wanted).await?;
         }
         let Some(pod) = self.pods.get_key(key).filter(is_pod_active) else { return Ok(()) };
@@ -197,7 +258,8 @@ impl Controller {
         }
         let gates = pod["spec"]["readinessGates"].items().iter().map(|gate| gate["conditionType"].str());
         let unset = gates
-            .filter(|gate| self.stand_ins.readiness_gates.contains(*gate) && pod.condition(gate).is_null());
+            .filter(|gate| self.stand_ins.readiness_gates.contains(*gate) && pod.condition(gate).is_null())
+            .filter(|gate| self.can_or_defer(&Duty::SetGate { gate: (*gate).to_owned() }, &pod));
         let now = Time::from_nanos(self.ctx.wall());
         let conditions: Value =
             unset.map(|gate| value!({"type": gate, "status": "True", "lastTransitionTime": now})).collect();
@@ -207,6 +269,23 @@ impl Controller {
         let patch = value!({"status": {"conditions": conditions}});
         let request = Request::patch(&PODS, pod.namespace(), pod.name(), PatchType::StrategicMerge, patch);
         idempotent(self.client.request(request.with_subresource("status")).await)
+    }
+
+    async fn remove_finalizers(&self, pod: &Value) -> Result<(), ApiError> {
+        let finalizers = pod["metadata"]["finalizers"].items();
+        let stays = |name: &&Value| {
+            let duty = Duty::RemoveFinalizer { finalizer: name.str().to_owned() };
+            !(self.stand_ins.operators.contains_key(&duty) && self.can_or_defer(&duty, pod))
+        };
+
+        let kept: Value = finalizers.iter().filter(stays).cloned().collect();
+        if kept.items().len() == finalizers.len() || self.stand_ins.terminating.contains(pod.uid()) {
+            return Ok(());
+        }
+
+        let version = &pod["metadata"]["resourceVersion"];
+        let patch = value!({"metadata": {"finalizers": kept, "resourceVersion": version}});
+        idempotent(self.client.merge_patch(&PODS, pod.namespace(), pod.name(), "", patch).await)
     }
 
     /// Does the work of the ephemeral volume controller (`pkg/controller/volume/ephemeral`).

@@ -1,6 +1,9 @@
 //! Which stand-ins a dump needs.
 
-use super::{NamespaceStandIns, ObservedImages, Roles, StandIn, StandIns, workload_name};
+use super::duties::JOB_FINALIZER;
+use super::{
+    NamespaceStandIns, NodeImages, ObservedImages, Purpose, Roles, StandIn, StandIns, workload_name,
+};
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
 use crate::hashed::Set;
 use crate::machinery::{ObjectKey, is_pod_active};
@@ -16,7 +19,6 @@ use view::externally_managed::{OnCordon, is_fargate_node, is_per_node_pod, is_vi
 const LEASE_SLACK: Duration = Duration::from_secs(300);
 /// A pod that is not Ready this long after its readiness probe began is not just starting.
 const STARTING_MAX: Duration = Duration::from_secs(120);
-const JOB_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
 const FARGATE_SCHEDULER: &str = "fargate-scheduler";
 const API_SERVICES: &str = "apiservices.apiregistration.k8s.io";
 const DRIVERS: &str = "csidrivers.storage.k8s.io";
@@ -25,7 +27,13 @@ const BUDGETS: &str = "poddisruptionbudgets.policy";
 impl StandIns {
     /// Learns the stand-ins from a dump. `objects` are those of the copy; a stand-in that needs no process changes them here.
     pub fn learn(dump: &View, objects: &mut Vec<Value>) -> Self {
-        Self::default().with_images_and_nodes(dump, objects).learned(dump, objects)
+        let node_images = Arc::new(NodeImages::learn(objects));
+        let trial = Self { purpose: Purpose::Trial, node_images, ..Self::default() };
+
+        let mut stand_ins = trial.with_images_and_nodes(dump, objects).learned(dump, objects);
+        stand_ins.learn_operators(dump, objects);
+        stand_ins.learn_policies(dump);
+        stand_ins
     }
 
     /// Learns the stand-ins from the objects of a scenario.
@@ -38,13 +46,13 @@ impl StandIns {
     /// Learns the stand-ins of a copy that real clients use. Its admission configuration and finalizers stay as they are.
     pub fn learn_for_clients(objects: &mut Vec<Value>, now: Time) -> Self {
         let dump = view_of(objects, now);
-        let served = Self { is_served: true, ..Self::default() };
+        let served = Self { purpose: Purpose::Served, ..Self::default() };
         served.with_images_and_nodes(&dump, objects).learned(&dump, objects)
     }
 
     /// Learns which images can be pulled, and which nodes the dump omits.
     fn with_images_and_nodes(mut self, dump: &View, objects: &[Value]) -> Self {
-        self.images = Some(Arc::new(ObservedImages::learn(objects, self.is_served)));
+        self.images = Some(Arc::new(ObservedImages::learn(objects, self.is_served())));
         if dump.readable("nodes").is_err() {
             self.unlisted_nodes = unlisted_nodes(objects);
         }
@@ -79,12 +87,17 @@ impl StandIns {
                 "HorizontalPodAutoscaler" => stand_ins.learn_autoscaler(object),
                 "APIService" => stand_ins.learn_api_service(object),
                 "Node" if is_virtual_node(object) => stand_ins.adapt_virtual_node(object),
-                "Pod" if is_pod_active(object) && !stand_ins.is_served => adapt_pod(dump, object),
+                "Pod" if is_pod_active(object) && !stand_ins.is_served() => {
+                    if stand_ins.purpose == Purpose::Scenario {
+                        remove_finalizers(object);
+                    }
+                    restart_if_unfinished(dump, object);
+                }
                 "PodDisruptionBudget" if unscalable.contains(&ObjectKey::of(object)) => fix_budget(object),
                 _ => {}
             }
         }
-        if !stand_ins.is_served {
+        if !stand_ins.is_served() {
             stand_ins.adapt_admission(dump, objects);
         }
         stand_ins
@@ -309,14 +322,18 @@ fn renewal(lease: &Value) -> Option<Time> {
     lease["spec"]["renewTime"].as_time()
 }
 
-/// Removes the finalizers that only an operator would remove. Pods whose next state the dump does not show are started again:
-/// those that were still starting, and the current run of a CronJob, which would otherwise never complete.
-fn adapt_pod(dump: &View, pod: &mut Value) {
+/// Removes the finalizers that only an operator would remove.
+fn remove_finalizers(pod: &mut Value) {
     let finalizers = pod["metadata"]["finalizers"].items();
     if finalizers.iter().any(|name| *name != JOB_FINALIZER) {
         let kept: Value = finalizers.iter().filter(|name| **name == JOB_FINALIZER).cloned().collect();
         pod.set_or_omit(&["metadata", "finalizers"], kept);
     }
+}
+
+/// Starts a pod again if the dump does not show its next state: one that was still starting, or the current run of a
+/// CronJob, which would otherwise never complete.
+fn restart_if_unfinished(dump: &View, pod: &mut Value) {
     let job = pod.controller_of().filter(|owner| owner.kind == "Job");
     let job = job.and_then(|owner| dump.get("jobs.batch", pod.namespace(), owner.name));
     let is_cron_run = job.and_then(Value::controller_of).is_some_and(|owner| owner.kind == "CronJob");

@@ -6,14 +6,22 @@
 mod admission;
 mod autoscaling;
 mod controller;
+mod duties;
 mod images;
 mod learn;
 mod leases;
+mod node_images;
+mod operators;
 mod owners;
+mod policies;
 mod roles;
 mod start;
 
+pub use duties::Duty;
 pub(crate) use images::ObservedImages;
+pub use node_images::NodeImages;
+pub use operators::{Operator, Presence, WEBHOOK_CONFIGURATIONS};
+pub use policies::{LimitedPolicy, PolicyNeed};
 
 use crate::behaviour::ContainerSelector;
 use crate::machinery::ObjectKey;
@@ -44,6 +52,8 @@ pub enum StandIn {
     PodLabels,
     /// The controller of a readiness gate.
     ReadinessGate,
+    /// The controller of a pod's finalizer.
+    Finalizer,
     /// Another scheduler.
     Scheduler,
     /// A Fargate or virtual-kubelet node.
@@ -69,6 +79,7 @@ impl StandIn {
             Self::PodOwner => "evicted pods are recreated",
             Self::PodLabels => "new pods get the role labels",
             Self::ReadinessGate => "the readiness gate is set",
+            Self::Finalizer => "the finalizer is removed from terminating pods",
             Self::Scheduler => "the default scheduler binds its pods",
             Self::VirtualNode => "the node is not drained or lost",
             Self::Budget => "the operator unblocks its PDB during a drain",
@@ -79,13 +90,31 @@ impl StandIn {
     }
 }
 
+/// What a copy is for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Purpose {
+    /// A scenario file. Its run keys must replay, so its stand-ins never change.
+    #[default]
+    Scenario,
+    /// Predictions about the real cluster. No run key replays these runs.
+    Trial,
+    /// Real clients use the copy. They see its Leases, and may run its webhooks and operators themselves.
+    Served,
+}
+
 /// The stand-ins of one copy of a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct StandIns {
     /// What each kind of stand-in replaces, by name.
     used: BTreeMap<StandIn, BTreeSet<String>>,
-    /// Whether real clients use the copy. They see its Leases, and may run its webhooks and operators themselves.
-    is_served: bool,
+    purpose: Purpose,
+    /// The real operators. Only a trial has them, and a stand-in without one always acts.
+    operators: BTreeMap<Duty, Operator>,
+    operator_workloads: BTreeSet<String>,
+    /// The UIDs of the pods that are terminating in the input, and so keep their finalizers.
+    terminating: BTreeSet<Text>,
+    limited_policies: Vec<LimitedPolicy>,
+    node_images: Arc<NodeImages>,
     /// The Leases that are renewed, each with its holder.
     leases: BTreeMap<ObjectKey, Text>,
     /// The nodes whose Leases are not renewed, because they are unreachable in the input.
@@ -133,6 +162,14 @@ impl StandIns {
         &self.used
     }
 
+    pub fn node_images(&self) -> &NodeImages {
+        &self.node_images
+    }
+
+    fn is_served(&self) -> bool {
+        self.purpose == Purpose::Served
+    }
+
     /// Returns an object as it is at `now`. Renewals of Leases are a function of time, so that an idle copy writes nothing.
     pub fn at(&self, object: &Value, now: Time) -> Value {
         let is_renewed = || match object.namespace() {
@@ -156,7 +193,7 @@ impl StandIns {
 
     /// Returns whether stand-ins answer admission requests. In a served copy, the user's own webhooks do.
     pub(crate) fn answers_for_webhooks(&self) -> bool {
-        !self.is_served
+        !self.is_served()
     }
 
     /// Returns whether a node is absent only because the input is partial.
@@ -187,7 +224,8 @@ impl StandIns {
 
     /// Returns whether the default scheduler also binds the pods of this scheduler.
     pub(crate) fn schedules_for(&self, scheduler: &str) -> bool {
-        self.schedulers.contains(scheduler)
+        let operator = || self.operators.get(&Duty::Schedule { scheduler: scheduler.to_owned() });
+        self.schedulers.contains(scheduler) && operator().is_none_or(|it| it.presence != Presence::Stopped)
     }
 
     fn note(&mut self, stand_in: StandIn, subject: impl Into<String>) {

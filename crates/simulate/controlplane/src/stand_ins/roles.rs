@@ -107,6 +107,15 @@ impl Roles {
         self.switchover.as_ref().is_some_and(|labels| budget.matches(labels))
     }
 
+    pub(super) fn is_sole_leader(&self, pod: &Value) -> bool {
+        self.leader.as_ref().is_some_and(|(role, count)| *count == 1 && has_role(pod, role))
+    }
+
+    /// Returns whether a pod is a leader that loses its role when its node is cordoned.
+    pub(super) fn moves(&self, pod: &Value) -> bool {
+        self.switchover.is_some() && self.leader.as_ref().is_some_and(|(role, _)| has_role(pod, role))
+    }
+
     /// Returns a pod of the workload without its role, which it gets when it is Ready.
     pub(super) fn strip(&self, mut pod: Value) -> Value {
         for (key, _) in self.follower.entries() {

@@ -55,7 +55,7 @@ impl Cluster {
         }
         self.world.behaviours.replace(behaviours);
         let servers: std::rc::Rc<[String]> = self.servers().into();
-        if stand_ins.is_served && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
+        if stand_ins.is_served() && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
             let servers = servers.clone();
             let stand_ins = stand_ins.clone();
             self.sim.spawn_process(leases::PROCESS, move |ctx| {
@@ -66,7 +66,10 @@ impl Cluster {
         if !stand_ins.autoscaling.is_empty() && self.world.edition.applies(Correction::NodeAutoscaler) {
             autoscaling::start(self, &stand_ins);
         }
-        if stand_ins.namespaces.is_empty() && stand_ins.readiness_gates.is_empty() {
+        if stand_ins.namespaces.is_empty()
+            && stand_ins.readiness_gates.is_empty()
+            && !stand_ins.used.contains_key(&StandIn::Finalizer)
+        {
             return;
         }
         self.sim.spawn_process(PROCESS, move |ctx| {

@@ -234,7 +234,7 @@ impl StandIns {
     pub(super) fn learn_node_autoscalers(&mut self, dump: &View, changed: &[&str]) {
         let mut autoscaling = Autoscaling::learn(dump, changed);
         // Nothing would tell the clients of a served copy that a node is only a guess.
-        autoscaling.pools.retain(|pool| !self.is_served || pool.doubt.is_none());
+        autoscaling.pools.retain(|pool| !self.is_served() || pool.doubt.is_none());
 
         self.used.remove(&StandIn::Karpenter);
         self.used.remove(&StandIn::ClusterAutoscaler);
