@@ -36,6 +36,7 @@ mod losses;
 mod manifests;
 mod new_manifests;
 mod resilience;
+mod stalled_watch;
 mod upgrade;
 mod validate;
 
@@ -50,6 +51,6 @@ pub use new_manifests::{
     AddOnRehearsal, Change, HelmRelease, InstalledRelease, KINDS_WITH_DATA, TestedChange, has_risks,
     installed_releases, is_installed, rehearse_add_on, report_new_risks, try_change, try_manifests,
 };
-pub use resilience::{ClusterOrigin, test_resilience};
+pub use resilience::{reproduce_stalled_watch, test_resilience};
 pub use upgrade::{UpgradeTest, merge_repeats};
 pub use validate::{health, validate};

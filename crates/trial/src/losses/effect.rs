@@ -2,6 +2,7 @@
 
 use super::loss::{Kind, Loss};
 use super::workloads::{Workload, WorkloadId};
+use report::ObjectRef;
 use rules::harm::Harm;
 use std::time::Duration;
 use view::PodSpec;
@@ -27,6 +28,8 @@ pub(super) enum Obstacle {
     /// Its volume is never detached from the lost node.
     Attachment,
     Webhook,
+    /// Its operator stays down.
+    Operator(ObjectRef),
     /// What the simulated cluster reported.
     Other(String),
 }
@@ -48,6 +51,8 @@ pub(super) struct Effect {
     pub(super) unverified: Option<String>,
     /// Who adds a node for it or, if it lacks room in the end, should have.
     pub(super) autoscaler: Option<String>,
+    /// The operator that must be back before it has a primary again.
+    pub(super) waits_for: Option<ObjectRef>,
 }
 
 impl Effect {
@@ -100,6 +105,9 @@ impl Obstacle {
             Self::Terminating => format!("its old pod stays Terminating and is not replaced {until}"),
             Self::Attachment => format!("its PVC {claims} stays attached to the lost node {until}"),
             Self::Webhook => "a webhook that is down must approve its new pods".to_owned(),
+            Self::Operator(name) => {
+                format!("no replica is promoted, because its operator, {name}, stays down")
+            }
             Self::Other(text) => text.clone(),
         }
     }
@@ -121,6 +129,7 @@ impl Obstacle {
             Self::Webhook => {
                 "exclude the webhook's own namespace with a namespaceSelector, or set failurePolicy: Ignore".to_owned()
             }
+            Self::Operator(name) => format!("run a replica of {name} outside this {place}"),
             Self::Other(_) => "check that new pods of the workload can start, as with kubectl rollout restart".to_owned(),
         }
     }

@@ -4,7 +4,7 @@ use super::Cluster;
 use super::effect::{Effect, Obstacle};
 use super::loss::{Kind, Loss};
 use super::roles::Role;
-use super::search::{Basis, LossResult};
+use super::search::LossResult;
 use super::workloads::{Workload, WorkloadId};
 use crate::codes;
 use object::{OrderBy, Value};
@@ -65,6 +65,10 @@ impl Damage<'_> {
         }
 
         let place = if result.loss.kind == Kind::Zone { "in that zone" } else { "on that node" };
+        if let Some(operator) = &effect.waits_for {
+            return format!("its primary runs {place}, and so does {operator}, which must promote a replica");
+        }
+
         let mut cause = match workload.pods.len() {
             1 => format!("its only Ready pod runs {place}"),
             all if effect.remaining == 0 => format!("all its {all} Ready pods run {place}"),
@@ -284,9 +288,10 @@ impl<'a> Findings<'a> {
             .affecting([name.clone()])
             .because(why_late(loss))
             .evidence(evidence(harm))
-            .remedy(match harm.workload.pods.len() {
-                1 => "run a second replica on another node; a workload with state needs its own replication for that".to_owned(),
-                _ => format!("spread the replicas over {}s with topologySpreadConstraints", loss.kind.noun()),
+            .remedy(match &harm.effect.waits_for {
+                Some(operator) => Obstacle::Operator(operator.clone()).remedy(loss.kind),
+                None if harm.workload.pods.len() == 1 => "run a second replica on another node; a workload with state needs its own replication for that".to_owned(),
+                None => format!("spread the replicas over {}s with topologySpreadConstraints", loss.kind.noun()),
             });
 
         finding.impact = Some(Impact::AtRisk);
@@ -325,13 +330,7 @@ impl<'a> Findings<'a> {
 }
 
 fn evidence(harm: &Damage<'_>) -> Evidence {
-    let basis = match harm.result.basis {
-        Basis::Simulated => "simulated",
-        Basis::Like(_) => "an equivalent loss was simulated",
-        Basis::Evident => "not simulated",
-        Basis::Screened => "screened, but not simulated",
-    };
-
+    let basis = harm.result.basis.words();
     let observed = match harm.effect.unverified {
         None if !harm.is_lasting() => format!("up again after {}", minutes_and_seconds(harm.effect.up_after)),
         _ => format!("{}, {}", harm.state(), harm.duration()),

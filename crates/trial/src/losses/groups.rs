@@ -38,7 +38,7 @@ pub(super) struct Screened<'a> {
     pub(super) prediction: Prediction,
     /// The pattern of each predicted effect.
     pub(super) patterns: Vec<Pattern>,
-    /// Whether it takes down a webhook that must approve pods, which can hold back any other workload.
+    /// Whether it takes down an operator or a webhook that must approve pods, which can hold back any other workload.
     pub(super) is_unique: bool,
 }
 
@@ -48,8 +48,9 @@ impl<'a> Screened<'a> {
             prediction.effects.iter().map(|effect| pattern(cluster, &loss, &prediction, effect)).collect();
 
         let is_unique = prediction.effects.iter().any(|effect| {
-            let role = &cluster.workloads.all[effect.workload].role;
-            effect.remaining == 0 && matches!(role, Some(Role::Webhook { guards_pods: true, .. }))
+            let workload = &cluster.workloads.all[effect.workload];
+            let guards_pods = matches!(workload.role, Some(Role::Webhook { guards_pods: true, .. }));
+            effect.remaining == 0 && (guards_pods || cluster.state.stand_ins().is_operator(workload.pods[0]))
         });
         Self { loss, prediction, patterns, is_unique }
     }

@@ -3,11 +3,13 @@
 //! Every loss is screened with the scheduler's filters (`screening`). Equivalent losses form groups (`groups`), and one of
 //! each is simulated on its own copy (`search`, `simulation`).
 
+mod claims;
 mod control_plane;
 mod effect;
 mod findings;
 mod groups;
 mod loss;
+mod operators;
 mod roles;
 mod sample;
 mod screening;
@@ -26,7 +28,7 @@ use rehearse::Bystanders;
 use report::{Chapter, Gap, GapKind, Impact, ObjectRef, Outcome, abbreviate};
 use rules::Parameters;
 use scenario::InitialState;
-use scenario::simulation::{RuleComparison, check_entry, is_about_assumed};
+use scenario::simulation::{RuleComparison, check_entry, is_about_assumed, record_assumptions};
 use search::{LossResult, Search};
 use view::View;
 use view::externally_managed::is_virtual_node;
@@ -45,7 +47,7 @@ struct Cluster<'a> {
 /// The losses of one kind, or why there are none.
 type Losses<'a> = Result<Vec<Loss<'a>>, &'static str>;
 
-/// Adds the single points of failure to a chapter, and the user's rules that a loss violates.
+/// Adds the single points of failure to a chapter, with the evidence for its claims and the user's rules that a loss violates.
 pub fn test_losses(
     chapter: &mut Chapter,
     state: &InitialState,
@@ -80,24 +82,37 @@ pub fn test_losses(
 
     let node_check = chapter.checks.iter().find(|check| check.name == Kind::Node.check());
     let skipped = node_check.and_then(|check| check.skipped.clone());
+    let has_nodes = state.made_nodes() == 0;
     if let Some(reason) = &skipped {
-        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "node loss", reason));
-        chapter.headline = format!("no node loss was simulated: {reason}");
+        // With a single node, or no pod to move, the result is evident.
+        let gap = Gap::new(GapKind::NotSimulated, "node loss", reason);
+        chapter.gaps.push(if has_nodes {
+            gap.affecting_no_claim()
+        } else {
+            gap.remedy("include Nodes in the input")
+        });
     }
     if losses.is_empty() {
         chapter.skipped = skipped;
-        return;
     }
 
-    let (results, control) = match Search::new(cluster, losses, selection, has_rules, seed).run() {
+    let (mut results, control) = match Search::new(cluster, losses, selection, has_rules, seed).run() {
         Ok(found) => found,
         Err(error) => return chapter.errors.push(format!("a loss could not be simulated: {error}")),
     };
+    for result in &mut results {
+        operators::delay_failovers(cluster, result);
+    }
 
     report_results(chapter, cluster, &results);
-    if let Some(reason) = skipped {
-        chapter.headline += &format!("; no node loss was simulated: {reason}");
+    if let Some(listed) = chapter.claims.as_mut().filter(|_| has_nodes) {
+        claims::settle(listed, cluster, &results, &chapter.findings);
+        if !results.is_empty() {
+            listed.remarks.push(format!("losses tested: {}", summary::count(results.iter())));
+        }
+        record_assumptions(chapter, state, state);
     }
+
     if let Some(control) = control.filter(|_| has_rules) {
         compare_rules(chapter, cluster, &results, RuleComparison::new(parameters, [view.clone(), control]));
     }
@@ -128,7 +143,8 @@ fn nodes<'a>(cluster: &Cluster<'a>, gaps: &mut Vec<Gap>) -> Losses<'a> {
     if cluster.control_plane.has_unknown_quorum() {
         let reason =
             "the cluster has several control plane nodes, but the input does not show where etcd runs";
-        gaps.push(Gap::new(GapKind::NotVerified, "the quorum of etcd", reason));
+        // The pods that a workload keeps run without a control plane.
+        gaps.push(Gap::new(GapKind::NotVerified, "the quorum of etcd", reason).affecting_no_claim());
     }
 
     let losses: Vec<Loss<'_>> =
@@ -147,7 +163,8 @@ fn zones<'a>(cluster: &Cluster<'a>, gaps: &mut Vec<Gap>) -> Losses<'a> {
     if zones.len() < 2 {
         let gap =
             |zone| Gap::new(GapKind::NotSimulated, "zone loss", format!("all nodes are in zone {zone}"));
-        gaps.extend(zones.keys().map(gap));
+        // The claims are about the loss of a part of the cluster, and this zone is all of it.
+        gaps.extend(zones.keys().map(gap).map(Gap::affecting_no_claim));
         return Err("the nodes are in fewer than two zones");
     }
 
@@ -171,7 +188,11 @@ fn webhooks<'a>(cluster: &Cluster<'a>, gaps: &mut Vec<Gap>) -> Losses<'a> {
     let (losses, unknown) = Loss::of_webhooks(cluster.view, &cluster.workloads);
     if !unknown.is_empty() {
         let subject = format!("the loss of webhook {}", abbreviate(unknown, 1));
-        gaps.push(Gap::new(GapKind::NotSimulated, subject, "the input has no Ready pod that serves it"));
+        // The loss of a webhook stops no pod of another workload.
+        gaps.push(
+            Gap::new(GapKind::NotSimulated, subject, "the input has no Ready pod that serves it")
+                .affecting_no_claim(),
+        );
     }
 
     if losses.is_empty() { Err("no blocking webhook runs in the cluster's pods") } else { Ok(losses) }
@@ -179,7 +200,6 @@ fn webhooks<'a>(cluster: &Cluster<'a>, gaps: &mut Vec<Gap>) -> Losses<'a> {
 
 fn report_results(chapter: &mut Chapter, cluster: &Cluster<'_>, results: &[LossResult<'_>]) {
     let harms = findings::harms(cluster, results);
-    chapter.headline = summary::headline(results, &harms);
     chapter.findings.extend(Findings::of(cluster, results, &harms));
     chapter.gaps.extend(summary::gaps(cluster, results));
 

@@ -290,6 +290,7 @@ impl<'a> Screening<'a> {
                 .filter(|_| obstacle.is_none()),
             autoscaler: pool.filter(|_| obstacle == Some(Obstacle::Capacity)).map(str::to_owned),
             obstacle,
+            waits_for: None,
         }
     }
 }

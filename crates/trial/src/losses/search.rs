@@ -49,6 +49,17 @@ pub(super) enum Basis {
     Screened,
 }
 
+impl Basis {
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Self::Simulated => "simulated",
+            Self::Like(_) => "an equivalent loss was simulated",
+            Self::Evident => "not simulated",
+            Self::Screened => "screened, but not simulated",
+        }
+    }
+}
+
 pub(super) struct LossResult<'a> {
     pub(super) loss: Loss<'a>,
     pub(super) effects: Vec<Effect>,

@@ -172,7 +172,11 @@ impl Observer<'_> {
         let new: Vec<&Value> = survivors().copied().filter(|pod| self.is_new(pod)).collect();
         let mut nodes = new.iter().filter_map(|pod| self.view.get("nodes", "", pod.node_name()));
         let added_by = nodes.find_map(|node| simulation::added_node(self.end, node));
-        let unplaced = new.iter().find_map(|pod| simulation::unverified_placement(self.end, pod));
+
+        // A doubt about the node that a pod did get cannot excuse the pods that are missing.
+        let mut doubtful =
+            new.iter().filter(|pod| pod.node_name().is_empty() || in_the_end >= workload.needed);
+        let unplaced = doubtful.find_map(|pod| simulation::unverified_placement(self.end, pod));
         let expected = predicted.and_then(|effect| effect.obstacle.clone());
 
         Some(Effect {
@@ -184,6 +188,7 @@ impl Observer<'_> {
             obstacle: (!is_whole).then(|| expected.unwrap_or_else(|| self.obstacle(workload.pods[0], pods))),
             unverified: unplaced.or_else(|| predicted.filter(|_| is_whole)?.unverified.clone()),
             autoscaler: added_by.or_else(|| predicted.filter(|_| !is_whole)?.autoscaler.clone()),
+            waits_for: None,
         })
     }
 

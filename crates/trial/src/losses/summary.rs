@@ -1,57 +1,20 @@
-//! The headline, the tables and the gaps of the losses.
+//! The tables and the gaps of the losses.
 
 use super::Cluster;
 use super::effect::{Effect, Obstacle};
 use super::findings::{Damage, about};
 use super::loss::Kind;
 use super::search::{Basis, LossResult};
-use object::{CollectMap, OrderBy};
+use object::OrderBy;
 use report::{Gap, GapKind, Table, abbreviate, plural};
 use std::collections::BTreeMap;
 
 const ROWS_MAX: usize = 50;
-/// The most single points of failure in the headline, and the most names in a cell.
+/// The most names in a cell.
 const NAMED_MAX: usize = 3;
 
-/// Counts the single points of failure, and names the worst.
-pub(super) fn headline(results: &[LossResult<'_>], harms: &[Vec<Damage<'_>>]) -> String {
-    let mut lasting = Vec::new();
-    let mut brief = Vec::new();
-    for (result, harms) in results.iter().zip(harms) {
-        let name = format!("{} {}", result.loss.kind.noun(), result.loss.name);
-        if result.control_plane.is_some() || harms.iter().any(Damage::is_lasting) {
-            lasting.push(name);
-        } else if !harms.is_empty() {
-            brief.push(name);
-        }
-    }
-
-    let tested = count(results.iter());
-    let is_verified =
-        results.iter().flat_map(|result| &result.effects).all(|effect| effect.unverified.is_none());
-    let points = plural(lasting.len() + brief.len(), "single point");
-    let mut headline = match (lasting.is_empty(), brief.is_empty()) {
-        (true, true) => format!("no single point of failure among {tested}"),
-        (true, false) if is_verified => {
-            format!("{points} of failure among {tested}; each outage ends by itself")
-        }
-        (true, false) => format!("{points} of failure among {tested}"),
-        (false, _) => {
-            format!(
-                "{points} of failure among {tested}; no recovery without {}",
-                abbreviate(lasting, NAMED_MAX)
-            )
-        }
-    };
-
-    if !is_verified {
-        headline += "; recovery is not fully verified";
-    }
-    headline
-}
-
 /// Counts losses by kind: `3 nodes and 1 zone`.
-fn count<'a>(results: impl Iterator<Item = &'a LossResult<'a>>) -> String {
+pub(super) fn count<'a>(results: impl Iterator<Item = &'a LossResult<'a>>) -> String {
     let mut counts: BTreeMap<Kind, usize> = BTreeMap::new();
     for result in results {
         *counts.entry(result.loss.kind).or_default() += 1;
@@ -152,17 +115,24 @@ pub(super) fn gaps(cluster: &Cluster<'_>, results: &[LossResult<'_>]) -> Vec<Gap
     if left_out().next().is_some() {
         let names = abbreviate(left_out().map(|result| result.loss.name), NAMED_MAX);
         let reason = format!("screened only, because the budget for simulations was used up: {names}");
-        gaps.push(Gap::new(GapKind::NotSimulated, format!("the loss of {}", count(left_out())), reason));
+        // Screening still counts the pods that each workload keeps.
+        let subject = format!("the loss of {}", count(left_out()));
+        gaps.push(Gap::new(GapKind::NotSimulated, subject, reason).affecting_no_claim());
     }
 
-    let effects = results.iter().flat_map(|result| &result.effects);
-    let unverified: BTreeMap<usize, &String> =
-        effects.filter_map(|effect| Some((effect.workload, effect.unverified.as_ref()?))).collect_map();
-    for (id, reason) in unverified {
-        let name = &cluster.workloads.all[id].name;
-        gaps.push(
-            Gap::new(GapKind::NotVerified, format!("the recovery of {name}"), reason).about(name.clone()),
-        );
+    let mut unverified = BTreeMap::new();
+    for effect in results.iter().flat_map(|result| &result.effects) {
+        let Some(reason) = &effect.unverified else { continue };
+        let workload = &cluster.workloads.all[effect.workload];
+        let gap = Gap::new(GapKind::NotVerified, format!("the recovery of {}", workload.name), reason);
+
+        // A workload that keeps enough pods stays up whether or not the others are replaced.
+        if effect.goes_down(workload) || effect.in_the_end < workload.needed {
+            unverified.insert(effect.workload, gap.about(workload.name.clone()));
+        } else {
+            unverified.entry(effect.workload).or_insert_with(|| gap.affecting_no_claim());
+        }
     }
+    gaps.extend(unverified.into_values());
     gaps
 }

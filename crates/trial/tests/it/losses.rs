@@ -3,7 +3,8 @@
 pub(crate) mod groups;
 
 use object::{ObjectExt, Time, Value, value};
-use report::{Chapter, Examined, Finding, GapKind, Outcome};
+use report::claims::Event;
+use report::{Chapter, Finding, GapKind, Outcome};
 use scenario::{InitialState, simulation};
 use schema::KubernetesVersion;
 use trial::{LossSelection, test_losses};
@@ -100,7 +101,8 @@ pub(crate) fn start(objects: Vec<Value>, late: Vec<Value>) -> InitialState {
 }
 
 pub(crate) fn lose(state: &InitialState, selection: LossSelection) -> Chapter {
-    let mut chapter = Chapter::new("withstand", "Resilience", Examined::count(1, "run"));
+    let mut chapter =
+        Chapter::of_claims("withstand", "Resilience", simulation::claims::list(Event::Loss, &state.view()));
     test_losses(
         &mut chapter,
         state,
@@ -140,7 +142,9 @@ fn spread_web() -> Value {
 fn a_workload_that_is_spread_has_no_single_point_of_failure() {
     let chapter = check(&[&nodes(&["a1", "a2", "b1", "b2"]), &[spread_web()]]);
 
-    assert_eq!(chapter.headline, "no single point of failure among 4 nodes and 2 zones");
+    let claims = chapter.claims.as_ref().expect("claims");
+    assert_eq!(claims.summary(), "1 of 1 workload stays up");
+    assert_eq!(claims.remarks, ["losses tested: 4 nodes and 2 zones"]);
     assert_eq!(passed(&chapter), ["node-loss", "zone-loss"]);
     assert_eq!((chapter.findings.len(), chapter.gaps.len()), (0, 0));
 }

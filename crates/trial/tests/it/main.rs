@@ -6,3 +6,4 @@ mod harm;
 mod losses;
 mod new_manifests;
 mod sampling;
+mod stand_ins;

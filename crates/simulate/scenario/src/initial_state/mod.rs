@@ -2,8 +2,10 @@
 
 mod addresses;
 mod assumed;
+mod differences;
 
 pub(crate) use assumed::DRIVER as ASSUMED_DRIVER;
+pub(crate) use differences::{Difference, DifferenceKind};
 
 use crate::format::ObjectImporter;
 use crate::run::Run;
@@ -44,6 +46,7 @@ struct Origin {
     /// Objects that are not simulated, such as custom resources. Checks see them unchanged.
     inert: Snapshot,
     skipped: Vec<SkippedObjects>,
+    differences: Vec<Difference>,
     /// The kinds, namespaces and names of the objects that were assumed to exist.
     assumed: BTreeSet<(String, String, String)>,
     without_controllers: Vec<&'static str>,
@@ -93,14 +96,29 @@ impl InitialState {
         objects.extend(take_all(&mut importer, surroundings.iter()).0);
         assumed.extend(surroundings);
         separate_uids(&mut objects);
+
+        let unadapted = objects.clone();
         addresses::replace_redacted(&mut objects);
         let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
+
+        // The objects must not change after this comparison.
+        let objects = objects.into_boxed_slice();
+        let mut differences = differences::of_storage(&importer, &given, &inert);
+        differences.extend(differences::of_adaptation(&unadapted, &objects));
+
         let without_controllers = blind(&objects);
         let assumed = assumed.iter().map(identity).collect();
         let inert = in_view(view, inert);
         let stored = with_objects(Snapshot::empty(), version, &objects);
-        let origin =
-            Arc::new(Origin { input: view.clone(), stand_ins, inert, skipped, assumed, without_controllers });
+        let origin = Arc::new(Origin {
+            input: view.clone(),
+            stand_ins,
+            inert,
+            skipped,
+            differences,
+            assumed,
+            without_controllers,
+        });
         let now = view.now();
         let apiservers = vec![version];
         let accepted = BTreeMap::new();
@@ -313,6 +331,15 @@ impl InitialState {
     /// Returns the objects of the input that are not simulated, with the reasons.
     pub fn skipped(&self) -> &[SkippedObjects] {
         &self.origin.skipped
+    }
+
+    pub(crate) fn differences(&self) -> &[Difference] {
+        &self.origin.differences
+    }
+
+    /// Returns the cluster as it was read.
+    pub fn input(&self) -> &View {
+        &self.origin.input
     }
 
     pub fn stand_ins(&self) -> &Arc<StandIns> {

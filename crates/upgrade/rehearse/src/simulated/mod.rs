@@ -231,7 +231,9 @@ fn left_out(copy: &InitialState) -> Vec<Gap> {
     let mut gaps = Vec::new();
     for objects in built_in.into_iter().filter(|objects| !RECORDS.contains(&objects.kind.as_str())) {
         let gap = Gap::new(GapKind::NotSimulated, format!("objects of kind {}", objects.what), &objects.why);
-        gaps.push(gap.remedy("correct the objects, or remove them from the input"));
+
+        // `record_assumptions` marks the workloads that may depend on them.
+        gaps.push(gap.remedy("correct the objects, or remove them from the input").affecting_no_claim());
     }
     if !custom.is_empty() {
         let subject = plural(custom.iter().map(|objects| objects.count).sum(), "custom resource");

@@ -121,7 +121,7 @@ impl Autoscaler {
         let is_starting =
             |node: &&Value| node.annotation(ADDED_BY).is_some() && node["spec"]["unschedulable"].bool();
         let starting: Vec<Value> = self.state().list("nodes", None).filter(is_starting).cloned().collect();
-        if !self.is_served() {
+        if !self.is_served {
             self.uncordon_when_started(starting).await;
         }
 
@@ -186,7 +186,7 @@ impl Autoscaler {
             let open: Vec<usize> = (0..pools.len()).filter(|at| due[*at].contains(pod.uid())).collect();
             if open.is_empty() { None } else { planner.plan(pod, &open) }
         });
-        let nodes = nodes.filter(|new| !self.is_served() || new.doubt.is_none());
+        let nodes = nodes.filter(|new| !self.is_served || new.doubt.is_none());
         nodes.take(ADDED_MAX.saturating_sub(added_count(&state))).collect()
     }
 

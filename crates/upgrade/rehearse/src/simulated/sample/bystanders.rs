@@ -28,7 +28,7 @@ impl Bystanders {
         let mut classes = BTreeMap::new();
         let mut bystanders = BTreeMap::new();
 
-        for deployment in deployments::unconstrained(whole, &room) {
+        for deployment in deployments::unconstrained(copy, whole, &room) {
             let next = classes.len();
             let class = *classes.entry(class::of(whole, &deployment)).or_insert(next);
             let objects = deployment.objects(whole).into_iter().cloned().collect();

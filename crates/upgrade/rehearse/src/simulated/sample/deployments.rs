@@ -24,7 +24,7 @@ pub(super) struct Deployment<'a> {
 }
 
 /// Returns the Deployments whose absence from the copy changes nothing for the others, whichever wave of `room` is down.
-pub(super) fn unconstrained<'a>(whole: &'a View, room: &Room) -> Vec<Deployment<'a>> {
+pub(super) fn unconstrained<'a>(copy: &InitialState, whole: &'a View, room: &Room) -> Vec<Deployment<'a>> {
     let shared = shared_owners(whole);
     let extensions = choice::api_extensions(whole);
 
@@ -50,6 +50,7 @@ pub(super) fn unconstrained<'a>(whole: &'a View, room: &Room) -> Vec<Deployment<
                 .contains(&(pods.len() as i64))
         };
         if shared.contains(set.uid())
+            || is_tied_to_stand_ins(copy, pods[0])
             || !can_move(whole, set, &pods, room)
             || !autoscaler.is_none_or(keeps_size)
         {
@@ -70,6 +71,12 @@ pub(super) fn unconstrained<'a>(whole: &'a View, room: &Room) -> Vec<Deployment<
         Some(Deployment { object, pods, services, budgets, autoscaler })
     };
     whole.list("deployments.apps").filter_map(examine).collect()
+}
+
+/// Returns whether a stand-in needs a pod, or treats it by the name of its image, which is not part of a class.
+fn is_tied_to_stand_ins(copy: &InitialState, pod: &Value) -> bool {
+    let mut containers = view::PodSpec::of_pod(pod).all_containers();
+    copy.stand_ins().is_operator(pod) || containers.any(|container| container["imagePullPolicy"] == "Never")
 }
 
 /// Returns a copy without some objects.

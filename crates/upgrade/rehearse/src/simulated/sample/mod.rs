@@ -86,7 +86,7 @@ impl<'a> Sample<'a> {
         let room = Room::of(copy, whole, &waves);
 
         let tested = choice::deployment(input).map(ObjectRef::of);
-        let unconstrained = deployments::unconstrained(whole, &room).into_iter();
+        let unconstrained = deployments::unconstrained(copy, whole, &room).into_iter();
         let untested = unconstrained.filter(|deployment| tested != Some(ObjectRef::of(deployment.object)));
 
         let mut classes: BTreeMap<_, Vec<Drained<'a>>> = BTreeMap::new();

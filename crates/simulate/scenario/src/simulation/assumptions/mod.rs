@@ -1,0 +1,137 @@
+//! Marks the claims that rest on something that does not run in the simulator.
+//!
+//! Such a thing is an assumption if the input shows that it works, and otherwise a gap.
+
+mod admission;
+mod import;
+mod nodes;
+mod operators;
+
+pub use nodes::new_node_assumption;
+
+use crate::InitialState;
+use admission::Admission;
+use object::{ObjectExt, Value};
+use report::claims::{Assumption, Claim, ClaimResult, Claims, Event};
+use report::{Chapter, Gap, GapKind, ObjectRef};
+use rules::harm::{by_workload, object_of};
+use std::collections::{BTreeMap, BTreeSet};
+use view::View;
+
+/// The condition that components with a small part share, so that a decision has few clauses.
+const KEEP_WORKING: &str = "these keep working:";
+
+/// What one claim rests on.
+#[derive(Default)]
+struct Dependencies {
+    assumptions: BTreeSet<Assumption>,
+    gaps: BTreeSet<Gap>,
+}
+
+impl Dependencies {
+    fn assume(&mut self, condition: &str, subject: impl Into<String>) {
+        self.assumptions.insert(Assumption::new(condition, subject));
+    }
+
+    fn doubt(&mut self, subject: impl Into<String>, reason: impl Into<String>, remedy: &str) {
+        self.gaps.insert(Gap::new(GapKind::NotVerified, subject, reason).remedy(remedy));
+    }
+}
+
+/// The object of a claim, and what its event does to it.
+struct Subject<'a> {
+    object: &'a ObjectRef,
+    /// Its pods before the event, and its new ones.
+    pods: &'a [&'a Value],
+    event: Event,
+    /// Whether the claim rests on the replacement of its pods.
+    is_replaced: bool,
+}
+
+impl Subject<'_> {
+    fn is_drained(&self) -> bool {
+        self.is_replaced && matches!(self.event, Event::Upgrade | Event::Rollback)
+    }
+}
+
+#[derive(Default)]
+struct Pods<'a> {
+    all: Vec<&'a Value>,
+    has_new: bool,
+}
+
+/// Adds to a chapter what its claims rest on, given the copy before and after its event.
+///
+/// The claims must have their evidence. `before` is the whole copy, and `after` may be a sample of it.
+pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &InitialState) {
+    let Some(claims) = &mut chapter.claims else { return };
+    let event = claims.event;
+
+    let [old, new] = [before, after].map(InitialState::view);
+    let mut pods = pods_by_claim(claims, &old, &new);
+    let admission = Admission::of(before, &new);
+    let differences = import::Differences::of(before);
+    let mut dependents: BTreeMap<Gap, Vec<ObjectRef>> = BTreeMap::new();
+
+    for claim in claims.iter_mut() {
+        let pods = pods.remove(&claim.object).unwrap_or_default();
+        let is_replaced = pods.has_new || rests_on_new_pods(claim, event);
+        let subject = &Subject { object: &claim.object, pods: &pods.all, event, is_replaced };
+        let mut found = Dependencies::default();
+
+        differences.mark(subject, &mut found);
+        operators::mark(subject, before.stand_ins(), &mut found);
+        if is_replaced {
+            admission.mark_pods(subject, &mut found);
+            import::mark_placeholders(subject, after, &mut found);
+            nodes::mark(subject, after, &mut found);
+        }
+        if event == Event::Change {
+            let [stored, written] = [&old, &new].map(|view| object_of(view, &claim.object));
+            admission.mark_write(stored, written, &mut found);
+        }
+
+        claim.assumptions.extend(found.assumptions);
+        for gap in found.gaps {
+            dependents.entry(gap).or_default().push(claim.object.clone());
+        }
+    }
+
+    for (gap, objects) in dependents {
+        let gap = objects.into_iter().fold(gap, Gap::about);
+        if !chapter.gaps.contains(&gap) {
+            chapter.gaps.push(gap);
+        }
+    }
+}
+
+/// The evidence tells this for a workload that was not simulated itself.
+fn rests_on_new_pods(claim: &Claim, event: Event) -> bool {
+    match claim.result() {
+        None | Some(ClaimResult::Untouched | ClaimResult::Applied) => false,
+        // A workload survives a loss with the pods that it keeps.
+        Some(result) if event == Event::Loss => result.is_harm() && claim.downtime().is_some(),
+        Some(_) => true,
+    }
+}
+
+fn pods_by_claim<'a>(claims: &Claims, before: &'a View, after: &'a View) -> BTreeMap<ObjectRef, Pods<'a>> {
+    let is_new = |pod: &&Value| {
+        before.snapshot().get("pods", pod.namespace(), pod.name()).is_none_or(|old| old.uid() != pod.uid())
+    };
+    let old = by_workload(before, before.snapshot().list("pods", None));
+    let new = by_workload(after, after.snapshot().list("pods", None).filter(is_new));
+
+    let mut found: BTreeMap<ObjectRef, Pods<'_>> = BTreeMap::new();
+    for (workloads, are_new) in [(old, false), (new, true)] {
+        for (workload, pods) in workloads {
+            let Some(claim) = claims.get(&workload) else { continue };
+
+            let own = found.entry(claim.object.clone()).or_default();
+            own.all.extend(pods);
+            // A CronJob creates pods with or without the event.
+            own.has_new |= are_new && claim.result() != Some(ClaimResult::Untouched);
+        }
+    }
+    found
+}

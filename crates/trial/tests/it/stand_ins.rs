@@ -1,0 +1,216 @@
+//! What the claims rest on when pods need an operator, a policy, a webhook or a preloaded image.
+
+use crate::losses::{HOST, deployment, lose, node, preferring, start};
+use object::{ObjectExt, Value, value};
+use report::Chapter;
+use report::claims::{Claim, ClaimResult, Event, Proof};
+use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings, simulation};
+use std::time::Duration;
+use trial::LossSelection;
+
+const ADMISSION: &str = "admissionregistration.k8s.io/v1";
+const RBAC: &str = "rbac.authorization.k8s.io/v1";
+
+fn cluster(mut objects: Vec<Value>, late: Vec<Value>) -> InitialState {
+    objects.extend([node("a1", 8), node("a2", 8)]);
+    start(objects, late)
+}
+
+fn web() -> Value {
+    deployment("web", 1, preferring(HOST, "a1"))
+}
+
+/// Returns an object that counts as stored, so that no admission runs for it.
+fn stored(api_version: &str, kind: &str, name: &str) -> Value {
+    value!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "uid": format!("{kind}-{name}")}})
+}
+
+/// Returns an operator that only its permissions identify.
+fn operator(replicas: i64, node: &str) -> Vec<Value> {
+    let rules = value!([{"apiGroups": ["db.acme.io"], "resources": ["stores/status"], "verbs": ["update"]}]);
+    let binding = stored(RBAC, "ClusterRoleBinding", "keeper")
+        .with(&["roleRef"], value!({"kind": "ClusterRole", "name": "keeper"}))
+        .with(&["subjects"], value!([{"kind": "ServiceAccount", "namespace": "shop", "name": "keeper"}]));
+
+    vec![
+        stored(RBAC, "ClusterRole", "keeper").with(&["rules"], rules),
+        binding,
+        stored("v1", "ServiceAccount", "keeper").with(&["metadata", "namespace"], "shop"),
+        deployment("keeper", replicas, preferring(HOST, node).with(&["serviceAccountName"], "keeper")),
+    ]
+}
+
+/// Returns the pods of a custom resource, with the primary on `a1`, and a Service that selects it.
+fn store() -> Vec<Value> {
+    let pod = |name: &str, role: &str, node: &str| {
+        value!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": {
+                "name": name, "namespace": "shop", "uid": name, "labels": {"app": "orders", "role": role},
+                "ownerReferences": [
+                    {"apiVersion": "db.acme.io/v1", "kind": "Store", "name": "orders", "uid": "o", "controller": true},
+                ],
+            },
+            "spec": {"nodeName": node, "containers": [{"name": "db", "image": "db"}]},
+            "status": {
+                "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}],
+                "containerStatuses": [{"name": "db", "ready": true, "state": {"running": {}}}],
+            },
+        })
+    };
+    let service = crate::losses::service("orders").with(&["spec", "selector", "role"], "primary");
+
+    vec![pod("orders-1", "primary", "a1"), pod("orders-2", "replica", "a2"), service]
+}
+
+fn claim<'a>(chapter: &'a Chapter, name: &str) -> &'a Claim {
+    chapter.claims.as_ref().unwrap().iter().find(|claim| claim.object.name == name).unwrap()
+}
+
+/// Cordons `a1` and deletes the first pod of a workload. Returns what becomes of it, and what its claim rests on.
+fn replace(before: &InitialState, name: &str) -> Vec<String> {
+    let is_own = |pod: &&Value| pod.label("app") == Some(name);
+    let old: Vec<&Value> = before.stored().list("pods", None).filter(is_own).collect();
+    let steps = value!([
+        {"at": "20s", "patch": {"kind": "Node", "name": "a1", "merge": {"spec": {"unschedulable": true}}}},
+        {"at": "30s", "delete": {"kind": "Pod", "namespace": "shop", "name": old[0].name()}},
+    ]);
+
+    let scenario =
+        ScenarioBuilder::new("move", "").plan(&steps, &value!([])).run_length(Duration::from_mins(2));
+    let run = simulation::run_scenario(before, scenario, &Settings::default(), 1, &RecordOptions::default());
+    let after = before.after(&run.unwrap());
+
+    let pods = || after.stored().list("pods", None).filter(is_own);
+    let fate = match pods().filter(|pod| pod.is_ready()).count() {
+        _ if pods().any(|pod| pod.uid() == old[0].uid()) => "terminating",
+        ready if ready == old.len() => "replaced",
+        _ => "missing",
+    };
+
+    let mut claims = simulation::claims::list(Event::Upgrade, &before.view());
+    claims.retain(&|claim| claim.object.name == name);
+    claims.iter_mut().for_each(|claim| claim.prove(Proof::Replaced(1)));
+    let mut chapter = Chapter::of_claims("move", "Move", claims);
+    simulation::record_assumptions(&mut chapter, before, &after);
+
+    let mut lines = vec![fate.to_owned()];
+    lines.extend(claim(&chapter, name).assumptions.iter().map(|it| format!("if {it}")));
+    lines.extend(chapter.gaps.iter().map(|gap| format!("unknown: {}", gap.subject)));
+    lines
+}
+
+fn pod_rules(resource: &str) -> Value {
+    value!([{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": [resource]}])
+}
+
+fn policy(resource: &str, expression: &str) -> Vec<Value> {
+    let spec = value!({
+        "matchConstraints": {"resourceRules": pod_rules(resource)}, "validations": [{"expression": expression}],
+    });
+    let binding = value!({"policyName": "guard", "validationActions": ["Deny"]});
+
+    vec![
+        stored(ADMISSION, "ValidatingAdmissionPolicy", "guard").with(&["spec"], spec),
+        stored(ADMISSION, "ValidatingAdmissionPolicyBinding", "guard").with(&["spec"], binding),
+    ]
+}
+
+#[test]
+fn an_operator_replaces_its_pods_only_while_it_runs() {
+    let with = |operator| replace(&cluster(operator, store()), "orders");
+    let unknown = "unknown: the operator of Store shop/orders";
+
+    assert_eq!(with(operator(1, "a2")), ["replaced", "if operators restore the pods of shop/orders"]);
+    assert_eq!(with(operator(0, "a2")), ["missing", unknown]);
+    assert_eq!(with(vec![web()]), ["replaced", unknown]);
+}
+
+#[test]
+fn a_finalizer_is_removed_only_while_its_controller_runs() {
+    let web = web().with(&["spec", "template", "metadata", "finalizers"], value!(["db.acme.io/flush"]));
+    let with = |operator| replace(&cluster([operator, vec![web.clone()]].concat(), vec![]), "web");
+    let name = "the controller of finalizer db.acme.io/flush";
+
+    assert_eq!(with(operator(1, "a2")), ["replaced", &format!("if these keep working: {name}")]);
+    assert_eq!(with(operator(0, "a2")), ["terminating", &format!("unknown: {name}")]);
+    assert_eq!(with(vec![]), ["replaced", &format!("unknown: {name}")]);
+}
+
+#[test]
+fn a_policy_sees_the_account_of_the_controller() {
+    let only = |user: &str| {
+        let policy = policy("pods", &format!("request.userInfo.username == '{user}'"));
+        replace(&cluster(vec![web()], policy), "web")
+    };
+
+    assert_eq!(only("system:serviceaccount:kube-system:replicaset-controller"), ["replaced"]);
+    assert_eq!(only("break-glass"), ["missing"]);
+}
+
+#[test]
+fn a_policy_that_cannot_be_evaluated_is_a_gap_only_where_it_matches() {
+    let with = |policy| replace(&cluster(vec![web()], policy), "web");
+    let unknown = ["replaced", "unknown: admission policy guard"];
+    let is_allowed = "authorizer.group('').resource('pods').check('create').allowed()";
+
+    assert_eq!(with(policy("pods/eviction", "request.userInfo.username == 'admin'")), unknown);
+    assert_eq!(with(policy("pods", is_allowed)), unknown);
+    assert_eq!(with(policy("services", is_allowed)), ["replaced"]);
+}
+
+#[test]
+fn a_webhook_marks_the_workloads_that_it_matches() {
+    let with = |resource: &str, created: &str| {
+        let webhook = value!({"name": "a.example", "clientConfig": {"url": "https://a.example"}, "rules": pod_rules(resource)});
+        let configuration = stored(ADMISSION, "ValidatingWebhookConfiguration", "guard")
+            .with(&["metadata", "creationTimestamp"], format!("2026-03-02T{created}:00Z"))
+            .with(&["webhooks"], value!([webhook.with(&["admissionReviewVersions"], value!(["v1"]))]));
+        replace(&cluster(vec![web()], vec![configuration]), "web")
+    };
+    let assumed = ["replaced", "if no request is rejected by webhook a.example"];
+
+    assert_eq!(with("pods", "11:00"), assumed);
+    assert_eq!(with("pods/eviction", "11:00"), assumed);
+    assert_eq!(with("pods", "12:01"), ["replaced", "unknown: webhook a.example"]);
+    assert_eq!(with("services", "11:00"), ["replaced"]);
+}
+
+#[test]
+fn an_image_that_is_never_pulled_must_be_on_the_next_node() {
+    let containers = value!([{"name": "app", "image": "web", "imagePullPolicy": "Never"}]);
+    let web = web().with(&["spec", "template", "spec", "containers"], containers);
+    let listed = value!([{"names": ["docker.io/library/web:latest"]}]);
+    let with = |images: &Value| {
+        let node = |name: &str, images: &Value| node(name, 8).with(&["status", "images"], images);
+        replace(&start(vec![web.clone(), node("a1", &listed), node("a2", images)], vec![]), "web")
+    };
+
+    assert_eq!(with(&listed), ["replaced"]);
+    assert_eq!(with(&value!([{"names": ["other"]}])), ["missing", "unknown: image web"]);
+    assert_eq!(with(&value!([])), ["replaced", "unknown: image web"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_primary_that_is_lost_with_its_operator_is_down_until_that_is_back() {
+    let with =
+        |operator| claim(&lose(&cluster(operator, store()), LossSelection::WithinBudget), "orders").clone();
+
+    let beside = with(operator(1, "a1"));
+    assert_eq!(beside.result(), Some(ClaimResult::Down));
+    assert!(beside.downtime() > Some(Duration::from_mins(5)), "{beside:?}");
+    assert!(beside.evidence()[0].text.contains("node a1"), "{beside:?}");
+
+    assert_eq!(with(operator(1, "a2")).result(), Some(ClaimResult::StaysUp));
+    assert_eq!(with(operator(0, "a2")).result(), Some(ClaimResult::NeverRecovers));
+}
+
+#[test]
+fn the_only_node_takes_its_workloads_with_it() {
+    let state = start(vec![node("a1", 8), web(), deployment("idle", 0, value!({}))], vec![]);
+    let chapter = lose(&state, LossSelection::WithinBudget);
+
+    assert_eq!(claim(&chapter, "web").result(), Some(ClaimResult::NeverRecovers));
+    assert_eq!(claim(&chapter, "idle").result(), Some(ClaimResult::Untouched));
+}
