@@ -6,7 +6,7 @@ use crate::trial::parts;
 use crate::waivers::Accepted;
 use report::{Draft, Fixes, Headline, Report, Source};
 use rules::Parameters;
-use trial::{ClusterOrigin, DemoCluster, DemoError, FixSearch, TrialRun, UpgradeTest};
+use trial::{DemoCluster, DemoError, FixSearch, TrialRun, UpgradeTest};
 use view::View;
 
 /// The most trials with patches. It is lower than for `--fixes`, to keep the demo short.
@@ -58,9 +58,8 @@ pub fn run(
     begin(3, "simulating failures");
     let copy = &scenario::simulation::import(view);
     let managers = &|release| frontend.built_controllers(release);
-    for (draft, origin) in [(&mut report, ClusterOrigin::User), (&mut self_test, ClusterOrigin::Demo)] {
-        draft.chapters.push(trial::test_resilience(view, copy, origin, parameters, seed, managers, false));
-    }
+    report.chapters.push(trial::test_resilience(view, copy, parameters, seed, managers, false));
+    self_test.chapters.push(trial::reproduce_stalled_watch(copy, seed, managers));
 
     begin(4, "rehearsing the upgrade");
     let test = UpgradeTest {

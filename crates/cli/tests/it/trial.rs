@@ -94,7 +94,7 @@ fn an_existing_cluster_is_checked_and_tested_on_a_copy() {
         .iter()
         .map(|f| (f["code"].as_str().expect("text"), f["standing"].as_str().expect("text")))
         .collect();
-    assert_eq!(codes, [("REPLICASET_RUNAWAY", "counted")]);
+    assert_eq!(codes, [("REPLICASET_RUNAWAY", "expected")]);
 }
 
 #[test]

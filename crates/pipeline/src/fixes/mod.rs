@@ -18,7 +18,7 @@ use scenario::InitialState;
 use scenario::simulation::ControllerManagerLookup;
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
-use trial::{ClusterOrigin, Destination, FixSearch, TrialRun, UpgradeTest};
+use trial::{Destination, FixSearch, TrialRun, UpgradeTest};
 use view::View;
 
 /// The most trials with patches. One is enough if every patch works.
@@ -44,7 +44,7 @@ impl RepeatedTrial<'_> {
 
         let mut chapters = vec![
             trial::validate(view, parameters, None),
-            trial::test_resilience(view, copy, ClusterOrigin::User, parameters, seed, managers, is_full),
+            trial::test_resilience(view, copy, parameters, seed, managers, is_full),
         ];
 
         let test = UpgradeTest {

@@ -9,7 +9,7 @@ use report::Chapter;
 use report::runbook::Runbook;
 use scenario::InitialState;
 use scenario::simulation::{self, RealControllerManager, Release};
-use trial::{ClusterOrigin, TestedChange, UpgradeTest};
+use trial::{TestedChange, UpgradeTest};
 use view::View;
 
 pub(super) struct Events<'a> {
@@ -83,8 +83,7 @@ impl Events<'_> {
         let parameters = &config.parameters;
         let is_full = upgrade.options.full_simulation;
         let test = UpgradeTest { view, copy, seeds: &upgrade.options.seeds, context, managers, progress };
-        let test_losses =
-            || trial::test_resilience(view, copy, ClusterOrigin::User, parameters, seed, managers, is_full);
+        let test_losses = || trial::test_resilience(view, copy, parameters, seed, managers, is_full);
 
         let (upgraded, losses) = in_parallel(
             || match plan {

@@ -100,7 +100,13 @@ fn record(claim: &mut Claim, damage: &Damage<'_>, findings: &[&Finding]) {
     let of_code = findings.iter().copied().filter(|finding| finding.code == code);
     let finding = of_code.min_by_key(|finding| finding.object != loss.object);
 
-    let text = format!("if {loss} is lost: {} ({})", damage.cause(), basis.words());
+    let duration = if damage.is_lasting() { "for good".to_owned() } else { damage.duration() };
+    let text = format!(
+        "if {loss} is lost, it {} {duration}: {} ({})",
+        damage.state(),
+        damage.cause(),
+        basis.words()
+    );
     claim.violate(result, &text, finding);
 
     if !result.is_lasting() && effect.unverified.is_none() {
@@ -137,7 +143,7 @@ fn settle_others(claims: &mut Claims, cluster: &Cluster<'_>, results: &[LossResu
         };
 
         if vital.contains(node) && pods.iter().all(|pod| pod.node_name() == node) {
-            let text = format!("if node {node} is lost: no other node can take over its pods");
+            let text = format!("if node {node} is lost, no other node can take over its pods");
             claim.violate(ClaimResult::NeverRecovers, &text, None);
         } else if pods.iter().copied().all(belongs_to_node) {
             claim.prove(Proof::Untouched("each of its pods serves only its own node"));

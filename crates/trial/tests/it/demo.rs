@@ -4,7 +4,7 @@
 use object::{ObjectExt, Value, value};
 use report::{Chapter, Draft, Outcome, Report, Source, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
-use trial::{ClusterOrigin, Defect, DemoCluster, run_demo, test_resilience, validate_demo};
+use trial::{Defect, DemoCluster, reproduce_stalled_watch, run_demo, validate_demo};
 use view::View;
 
 fn run(seed: u64, without: &[&str]) -> (DemoCluster, Chapter) {
@@ -84,15 +84,7 @@ fn report(seed: u64) -> Report {
     let mut draft = Draft::new("trial", Source::new("simulation", "shakedown"));
     draft.strict = true;
     draft.chapters.push(chapter);
-    draft.chapters.push(test_resilience(
-        &demo.view,
-        &scenario::simulation::import(&demo.view),
-        ClusterOrigin::Demo,
-        &rules::Parameters::default(),
-        seed,
-        &|_| None,
-        false,
-    ));
+    draft.chapters.push(reproduce_stalled_watch(&scenario::simulation::import(&demo.view), seed, &|_| None));
     draft.conclude()
 }
 

@@ -5,7 +5,7 @@ use report::{Chapter, Decision, Draft, Examined, Finding, Fixes, ObjectRef, Outc
 use rules::Parameters;
 use scenario::{InitialState, simulation};
 use std::time::Duration;
-use trial::{ClusterOrigin, FixSearch, TrialRun, UpgradeTest};
+use trial::{FixSearch, TrialRun, UpgradeTest};
 use view::View;
 
 type Trial<'a> = &'a dyn Fn(&View, &InitialState) -> TrialRun;
@@ -49,15 +49,7 @@ fn whole_trial(view: &View, copy: &InitialState) -> TrialRun {
     let parameters = &Parameters::default();
     let managers = &|_| None;
     let mut run = health(view, copy);
-    run.chapters.push(trial::test_resilience(
-        view,
-        copy,
-        ClusterOrigin::User,
-        parameters,
-        1,
-        managers,
-        false,
-    ));
+    run.chapters.push(trial::test_resilience(view, copy, parameters, 1, managers, false));
 
     let test = UpgradeTest { view, copy, seeds: &(1..2), context: None, managers, progress: &|_| {} };
     let (chapters, runbook) = test.next_version(parameters, false);

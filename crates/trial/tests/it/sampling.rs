@@ -77,11 +77,9 @@ fn check(view: &View, planted: &[&str]) -> String {
         let mut chapters = rehearse::rehearse(view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
 
         let copy = scenario::simulation::import(view);
-        let origin = trial::ClusterOrigin::User;
         chapters.push(trial::test_resilience(
             view,
             &copy,
-            origin,
             &plan.parameters,
             1,
             &|_| None,

@@ -222,7 +222,8 @@ fn of_change(before: &State<'_>, after: &State<'_>) -> Evidence<'static> {
     }
 }
 
-fn wants_no_pods(object: &Value) -> bool {
+/// Returns whether a workload is meant to have no pods.
+pub fn wants_no_pods(object: &Value) -> bool {
     let Some(workload) = Workload::of(object) else {
         // Without a status, its operator has not yet said whether it runs pods.
         let status = &object["status"];

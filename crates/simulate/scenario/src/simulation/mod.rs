@@ -9,8 +9,8 @@ mod release;
 mod unverified;
 mod user_rules;
 
-pub use ignored::{ignored_input, unknown_field};
 pub use assumptions::{new_node_assumption, record_assumptions};
+pub use ignored::{ignored_input, unknown_field};
 pub use known_failures::{KnownFailures, new_failures};
 pub use release::{Minor, Release};
 pub use unverified::{added_node, unverified_nodes, unverified_placement};
