@@ -4,8 +4,8 @@ use crate::failure::Failure;
 use crate::frontend::{Frontend, until_interrupted};
 use real_control_plane::{Binaries, BinariesError, StartingVersion, Version};
 use rehearse::Release;
-use report::claims::Event;
-use report::{Chapter, Draft, Gap, GapKind, Headline, Problem, ProblemKind};
+use report::claims::{ClaimResult, Event};
+use report::{Chapter, Draft, Gap, GapKind, Headline, Outcome, Problem, ProblemKind};
 use std::path::Path;
 use view::View;
 
@@ -65,7 +65,7 @@ impl RealControlPlane {
         let result = result?;
 
         if let Some(version) = self.not_simulated {
-            // A control plane without kubelets starts no pod, so it settles no claim.
+            // A control plane without kubelets starts no pod, so it proves no claim.
             let claims = scenario::simulation::claims::list(Event::Upgrade, view);
             let mut simulation = Chapter::of_claims("simulation", "Simulated upgrade", claims);
             simulation.skipped = Some(format!(
@@ -104,5 +104,46 @@ impl RealControlPlane {
             }
         };
         Headline::default().passed(passed).blocked(format!("Upgrade to {to}"))
+    }
+}
+
+/// Adds the failures on real binaries to the claims of the last simulated upgrade, which must not say that their workloads stay up.
+fn record_failures(simulated: &mut [Chapter], real: &[Chapter], view: &View) {
+    let mut all = simulated.iter_mut().filter_map(|chapter| chapter.claims.as_mut());
+    let Some(claims) = all.rfind(|claims| claims.event == Event::Upgrade) else { return };
+
+    for finding in real.iter().flat_map(|chapter| &chapter.findings).filter(|it| it.outcome == Outcome::Fail)
+    {
+        for object in scenario::simulation::affected_objects(view, finding) {
+            if let Some(claim) = claims.get_mut(&object) {
+                claim.violate(ClaimResult::Fails, &finding.title, Some(finding));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use report::claims::{Claim, Claims};
+    use report::{Examined, Finding, ObjectRef};
+
+    #[test]
+    fn a_failure_on_real_binaries_violates_only_the_claim_of_its_workload() {
+        let [db, web] = ["db", "web"].map(|name| ObjectRef::new("apps/v1", "StatefulSet", "shop", name));
+        let mut simulated =
+            [Chapter::of_claims("rehearse", "Upgrade", Claims::new(Event::Upgrade, [db.clone(), web]))];
+
+        let mut real = Chapter::new("real", "Real control plane", Examined::NOTHING);
+        real.findings.push(Finding::new(
+            rehearse::codes::UPGRADE_RESTARTS_PODS,
+            Outcome::Fail,
+            db,
+            "restarts",
+        ));
+        record_failures(&mut simulated, &[real], &View::from_objects([], object::Time::default()));
+
+        let results: Vec<_> = simulated[0].claims.iter().flat_map(Claims::iter).map(Claim::result).collect();
+        assert_eq!(results, [Some(ClaimResult::Fails), None]);
     }
 }
