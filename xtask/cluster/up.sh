@@ -156,8 +156,10 @@ start_control_plane() {
 
   retry 60 kubectl get --raw /readyz || fail_with_log control kube-apiserver "the API server is not ready"
 
-  # Both elect a leader, as in a real cluster, so that their successors must wait for the Lease.
+  # Both elect a leader, as in a real cluster, so that their successors must wait for the Lease. As with kubeadm,
+  # each controller uses its own ServiceAccount, which admission policies can exempt.
   component control kube-controller-manager --kubeconfig="$directory/kubeconfig" --leader-elect --secure-port=0 \
+    --use-service-account-credentials \
     --service-account-private-key-file="$STATE/service-accounts.key" --root-ca-file="$directory/certs/apiserver.crt"
   component control kube-scheduler --kubeconfig="$directory/kubeconfig" --leader-elect --secure-port=0
 }

@@ -12,6 +12,7 @@
 mod bench;
 #[cfg(feature = "reference")]
 mod bench_scale;
+mod claims;
 mod cluster;
 mod codegen;
 mod dist;
@@ -107,6 +108,11 @@ const COMMANDS: &[Command] = &[
         name: "cluster",
         about: "start, upgrade or delete a cluster with real nodes and containers (needs root; see --help)",
         run: cluster::run,
+    },
+    Command {
+        name: "claims",
+        about: "drain real clusters with random workloads and compare the outcome with the trial (needs root)",
+        run: claims::run,
     },
     Command {
         name: "incidents",

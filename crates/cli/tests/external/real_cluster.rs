@@ -104,13 +104,17 @@ impl RealCluster {
         command
     }
 
+    pub fn kubectl_command(&self, arguments: &str) -> Command {
+        self.client(&self.kubectl, arguments)
+    }
+
     pub fn try_kubectl(&self, arguments: &str) -> Output {
-        self.client(&self.kubectl, arguments).output().expect("kubectl starts")
+        self.kubectl_command(arguments).output().expect("kubectl starts")
     }
 
     #[track_caller]
     pub fn kubectl(&self, arguments: &str) -> String {
-        succeed(&mut self.client(&self.kubectl, arguments))
+        succeed(&mut self.kubectl_command(arguments))
     }
 
     #[track_caller]

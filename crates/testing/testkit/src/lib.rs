@@ -24,6 +24,7 @@ mod datadriven;
 mod http;
 mod paths;
 mod poll;
+mod random;
 mod size;
 mod skip;
 mod test_dir;
@@ -34,6 +35,7 @@ pub use datadriven::{Case, DataFile, ParseError, each_file, each_text, expect_fi
 pub use http::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServer};
 pub use paths::{CratePath, binary, build_scratch, crate_directory, in_crate, in_workspace};
 pub use poll::poll;
+pub use random::Random;
 pub use size::sweep;
 pub use skip::{Unavailable, find_tool, skip, third_party_data, with_tools};
 pub use test_dir::TestDir;

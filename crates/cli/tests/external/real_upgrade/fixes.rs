@@ -93,7 +93,6 @@ fn install(cluster: &RealCluster) {
     cluster.kubectl("wait deployments --all --namespace shop --for condition=Available --timeout 3m");
 
     workloads::install_webhook(cluster);
-    cluster.import_image("node3", &cluster.files.path().join("socat.tar"));
     cluster.kubectl("uncordon node2 node3");
 
     std::thread::sleep(SERVICE_GRACE.saturating_sub(created.elapsed()));

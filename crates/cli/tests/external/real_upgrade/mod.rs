@@ -1,11 +1,12 @@
 //! Upgrades real clusters, and compares what happens with what `seaworthy rehearse` predicted before.
 //!
-//! Each test takes several minutes and needs root, so only `cargo xtask upgrades` runs them.
+//! Each test takes several minutes and needs root, so only `cargo xtask upgrades` and `cargo xtask claims` run them.
 
 #![expect(clippy::print_stdout, reason = "the tests print their tables and the durations of their steps")]
 
 mod add_ons;
 mod changes;
+mod claims;
 mod comparison;
 mod fixes;
 mod in_place;

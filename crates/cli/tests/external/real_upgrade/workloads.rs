@@ -1,5 +1,6 @@
 //! Installs the workloads. Their nodes are fixed, so that each run of a test upgrades the same cluster.
 
+use super::json::text;
 use super::outcome::wait_until_settled;
 use crate::external::real_cluster::{RealCluster, succeed};
 use base64ct::{Base64, Encoding};
@@ -34,42 +35,48 @@ pub fn install(cluster: &RealCluster, helm: &Path, extra: &[&str]) {
 
 /// Installs a webhook with one pod, on node1, that must approve the pods of its own namespace.
 pub fn install_webhook(cluster: &RealCluster) {
-    let image = build_socat_image(cluster);
-    for node in ["node1", "node2"] {
-        cluster.import_image(node, &image);
-    }
+    cluster.kubectl("cordon node2");
+    let ca_bundle = install_webhook_server(cluster);
+    cluster.kubectl("uncordon node2");
+
+    cluster.apply(&include_str!("../../fixtures/real-upgrade/webhook.yaml").replace("CA_BUNDLE", &ca_bundle));
+    wait_until_settled(cluster);
+    // This shows that the webhook approves pods as long as it runs.
+    cluster.kubectl("run approved --namespace gate --image busybox:1 --dry-run=server");
+}
+
+/// Installs the Deployment and the Service `gate/gate`, and returns the `caBundle` for their webhooks.
+pub fn install_webhook_server(cluster: &RealCluster) -> String {
+    // BusyBox has no TLS server.
+    import_on_all_nodes(cluster, &build_image(cluster, "socat", Path::new("/usr/bin/socat")));
 
     let signed = rcgen::generate_simple_self_signed(["gate.gate.svc".to_owned()]).expect("a certificate");
     cluster.files.write("tls.crt", signed.cert.pem());
     cluster.files.write("tls.key", signed.signing_key.serialize_pem());
     cluster.kubectl("create namespace gate");
     cluster.kubectl("create secret tls gate --namespace gate --cert tls.crt --key tls.key");
-    cluster.kubectl("cordon node2");
-    cluster.kubectl("apply -f fixtures/webhook-server.yaml");
-    cluster.kubectl("rollout status deployment/gate --namespace gate --timeout 2m");
-    cluster.kubectl("uncordon node2");
 
-    let configuration = include_str!("../../fixtures/real-upgrade/webhook.yaml");
-    let authority = Base64::encode_string(signed.cert.pem().as_bytes());
-    cluster.files.write("webhook.yaml", configuration.replace("CA_BUNDLE", &authority));
-    cluster.kubectl("apply -f webhook.yaml");
-    wait_until_settled(cluster);
-    // This shows that the webhook approves pods as long as it runs.
-    cluster.kubectl("run approved --namespace gate --image busybox:1 --dry-run=server");
+    cluster.apply(include_str!("../../fixtures/real-upgrade/webhook-server.yaml"));
+    cluster.kubectl("rollout status deployment/gate --namespace gate --timeout 2m");
+    Base64::encode_string(signed.cert.pem().as_bytes())
 }
 
-/// Packs this machine's socat as the image `socat:1`, because BusyBox has no TLS server. Returns the path of the archive.
-fn build_socat_image(cluster: &RealCluster) -> PathBuf {
-    const SCRIPT: &str = r#"
-        mkdir -p image/bin image/tmp
-        cp /bin/busybox "$1" image/bin
-        for applet in sh head grep; do ln -s busybox image/bin/$applet; done
-        cp --parents --dereference $(ldd "$1" | grep -o '/[^ ]*') image
-        "$0" socat.tar socat:1 image sh"#;
+pub fn import_on_all_nodes(cluster: &RealCluster, image: &Path) {
+    for node in cluster.list("nodes") {
+        cluster.import_image(text(&node["metadata"]["name"]), image);
+    }
+}
 
-    let pack = testkit::in_crate("../../xtask/cluster/pack-image.sh");
+/// Packs BusyBox and a program of this machine as the image `NAME:1`. Returns the path of the archive.
+pub fn build_image(cluster: &RealCluster, name: &str, program: &Path) -> PathBuf {
+    const SCRIPT: &str = r#"
+        "$0/busybox-root.sh" "$1-root"
+        cp "$2" "$1-root/bin/$1"
+        for library in $(ldd "$2" | grep -o '/[^ ]*'); do cp --parents --dereference "$library" "$1-root"; done
+        "$0/pack-image.sh" "$1.tar" "$1:1" "$1-root" sh"#;
+
     let mut command = Command::new("sh");
-    command.args(["-ec", SCRIPT, pack, "/usr/bin/socat"]);
+    command.args(["-ec", SCRIPT, testkit::in_crate("../../xtask/cluster"), name]).arg(program);
     succeed(command.current_dir(cluster.files.path()));
-    cluster.files.path().join("socat.tar")
+    cluster.files.path().join(format!("{name}.tar"))
 }
