@@ -9,7 +9,8 @@ const VERSIONS: [&str; 3] = ["1.32.3", "1.33.4", "1.34.0"];
 
 /// The unit test of `comparison` needs no cluster, and would make a run pass in which all others were skipped.
 /// `claims` has its own command.
-const TESTS: &str = "test(/^external::real_upgrade::/) - test(/^external::real_upgrade::(claims|comparison)::/)";
+const TESTS: &str =
+    "test(/^external::real_upgrade::/) - test(/^external::real_upgrade::(claims|comparison)::/)";
 
 /// Runs the tests, or those whose names contain an argument.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {

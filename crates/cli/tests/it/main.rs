@@ -32,6 +32,7 @@ mod formats;
 mod help;
 mod impact;
 mod inputs;
+mod laws;
 mod live_reads;
 mod logging;
 mod notify;

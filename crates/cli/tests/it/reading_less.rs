@@ -7,17 +7,17 @@ use serde_json::Value;
 use testkit::Cli;
 use view::View;
 
-const HEALTHY: &str = include_str!("../fixtures/verdicts/clusters/healthy.yaml");
+pub const HEALTHY: &str = include_str!("../fixtures/verdicts/clusters/healthy.yaml");
 const TAKEN: &str = "2026-10-01T12:00:00Z";
 
 const CHANGE: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: flags, namespace: shop}}";
 
 /// What the pods of the fixtures need in a complete cluster.
-const ACCOUNT: &str = "
+pub const ACCOUNT: &str = "
 ---
 {apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop, uid: account}}";
 
-const ENDPOINTS: &str = "
+pub const ENDPOINTS: &str = "
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -29,7 +29,7 @@ endpoints:
 - {addresses: [10.244.0.12], conditions: {ready: true}, targetRef: {kind: Pod, namespace: shop, name: storefront-q4pmmzlpt-9fstz}}";
 
 /// It is newer than the pods, and rejects their replacements and the change.
-const POLICY: &str = "
+pub const POLICY: &str = "
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -54,7 +54,7 @@ fn with_copy(cluster: &View, unreadable: Option<&GroupResource>) -> Cli {
     with_archive(cluster, unreadable, serde_json::json!({"unread": unread.as_slice()}))
 }
 
-fn with_archive(cluster: &View, omitted: Option<&GroupResource>, mut record: Value) -> Cli {
+fn with_archive(cluster: &View, omitted: Option<&GroupResource>, record: Value) -> Cli {
     let mut objects = String::new();
     for (resource, object) in cluster.snapshot().iter() {
         if Some(resource) != omitted {
@@ -62,6 +62,11 @@ fn with_archive(cluster: &View, omitted: Option<&GroupResource>, mut record: Val
         }
     }
 
+    with_objects(objects, record)
+}
+
+/// Writes `copy.tar`, with the objects in the given order and notation.
+pub fn with_objects(objects: String, mut record: Value) -> Cli {
     record["format"] = 1.into();
     record["taken"] = TAKEN.into();
     record["kubernetesVersion"] = "v1.34.3".into();

@@ -1,6 +1,5 @@
 //! Tests that losses, drains and changes agree about what is harmed.
 
-use crate::losses::groups::Random;
 use crate::losses::{HOST, deployment, lose, node, preferring, service, start, workload};
 use crate::sampling::budget;
 use object::{Value, value};
@@ -8,6 +7,7 @@ use rehearse::Plan;
 use report::{Chapter, Impact, Outcome};
 use scenario::InitialState;
 use std::collections::BTreeSet;
+use testkit::Random;
 use trial::LossSelection;
 
 fn upgrade(state: &InitialState) -> Chapter {

@@ -1,6 +1,6 @@
 //! Tests the single points of failure that the loss of a node, a zone or a webhook reveals.
 
-pub(crate) mod groups;
+mod groups;
 
 use object::{ObjectExt, Time, Value, value};
 use report::claims::Event;

@@ -1,11 +1,11 @@
 //! Compares the trial of a sample with that of every pod, on generated clusters with planted problems.
 
-use crate::losses::groups::Random;
 use crate::losses::{HOST, ZONE, deployment, node, one_per_node, service, start, with_volume};
 use object::{ObjectExt, Value, value};
 use rehearse::Plan;
 use report::{Chapter, Finding};
 use std::collections::BTreeSet;
+use testkit::Random;
 use view::View;
 
 /// Returns 24 nodes in three zones, and Deployments with about 450 pods, most of which nothing constrains.

@@ -3,21 +3,10 @@
 use super::{HOST, ZONE, in_cloud, lose, node, one_per_node, preferring, start, with_volume, workload};
 use object::{ObjectExt, Value, value};
 use report::Chapter;
+use testkit::Random;
 use trial::LossSelection;
 
 const SEEDS: u64 = 6;
-
-/// SplitMix64 (Steele, Lea and Flood, 2014).
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
-    }
-}
 
 /// Returns five to eight nodes in up to three zones, and workloads that are tied to them in different ways.
 fn generate(seed: u64) -> Vec<Value> {

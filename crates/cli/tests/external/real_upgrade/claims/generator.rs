@@ -52,7 +52,8 @@ impl Workload {
 }
 
 pub fn generate(random: &mut Random, count: usize, ca_bundle: &str) -> Vec<Workload> {
-    let documents = object::yaml::parse_all(include_str!("../../../fixtures/real-upgrade/random-workloads.yaml"));
+    let documents =
+        object::yaml::parse_all(include_str!("../../../fixtures/real-upgrade/random-workloads.yaml"));
     let mut lists: Vec<Vec<Feature>> = Vec::new();
     for document in documents.expect("YAML") {
         lists.push(serde_json::from_str(&object::json::to_string(&document)).expect("a list of features"));

@@ -48,7 +48,8 @@ fn install_operators(cluster: &RealCluster) {
     import_on_all_nodes(cluster, &build_image(cluster, "kubectl", &cluster.state().join("bin/kubectl")));
 
     for name in [RUNNING_OPERATOR, STOPPED_OPERATOR] {
-        cluster.apply(&include_str!("../../../fixtures/real-upgrade/operator.yaml").replace("OPERATOR", name));
+        cluster
+            .apply(&include_str!("../../../fixtures/real-upgrade/operator.yaml").replace("OPERATOR", name));
     }
 }
 
@@ -64,7 +65,9 @@ fn install_webhook_servers(cluster: &RealCluster) -> String {
 
 fn start(cluster: &RealCluster, pods: &mut Pods, workloads: &[&Workload]) {
     create(cluster, workloads.iter().map(|workload| &workload.manifest));
-    pods.wait_until(|pods| workloads.iter().all(|workload| pods.ready(&workload.name) == workload.replicas()));
+    pods.wait_until(|pods| {
+        workloads.iter().all(|workload| pods.ready(&workload.name) == workload.replicas())
+    });
 }
 
 fn create<'a>(cluster: &RealCluster, objects: impl Iterator<Item = &'a Value>) {

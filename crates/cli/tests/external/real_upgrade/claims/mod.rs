@@ -80,16 +80,17 @@ impl Prediction {
         let cli = crate::common::cli().with_env("KUBECONFIG", &cluster.kubeconfig());
         let kept = testkit::build_scratch().join(format!("claims-{seed}"));
 
-        cli.run(["copy", "take", "-o", "copy.tar.gz"]).exits(0);
+        cli.run("copy take --current-cluster -o copy.tar.gz".split(' ')).exits(0);
         std::fs::copy(cli.directory().join("copy.tar.gz"), kept.with_extension("tar.gz")).expect("a copy");
 
-        let plan = cli.run("rehearse --platform kubeadm --plan-only".split(' '));
+        let plan = cli.run("rehearse --current-cluster --platform kubeadm --plan-only".split(' '));
         let plan = object::yaml::parse(plan.exits(0)).expect("YAML");
         let nodes = plan["steps"].items().iter().flat_map(|step| step["nodes"].items());
         let drain_order: Vec<String> = nodes.map(|node| node.str().to_owned()).collect();
         assert_eq!(drain_order.len(), NODES.len(), "{drain_order:?}");
 
-        let trial = cli.run("trial --platform kubeadm --controllers model -o json".split(' '));
+        let trial =
+            cli.run("trial --current-cluster --platform kubeadm --controllers model -o json".split(' '));
         assert!(matches!(trial.code, Some(0 | 1)), "{}", trial.transcript());
         std::fs::write(kept.with_extension("json"), &trial.stdout).expect("the directory is writable");
         println!("The report and the copy of the cluster are {}.*", kept.display());
@@ -101,7 +102,8 @@ impl Prediction {
         let chapters = items(&self.report["chapters"]).iter().filter(|it| it["claims"]["event"] == "upgrade");
         let mut claims = chapters.flat_map(|chapter| items(&chapter["claims"]["items"]));
 
-        let is_workload = |object: &Value| object["name"] == workload.name && object["kind"] == workload.manifest["kind"];
+        let is_workload =
+            |object: &Value| object["name"] == workload.name && object["kind"] == workload.manifest["kind"];
         claims.find(|claim| is_workload(&claim["object"])).unwrap_or(&Value::Null)
     }
 }

@@ -29,7 +29,11 @@ impl State {
         let metadata = &pod["metadata"];
         if !metadata["deletionTimestamp"].is_null() {
             let has_stopped = metadata["deletionGracePeriodSeconds"] == 0;
-            return if has_stopped && !items(&metadata["finalizers"]).is_empty() { Self::Stuck } else { Self::Changing };
+            return if has_stopped && !items(&metadata["finalizers"]).is_empty() {
+                Self::Stuck
+            } else {
+                Self::Changing
+            };
         }
 
         match text(&pod["status"]["containerStatuses"][0]["state"]["waiting"]["reason"]) {
@@ -59,7 +63,8 @@ pub struct Pods {
 
 impl Pods {
     pub fn watch(cluster: &RealCluster) -> Self {
-        let mut command = cluster.kubectl_command("get pods --all-namespaces --watch --output-watch-events --output json");
+        let mut command =
+            cluster.kubectl_command("get pods --all-namespaces --watch --output-watch-events --output json");
         let mut kubectl = command.stdout(Stdio::piped()).spawn().expect("kubectl starts");
         let output = BufReader::new(kubectl.stdout.take().expect("it is piped"));
 
@@ -69,7 +74,13 @@ impl Pods {
             stream.map_while(Result::ok).try_for_each(|event| sender.send(event))
         });
 
-        Self { kubectl, events, by_uid: BTreeMap::new(), last_change: Instant::now(), fewest_ready: BTreeMap::new() }
+        Self {
+            kubectl,
+            events,
+            by_uid: BTreeMap::new(),
+            last_change: Instant::now(),
+            fewest_ready: BTreeMap::new(),
+        }
     }
 
     pub fn ready(&self, namespace: &str) -> usize {
@@ -90,7 +101,8 @@ impl Pods {
 
     /// Returns whether nothing more will happen without another step.
     pub fn are_settled(&self) -> bool {
-        self.last_change.elapsed() > QUIET_PERIOD && self.by_uid.values().all(|pod| pod.state != State::Changing)
+        self.last_change.elapsed() > QUIET_PERIOD
+            && self.by_uid.values().all(|pod| pod.state != State::Changing)
     }
 
     #[track_caller]
@@ -113,7 +125,11 @@ impl Pods {
         let object = &event["object"];
         let uid = text(&object["metadata"]["uid"]);
         let namespace = text(&object["metadata"]["namespace"]);
-        let pod = Pod { namespace: namespace.into(), node: text(&object["spec"]["nodeName"]).into(), state: State::of(object) };
+        let pod = Pod {
+            namespace: namespace.into(),
+            node: text(&object["spec"]["nodeName"]).into(),
+            state: State::of(object),
+        };
 
         if event["type"] == "DELETED" {
             self.by_uid.remove(uid);

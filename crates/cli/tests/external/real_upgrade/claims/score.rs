@@ -20,8 +20,14 @@ pub enum Observed {
 }
 
 impl Observed {
-    const ALL: [Self; 6] =
-        [Self::StaysUp, Self::BelowMajority, Self::Down, Self::LosesPods, Self::BlocksDrain, Self::NeverRecovers];
+    const ALL: [Self; 6] = [
+        Self::StaysUp,
+        Self::BelowMajority,
+        Self::Down,
+        Self::LosesPods,
+        Self::BlocksDrain,
+        Self::NeverRecovers,
+    ];
 }
 
 #[derive(Clone)]
