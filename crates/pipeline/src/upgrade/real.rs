@@ -79,6 +79,7 @@ impl RealControlPlane {
         match result {
             Ok(mut chapters) => {
                 rehearse::set_basis(&mut chapters);
+                record_failures(&mut draft.chapters, &chapters, view);
                 draft.chapters.extend(chapters);
             }
             Err(error) => draft.problems.push(Problem::new(
