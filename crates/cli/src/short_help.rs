@@ -100,14 +100,13 @@ fn commands(parent: &Command) -> Vec<(String, String)> {
 /// Returns the flags with their descriptions, the most useful first.
 fn flags(command: &Command, examples: &str) -> Vec<(String, String)> {
     if let Some((_, ids)) = MAIN_COMMANDS.iter().find(|(main, _)| *main == command.get_name()) {
+        // The subcommands of `help` have the same names, but no flags.
         let row = |id: &str| {
-            let flag =
-                command.get_arguments().find(|flag| flag.get_id() == id).expect("the command has the flag");
-            let (_, text) =
-                MAIN_FLAGS.iter().find(|(known, _)| *known == id).expect("the flag has a description");
-            (name(flag), (*text).to_owned())
+            let flag = command.get_arguments().find(|flag| flag.get_id() == id)?;
+            let (_, text) = MAIN_FLAGS.iter().find(|(known, _)| *known == id)?;
+            Some((name(flag), (*text).to_owned()))
         };
-        return ids.split(' ').map(row).collect();
+        return ids.split(' ').filter_map(row).collect();
     }
 
     let is_in_example = |flag: &Arg| {

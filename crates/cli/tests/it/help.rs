@@ -273,11 +273,18 @@ fn help_and_version_are_commands() {
 }
 
 #[test]
-fn upgrade_suggests_rehearse() {
+fn the_short_help_shows_what_sets_the_main_commands_apart() {
+    for (command, flag) in [("check", "--probe"), ("trial", "--fixes"), ("rehearse", "--live")] {
+        assert!(cli().run([command, "-h"]).exits(0).contains(&format!("\n  {flag}")), "{command}");
+    }
+}
+
+#[test]
+fn upgrade_suggests_trial() {
     let ran = cli().run(["upgrade"]);
     ran.exits(2);
     assert!(
-        ran.stderr.contains("help: a similar subcommand exists: 'rehearse'") && !ran.stderr.contains("'up'"),
+        ran.stderr.contains("help: a similar subcommand exists: 'trial'") && !ran.stderr.contains("'up'"),
         "{}",
         ran.stderr
     );
