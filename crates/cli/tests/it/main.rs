@@ -21,6 +21,7 @@ mod config;
 mod conventions;
 mod copy;
 mod coverage;
+mod decisions;
 mod diagnosis;
 mod drift;
 mod dump;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::claims::implied_gaps;
+use crate::claims::{Event, implied_gaps};
 use crate::coverage::Reach;
 use crate::decision::Settlement;
 use crate::headline::Terms;
@@ -263,9 +263,24 @@ impl Draft {
     /// Removes and returns the gaps of the draft and of its parts.
     pub fn take_gaps(&mut self) -> Vec<Gap> {
         let mut gaps = std::mem::take(&mut self.gaps);
-        gaps.extend(self.runbook.iter_mut().flat_map(|runbook| runbook.gaps.drain(..)));
+        let of_plan: Vec<Gap> = self.runbook.iter_mut().flat_map(|runbook| runbook.gaps.drain(..)).collect();
+
+        // What a plan leaves out says nothing about a loss, or about a change that is tested beside it.
+        let is_planned = |chapter: &Chapter| {
+            chapter
+                .claims
+                .as_ref()
+                .is_some_and(|claims| matches!(claims.event, Event::Upgrade | Event::Rollback))
+        };
+        if !self.chapters.iter().any(is_planned) {
+            gaps.extend_from_slice(&of_plan);
+        }
 
         for chapter in &mut self.chapters {
+            if is_planned(chapter) {
+                chapter.gaps.extend_from_slice(&of_plan);
+            }
+
             let of_checks = chapter.checks.iter_mut().flat_map(|check| check.gaps.drain(..));
             for gap in chapter.gaps.drain(..).chain(of_checks) {
                 gaps.push(Gap { chapter: Some(chapter.id.clone()), ..gap });

@@ -18,13 +18,6 @@ pub(crate) fn conclude(cluster: &Cluster<'_>, draft: &mut Draft, tests_upgrade: 
     }
     draft.headline = Headline::default().about_change();
 
-    // What the plan of an upgrade leaves out says nothing about the change.
-    let is_upgrade =
-        |chapter: &&mut Chapter| chapter.claims.as_ref().is_some_and(|claims| claims.event == Event::Upgrade);
-    if let Some((runbook, upgrade)) = draft.runbook.as_mut().zip(draft.chapters.iter_mut().find(is_upgrade)) {
-        upgrade.gaps.append(&mut runbook.gaps);
-    }
-
     // What is new with the change has moved to its chapter.
     draft.chapters.iter_mut().filter(|chapter| chapter.id != CHAPTER).for_each(mark_existing);
 }
