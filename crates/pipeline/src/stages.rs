@@ -364,7 +364,9 @@ impl Pipeline {
             return Ok((draft, Vec::new()));
         }
 
-        let scope = self.selection.resolve(&loaded.view, &mut draft)?;
+        let mut scope = self.selection.resolve(&loaded.view, &mut draft)?;
+        scope.covers_blockers = job.needs(&self.config).copy;
+
         let cluster = Cluster {
             pipeline: self,
             input: &input,

@@ -81,7 +81,9 @@ Examples:
 /// checks of `seaworthy check`, and then tests failures, the upgrade and your change on a simulated copy. The decision is
 /// Go, No-go or Undecided; -v and the HTML report have the evidence.
 ///
-/// If --only, --layer or --stage leaves out some checks, the decision is at best Undecided.
+/// If --only, --layer, --stage or --without-secrets leaves something out, the decision is at best Undecided until
+/// seaworthy.yaml accepts that. If you name objects, a drain that another workload blocks still counts.
+///
 /// Without --controllers, the real Kubernetes controllers are used only if they are already built.
 ///
 /// If you select no cluster, this command runs `seaworthy demo`.

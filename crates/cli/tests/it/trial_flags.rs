@@ -32,7 +32,7 @@ fn health_checks(report: &Value) -> Vec<&str> {
 
 #[test]
 #[ignore = "slow"]
-fn go_needs_all_default_checks_but_no_secrets() {
+fn what_the_flags_leave_out_prevents_go_until_it_is_accepted() {
     let cli = cli();
     cli.write("web.yaml", WEB);
     let _cluster = up(&cli, &["-f", "web.yaml", "--after", "10m", "--kubernetes-version", "1.36"]);
@@ -42,6 +42,12 @@ fn go_needs_all_default_checks_but_no_secrets() {
     };
     let trial = |flags: &str, exit_code| run(&format!("trial --controllers model {flags}"), exit_code);
 
+    assert_eq!(trial("--require-go --without-secrets", 3)["decision"], "unknown");
+
+    cli.write(
+        "seaworthy.yaml",
+        "{apiVersion: seaworthy.dev/v1alpha1, kind: Config, accept: [{name: secrets, reason: policy}]}",
+    );
     let whole = trial("--require-go --without-secrets --advice --logs --save-baseline known.json", 0);
     assert_eq!(whole["decision"], "go");
     assert_eq!(health_checks(&whole), health_checks(&run("check --advice --logs", 0)));
@@ -53,8 +59,19 @@ fn go_needs_all_default_checks_but_no_secrets() {
     // The advice was not asked for again, so it is not gone.
     let compared = narrow["chapters"].as_array().unwrap().last().unwrap()["headline"].to_string();
     assert!(compared.contains(" 0 gone") && !compared.contains("could not"), "{compared}");
+}
 
-    assert_eq!(trial("--layer storage --require-go", 3)["decision"], "unknown");
+#[test]
+#[ignore = "slow"]
+fn selecting_a_workload_does_not_hide_a_drain_that_another_one_blocks() {
+    let cli = cli();
+    cli.write("dump/blocked.yaml", include_str!("../fixtures/blocked-sandbox.yaml"));
+    cli.write("dump/web.yaml", WEB);
+
+    assert!(
+        output(&cli, "trial -f dump --controllers model deploy/web", 1).contains("UPGRADE_DRAIN_BLOCKED")
+    );
+    assert!(!output(&cli, "check -f dump deploy/web", 0).contains("BLOCK"));
 }
 
 #[test]

@@ -27,9 +27,13 @@ const CLUSTER_WIDE: [Code; 19] = [
     rules::codes::WEBHOOK_DOWN,
 ];
 
+pub(super) fn is_cluster_wide(finding: &Finding) -> bool {
+    CLUSTER_WIDE.iter().any(|code| finding.code == *code)
+}
+
 /// Returns whether a finding concerns only excluded namespaces.
 pub(super) fn is_excluded(finding: &Finding, excluded: &BTreeSet<String>) -> bool {
-    if finding.concerns_all_objects() || CLUSTER_WIDE.iter().any(|code| finding.code == *code) {
+    if finding.concerns_all_objects() || is_cluster_wide(finding) {
         return false;
     }
 

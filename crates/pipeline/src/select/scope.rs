@@ -31,11 +31,13 @@ pub(crate) struct Scope<'a> {
     /// `None` covers all objects.
     objects: Option<BTreeSet<Key>>,
     excluded_namespaces: &'a BTreeSet<String>,
+    /// Whether it covers the problems of other objects that stop an upgrade for all.
+    pub(crate) covers_blockers: bool,
 }
 
 impl<'a> Scope<'a> {
     pub(crate) fn everything(view: &'a View, excluded_namespaces: &'a BTreeSet<String>) -> Self {
-        Self { view, objects: None, excluded_namespaces }
+        Self { view, objects: None, excluded_namespaces, covers_blockers: false }
     }
 
     /// Covers `roots`, and recursively the objects that they own or use.
@@ -67,7 +69,7 @@ impl<'a> Scope<'a> {
             pending.extend(by_key.get(&next).into_iter().flat_map(|object| used_by(object, view)));
             pending.extend(children.remove(&next).unwrap_or_default());
         }
-        Self { view, objects: Some(objects), excluded_namespaces }
+        Self { view, objects: Some(objects), excluded_namespaces, covers_blockers: false }
     }
 
     fn contains(&self, object: &Key) -> bool {
@@ -88,7 +90,9 @@ impl<'a> Scope<'a> {
         let mut concerned = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
         let is_selected =
             self.objects.is_none() || concerned.any(|object| self.contains(&key_of_reference(object)));
-        (is_selected || finding.concerns_all_objects()) && !self.is_excluded(finding)
+        let is_blocker = self.covers_blockers && super::exclusion::is_cluster_wide(finding);
+
+        (is_selected || is_blocker || finding.concerns_all_objects()) && !self.is_excluded(finding)
     }
 
     /// A selection keeps the notes about its objects. An exclusion alone also keeps the notes about no object.
