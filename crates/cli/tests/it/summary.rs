@@ -8,7 +8,7 @@ static CLUSTERS: CratePath = CratePath::new("tests/fixtures/verdicts/clusters");
 
 #[test]
 #[ignore = "slow"]
-fn a_healthy_cluster_takes_25_lines_and_its_version_one_of_them() {
+fn a_healthy_cluster_takes_25_lines_and_its_version_is_no_warning() {
     let dump = format!("{CLUSTERS}/older-proven.yaml");
 
     for to in ["1.31", "1.37"] {
@@ -16,13 +16,13 @@ fn a_healthy_cluster_takes_25_lines_and_its_version_one_of_them() {
 
         assert!(text.starts_with("Decision: ") && text.lines().count() <= 25, "{text}");
         assert!(!text.contains("Fix first"), "{text}");
-        assert!(text.contains("\nMinor: REPLICASET_RUNAWAY Kubernetes 1.30: a stalled watch"), "{text}");
+        assert!(!text.contains("WARN") && !text.contains("Minor:"), "{text}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_broken_cluster_takes_60_lines_and_has_the_window_of_its_runbook() {
+fn a_broken_cluster_has_every_failure_named_and_the_window_of_its_runbook() {
     for command in ["trial", "rehearse"] {
         let cli = cli();
         let run = cli.run([
@@ -35,17 +35,29 @@ fn a_broken_cluster_takes_60_lines_and_has_the_window_of_its_runbook() {
             "book.md",
             "-o",
             "r.html",
+            "-o",
+            "r.json",
         ]);
         let text = run.exits(1);
 
-        assert!(text.starts_with("Decision: No-go\n") && text.lines().count() <= 60, "{text}");
+        assert!(text.starts_with("Decision: No-go\n") && !text.contains('…'), "{text}");
         assert!(text.contains("  UPGRADE_"), "the health findings do not crowd out the upgrade: {text}");
+
+        let unwrapped = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let report = report::write::from_json(&cli.read("r.json")).expect("a report");
+        for failure in report.findings().filter(|it| it.counts() && it.outcome == report::Outcome::Fail) {
+            assert!(unwrapped.contains(&failure.shown_object()), "{} is not in:\n{text}", failure.object);
+        }
+
+        // It exceeds 60 lines only for the entries that are always explained.
+        assert!(text.lines().count() <= 60 || !text.contains("\n5. "), "{text}");
 
         let window = text.lines().find(|line| line.starts_with("Maintenance window: ")).expect("a window");
         assert!(cli.read("book.md").contains(window), "{window}");
 
         let page = cli.read("r.html");
-        let parts = ["<h1>No-go</h1>", "Fix first", "<b>Fix:</b>", "id=\"part-1\"", "All findings"];
+        let parts =
+            ["<h1>No-go</h1>", "<h2>Workloads", "Fix first", "<b>Fix:</b>", "id=\"part-1\"", "All findings"];
         assert!(parts.map(|part| page.find(part).expect(part)).is_sorted());
     }
 }

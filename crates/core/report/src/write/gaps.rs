@@ -28,7 +28,7 @@ impl Limits {
 
     /// Leaves the room to the blockers of a "No-go", whose gaps are then only named.
     pub(super) fn unless_no_go(self, report: &Report) -> Self {
-        if report.decision == Some(Decision::NoGo) { Self { entries: 0, ..self } } else { self }
+        if report.decision == Some(Decision::NoGo) { Self { entries: 0, names: 3 } } else { self }
     }
 }
 
@@ -95,10 +95,14 @@ impl<'a> Gaps<'a> {
         }
     }
 
+    pub(super) fn label_of_others(&self) -> &'static str {
+        if self.open.is_empty() { "Open gaps: " } else { "Also open: " }
+    }
+
     /// Returns one line for each entry, for the formats without a layout of their own.
     pub(super) fn lines(&self) -> Vec<String> {
         let mut lines: Vec<String> = self.open.iter().map(|gap| format!("Open gap, {gap}")).collect();
-        lines.extend(self.others.iter().map(|names| format!("Also open: {names}")));
+        lines.extend(self.others.iter().map(|names| format!("{}{names}", self.label_of_others())));
         lines.extend(self.example.iter().map(|yaml| format!("{HOW_TO_ACCEPT} {yaml}")));
         lines.extend(self.accepted.iter().map(|entry| format!("Accepted: {entry}")));
         lines

@@ -46,6 +46,18 @@ pub(crate) fn is_command(step: &str) -> bool {
         && !step.ends_with('.')
 }
 
+/// Returns the steps of a remedy that a short form shows.
+///
+/// Most commands only show more, so this is the first step in words. It comes with the command before it, which it may
+/// continue, and with the one that it introduces.
+fn first_advice(finding: &Finding) -> &[String] {
+    let steps = &finding.remedy;
+    let at = steps.iter().position(|step| !is_command(step)).unwrap_or(0);
+
+    let introduces_next = steps.get(at).is_some_and(|step| step.ends_with(':'));
+    &steps[at.saturating_sub(1)..steps.len().min(at + 1 + usize::from(introduces_next))]
+}
+
 /// Returns how a finding was established, in brackets: `[simulated]`.
 fn basis_tag(finding: &Finding) -> Option<String> {
     finding.basis.map(|basis| format!("[{}]", basis.words()))

@@ -2,7 +2,7 @@
 
 use super::markdown::{LENGTH_MAX, clipped, decision, list_errors, plain, section, table};
 use super::outline::{Outline, cause_text};
-use super::{gap_details, is_command, source_facts};
+use super::{first_advice, gap_details, source_facts};
 use crate::change::existing_problems;
 use crate::phrase::plural;
 use crate::rank::Ranked;
@@ -40,7 +40,7 @@ pub(super) fn markdown(report: &Report, change: &Chapter) -> String {
     if !others.is_empty() {
         let what = match existing_problems(&report.chapters) {
             Some(existing) => format!("{existing} that the cluster has without the change"),
-            None => plural(others.len(), "accepted finding"),
+            None => plural(others.len(), "finding"),
         };
         text += &format!("\n<details><summary>Not counted: {what}</summary>\n");
         table(&mut text, &outline, &others);
@@ -88,8 +88,9 @@ fn problem(entry: &Ranked<'_>) -> String {
     let mut details: Vec<String> = finding.diagnosis.iter().map(ToString::to_string).collect();
     details.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
     details.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
-    let fix = finding.remedy.iter().find(|step| !is_command(step)).or(finding.remedy.first());
-    details.extend(fix.filter(|_| !entry.is_symptom).map(|step| format!("help: {step}")));
+    if !entry.is_symptom {
+        details.extend(first_advice(finding).iter().map(|step| format!("help: {step}")));
+    }
 
     item.extend(details.iter().map(|detail| format!("  - {}\n", clipped(detail))));
     item

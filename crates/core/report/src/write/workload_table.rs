@@ -10,7 +10,7 @@ use super::gaps::quoted;
 use super::outline::Outline;
 use super::workloads::{Severity, shared_conditions, status_word};
 use super::{WriteError, sentence};
-use crate::claims::{Claim, ClaimEvidence, ClaimResult, Status, key};
+use crate::claims::{Claim, ClaimEvidence, Status, key};
 use crate::rank::Ranked;
 use crate::{ObjectRef, Report};
 
@@ -99,8 +99,12 @@ pub(super) fn html(report: &Report, outline: &Outline<'_>) -> Result<Option<Stri
 
 /// Returns the classes of a cell: its status, and whether its harm lasts.
 fn classes(claim: &Claim) -> String {
-    let lasting = if claim.result().is_some_and(ClaimResult::is_lasting) { " lasting" } else { "" };
-    format!("{}{lasting}", status_word(claim.status()))
+    let harm = match claim.shown_result() {
+        Some(result) if result.is_lasting() => " lasting",
+        Some(result) if result.is_harm() => " temporary",
+        _ => "",
+    };
+    format!("{}{harm}", status_word(claim.status()))
 }
 
 /// Returns the text of a cell, which must show the status without its color.

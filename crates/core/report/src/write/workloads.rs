@@ -77,10 +77,14 @@ pub(super) fn harms(chapter: &Chapter) -> Vec<String> {
     harmed.retain(|claim| claim.shown_result().is_some_and(ClaimResult::is_harm));
     harmed.order_by_key(|claim| Reverse(Severity::of(claim, claims.event)));
 
+    // "For up to 40 s" must be true of every workload in its sentence.
+    let is_bounded = |claim: &Claim| claim.downtime().is_some() && !is_lasting(claim);
+    let is_alike =
+        |one: &&Claim, next: &&Claim| one.result() == next.result() && is_bounded(one) == is_bounded(next);
+
     let mut sentences = Vec::new();
-    for alike in harmed.chunk_by(|one, next| one.result() == next.result()) {
-        let is_lasting = alike[0].result().is_some_and(ClaimResult::is_lasting);
-        sentences.push(sentence(alike, if is_lasting { LASTING_MAX } else { TEMPORARY_MAX }));
+    for alike in harmed.chunk_by(is_alike) {
+        sentences.push(sentence(alike, if is_lasting(alike[0]) { LASTING_MAX } else { TEMPORARY_MAX }));
     }
     sentences
 }
@@ -116,6 +120,10 @@ pub(super) fn shared_conditions(claims: &Claims) -> Vec<String> {
         lines.push(format!("all results depend on {}", abbreviate(names, LASTING_MAX)));
     }
     lines
+}
+
+fn is_lasting(claim: &Claim) -> bool {
+    claim.result().is_some_and(ClaimResult::is_lasting)
 }
 
 fn sentence(alike: &[&Claim], named_max: usize) -> String {

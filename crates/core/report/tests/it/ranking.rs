@@ -136,6 +136,15 @@ fn the_ending_and_the_summary_show_fewer_entries_rather_than_cut_a_text() {
 }
 
 #[test]
+fn the_summary_keeps_an_advice_together_with_its_commands() {
+    let steps = ["kubectl logs web", "or roll back:", "helm rollback web", "ask its owner"];
+    let finding = steps.into_iter().fold(failure("web", None), Finding::remedy);
+
+    let written = summary(&report([finding]), &TextOptions::default(), Frame::default());
+    assert_eq!(steps.map(|step| written.contains(step)), [true, true, true, false], "{written}");
+}
+
+#[test]
 fn the_short_forms_of_a_whole_report() {
     let report = crate::common::whole();
     let options = TextOptions::default();

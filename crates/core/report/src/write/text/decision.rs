@@ -38,7 +38,7 @@ impl Page {
             }
         }
         if let Some(names) = &gaps.others {
-            self.wrapped("Also open: ", PLAIN, names);
+            self.wrapped(gaps.label_of_others(), PLAIN, names);
         }
 
         if let Some(example) = &gaps.example {

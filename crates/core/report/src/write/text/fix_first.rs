@@ -7,7 +7,7 @@ use object::OrderBy;
 
 use super::page::{BOLD, DIM, PLAIN, Page};
 use crate::phrase::abbreviate;
-use crate::write::is_command;
+use crate::write::first_advice;
 use crate::write::outline::{Cause, Outline, TOP_MAX, more};
 use crate::{Finding, Outcome};
 
@@ -18,6 +18,9 @@ const ENTRIES_MAX: usize = 7;
 /// The number of objects that one list names, if it has failures and if it has only warnings.
 const FAILURES_MAX: usize = 100;
 const WARNINGS_MAX: usize = 3;
+
+/// With more codes than this, the entries that are only named share one list for each outcome.
+const CODES_MAX: usize = 8;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Place {
@@ -47,13 +50,14 @@ impl Page {
             match place {
                 _ if others.is_empty() => {}
                 Place::AfterFindings => page.wrapped("   and ", DIM, &more(others, "more finding")),
-                Place::Summary => page.names_by_code(others),
+                Place::Summary => page.name_others(others),
             }
             page.gap();
             page
         };
 
-        let (fewest, most) = if place == Place::Summary { (ENTRIES_MIN, ENTRIES_MAX) } else { (1, TOP_MAX) };
+        let (fewest, most) =
+            if place == Place::Summary { (required_entries(causes), ENTRIES_MAX) } else { (1, TOP_MAX) };
         let fitting = (fewest + 1..=most).rev().map(list).find(|page| page.rows <= rows);
         let page = fitting.unwrap_or_else(|| list(fewest));
         self.append(&page);
@@ -79,8 +83,7 @@ impl Page {
             return;
         }
 
-        // Most commands only show more, so a step that says what to change is the better fix.
-        if let Some(step) = finding.remedy.iter().find(|step| !is_command(step)).or(finding.remedy.first()) {
+        for step in first_advice(finding) {
             self.step("   help: ", step);
         }
 
@@ -92,7 +95,7 @@ impl Page {
     }
 
     /// Names the objects of the causes that there is no room to explain.
-    fn names_by_code(&mut self, causes: &[Cause<'_>]) {
+    fn name_others(&mut self, causes: &[Cause<'_>]) {
         let mut groups: Vec<Vec<&Finding>> = Vec::new();
         for cause in causes {
             for &finding in [&cause.entry.finding].into_iter().chain(&cause.related) {
@@ -107,11 +110,28 @@ impl Page {
         groups.order_by_key(|alike| Reverse(alike[0].outcome));
 
         self.wrapped("", BOLD, "Then:");
-        for alike in groups {
-            let lead = format!("   {} ", self.badge(alike[0].outcome));
-            self.fields(&lead, &[(PLAIN, &objects(&alike)), (DIM, &alike[0].code)]);
+        let has_codes = groups.len() <= CODES_MAX;
+        for joined in groups.chunk_by(|one, next| !has_codes && one[0].outcome == next[0].outcome) {
+            let findings = joined.concat();
+            let code = if has_codes { findings[0].code.as_str() } else { "" };
+
+            let lead = format!("   {} ", self.badge(findings[0].outcome));
+            self.fields(&lead, &[(PLAIN, &objects(&findings)), (DIM, code)]);
         }
     }
+}
+
+/// Returns the number of entries that the summary always explains, which include the worst failure of each section.
+fn required_entries(causes: &[Cause<'_>]) -> usize {
+    let mut chapters = BTreeSet::new();
+    let mut count = ENTRIES_MIN;
+
+    for (at, Cause { entry, .. }) in causes.iter().enumerate().take(ENTRIES_MAX) {
+        if entry.finding.outcome == Outcome::Fail && chapters.insert(entry.chapter) {
+            count = count.max(at + 1);
+        }
+    }
+    count
 }
 
 fn objects(findings: &[&Finding]) -> String {

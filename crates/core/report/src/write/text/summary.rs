@@ -4,10 +4,11 @@ use super::TextOptions;
 use super::fix_first::Place;
 use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::change::existing_problems;
+use crate::claims::Event;
 use crate::phrase::plural;
 use crate::write::gaps::Limits;
 use crate::write::outline::{Cause, Outline, more};
-use crate::write::{errors, source_facts};
+use crate::write::{errors, source_facts, workloads};
 use crate::{Chapter, Decision, Outcome, Report, Table};
 use object::OrderBy;
 
@@ -59,7 +60,7 @@ pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> Stri
     if let Some(existing) = existing_problems(&report.chapters) {
         end.wrapped("Not counted: ", DIM, &format!("{existing} that the cluster has without the change"));
     }
-    end.minor(&minor);
+    end.minor(&minor, if urgent.len() > MINOR_MAX { 1 } else { MINOR_MAX });
     if let Some(fixes) = &report.fixes {
         end.fixes_in_brief(fixes);
     }
@@ -89,10 +90,18 @@ impl Page {
         let (shown, others) = worst_first.split_at_mut(count);
         shown.sort_unstable();
 
+        let mut previous = Vec::new();
         for chapter in shown.iter().map(|at| &chapters[*at]) {
             let line = format!("{}: {}", chapter.title, chapter.one_line());
             self.wrapped(&format!("{} ", self.badge(chapter.outcome)), PLAIN, &line);
-            self.workloads(chapter);
+
+            // A rollback mostly repeats what its upgrade does.
+            let is_rollback = chapter.claims.as_ref().is_some_and(|claims| claims.event == Event::Rollback);
+            let harms = workloads::harms(chapter);
+            if !is_rollback || harms != previous {
+                self.workloads(chapter);
+            }
+            previous = harms;
         }
         if let Some(worst) = others.first() {
             self.line(&format!(
@@ -123,9 +132,8 @@ impl Page {
     }
 
     /// Writes an entry for each kind of warning that needs no action now.
-    fn minor(&mut self, causes: &[Cause<'_>]) {
-        let (shown, others) =
-            causes.split_at(if causes.len() > MINOR_MAX { MINOR_MAX - 1 } else { causes.len() });
+    fn minor(&mut self, causes: &[Cause<'_>], count: usize) {
+        let (shown, others) = causes.split_at(if causes.len() > count { count - 1 } else { causes.len() });
 
         for cause in shown {
             let finding = cause.entry.finding;
