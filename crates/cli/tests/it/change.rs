@@ -35,9 +35,12 @@ fn existing_problems_count_only_with_an_upgrade() {
     let cli = with_change(&deployment("500m"));
 
     let text = trial(&cli, "", 0);
-    assert_eq!(text.lines().last(), Some("The change has no failures; nothing restarts (partial input)"));
     assert!(
-        text.contains("that the cluster has without the change") && !text.contains("Fix first"),
+        text.lines().last().unwrap().starts_with("The change has no failures, but is not verified"),
+        "{text}"
+    );
+    assert!(
+        text.contains("that the cluster has without the change") && !text.contains("POD_UNSCHEDULABLE"),
         "{text}"
     );
 
@@ -47,9 +50,10 @@ fn existing_problems_count_only_with_an_upgrade() {
     assert!(
         findings.any(|finding| finding["code"] == "POD_UNSCHEDULABLE" && finding["standing"] == "existing")
     );
-    assert_eq!(report["decision"], "no_go");
+    assert_eq!(report["decision"], "unknown");
+    assert_eq!(report["chapters"][0]["outcome"], "skip");
 
-    assert!(trial(&cli, "--to 1.35", 1).ends_with("the change has no failures\n"));
+    assert!(trial(&cli, "--to 1.35", 1).ends_with("the change could not be verified\n"));
 }
 
 #[test]
@@ -113,7 +117,8 @@ fn only_the_risks_that_a_change_adds_are_reported_against_it() {
         json(cli.run(command.split_whitespace()).exits(code))
     };
 
-    let restart = trial(&guarded("mailer", 1, "hostname: new"), "--strict --runbook book.md", 0);
+    let both = guarded("mailer", 1, "hostname: new") + &guarded("web", 2, "hostname: new");
+    let restart = trial(&both, "--strict --runbook book.md", 0);
     assert_eq!(restart["decision"], "go");
     assert!(cli.read("book.md").contains("Decision: Undecided"));
 
@@ -127,10 +132,13 @@ fn only_the_risks_that_a_change_adds_are_reported_against_it() {
 
     let pinned = guarded("web", 2, "nodeSelector: {kubernetes.io/hostname: node-1}");
     assert_eq!(trial(&pinned, "", 0)["decision"], "unknown");
-    assert_eq!(trial(&pinned, "--waive UPGRADE_DRAIN_BLOCKED", 0)["decision"], "go");
 
     let blocked = trial(&pinned, "--to 1.35", 1);
     assert!(blocked["verdict"]["words"].as_str().unwrap().ends_with("the change is not safe"));
+
+    let tight = guarded("web", 2, "").replace("maxUnavailable: 1", "maxUnavailable: 0");
+    assert_eq!(trial(&tight, "", 0)["decision"], "unknown");
+    assert_eq!(trial(&tight, "--waive UPGRADE_DRAIN_BLOCKED", 0)["decision"], "go");
 }
 
 #[test]

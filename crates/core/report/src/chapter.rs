@@ -9,7 +9,7 @@ use crate::claims::{Claims, Status};
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
-use crate::{Chart, Examined, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Table};
+use crate::{Chart, Examined, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Standing, Table};
 
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -313,7 +313,16 @@ impl Chapter {
         let is_empty = self.examined.is_zero() && self.checks.is_empty() && claims().next().is_none();
         let has_gaps = self.claims.as_ref().is_some_and(|claims| !claims.gaps().is_empty());
 
-        if is_empty || has_gaps || claims().any(|claim| claim.status() == Status::Unknown) {
+        // The test of a change does not judge what is wrong without it.
+        let has_existing_failure = self
+            .unranked_findings()
+            .any(|it| it.standing == Standing::Existing && it.outcome == Outcome::Fail);
+
+        if is_empty
+            || has_gaps
+            || has_existing_failure
+            || claims().any(|claim| claim.status() == Status::Unknown)
+        {
             self.outcome = self.outcome.max(Outcome::Skip);
         }
     }

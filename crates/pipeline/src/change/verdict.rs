@@ -68,7 +68,7 @@ fn mark_existing(chapter: &mut Chapter) {
         finding.set_standing(Standing::Existing, "the cluster has this problem without the change");
     }
 
-    // The chapter now passes, so its headline must say why.
+    // The chapter no longer fails, so its headline must say why.
     let existing = existing_problems(std::slice::from_ref(chapter));
     match (&mut chapter.claims, existing) {
         (Some(claims), _) => claims.remarks.push("only what the change adds counts".to_owned()),

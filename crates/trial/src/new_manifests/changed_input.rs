@@ -9,6 +9,7 @@ use super::requests::essence;
 use object::{ObjectExt, Value};
 use rules::harm::{by_workload, object_of};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use store::{Indexes, Snapshot};
 use view::View;
 
@@ -71,8 +72,11 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     }
 
     update_release(&mut snapshot, plan, &indexes);
+
+    // A run derives its UIDs from the seed and the time, so the next one would repeat those of the new pods.
+    let later = input.clone().at(input.now() + Duration::from_secs(1));
     with_api_versions(
-        input.clone().with_snapshot(snapshot).with_served_kinds(input.known_kinds().collect()),
+        later.with_snapshot(snapshot).with_served_kinds(input.known_kinds().collect()),
         plan.sent().map(|item| &item.object),
     )
 }

@@ -28,25 +28,25 @@ pub fn report_new_risks(
 ) {
     let Chapter { claims: Some(claims), findings, gaps, .. } = &mut *change else { return };
     let original = Original::of(original);
-    let is_loss = changed.claims.as_ref().is_some_and(|claims| claims.event == Event::Loss);
+    let event = changed.claims.as_ref().map(|claims| claims.event);
 
     let mut moved = BTreeSet::new();
     for risk in original.new_risks(changed) {
         let stays = keeps_failures && risk.finding.outcome == Outcome::Fail;
         let warning = risk.as_warning(stays);
 
-        risk.record(claims, if stays { risk.finding } else { &warning }, is_loss);
+        risk.record(claims, if stays { risk.finding } else { &warning }, event == Some(Event::Loss));
         moved.insert(warning.identity.clone());
         if findings.iter().all(|known| known.identity != warning.identity) {
             findings.push(warning);
         }
     }
 
-    // A workload that the change itself breaks needs no further doubt.
+    // A workload that the change itself breaks needs no further doubt, and the gaps of a rollback follow from its upgrade.
     let works =
         |object: &ObjectRef| !claims.get(object).and_then(Claim::result).is_some_and(ClaimResult::is_lasting);
     for mut gap in original.new_gaps(changed) {
-        if gap.select(&works) {
+        if event != Some(Event::Rollback) && gap.select(&works) {
             gaps.push(gap);
         }
     }
@@ -218,7 +218,14 @@ impl Risk<'_> {
             warning = warning.about([finding.subject.as_str(), WITH_CHANGE]);
         }
 
-        warning.title = format!("{WITH_CHANGE}: {}", warning.title);
+        if stays {
+            warning.title = format!("the upgrade has this failure only {WITH_CHANGE}");
+            warning.remedy = vec!["correct the change before you upgrade".to_owned()];
+            warning.diagnosis.clear();
+        } else {
+            warning.title = format!("{WITH_CHANGE}: {}", warning.title);
+        }
+
         warning.outcome = Outcome::Warn;
         warning.impact = Some(Impact::AtRisk);
         warning.caused_by = stays.then(|| finding.identity.clone());
@@ -227,6 +234,11 @@ impl Risk<'_> {
 
     /// Brings the risk into the decision. Every cluster is drained some day, whereas a loss may never happen.
     fn record(&self, claims: &mut Claims, reported: &Finding, is_loss: bool) {
+        let condition = if is_loss {
+            "you accept a new single point of failure in"
+        } else {
+            "you accept that drains interrupt"
+        };
         let of_finding = (self.finding.outcome == Outcome::Fail).then_some(ClaimResult::Fails);
 
         for &object in &self.objects {
@@ -241,10 +253,7 @@ impl Risk<'_> {
                     claims.remarks.push(IN_UPGRADE.to_owned());
                 }
             } else if let Some(claim) = claims.get_mut(object) {
-                claim.assumptions.insert(Assumption::new(
-                    "you accept a new single point of failure in",
-                    object.to_string(),
-                ));
+                claim.assumptions.insert(Assumption::new(condition, object.to_string()));
             }
         }
     }
