@@ -138,7 +138,7 @@ fn only_the_risks_that_a_change_adds_are_reported_against_it() {
 
     let tight = guarded("web", 2, "").replace("maxUnavailable: 1", "maxUnavailable: 0");
     assert_eq!(trial(&tight, "", 0)["decision"], "unknown");
-    assert_eq!(trial(&tight, "--waive UPGRADE_DRAIN_BLOCKED", 0)["decision"], "go");
+    assert_eq!(trial(&tight, "--waive UPGRADE_DRAIN_BLOCKED=planned", 0)["decision"], "go");
 }
 
 #[test]

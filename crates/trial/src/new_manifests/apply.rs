@@ -41,6 +41,8 @@ pub(super) struct Simulation<'a> {
     /// Whether a run had more commits than its history keeps.
     has_missed_commits: bool,
     reached: BTreeSet<ObjectRef>,
+    /// The Jobs that have completed. One with a TTL may be gone by the end of its run.
+    completed: BTreeSet<ObjectRef>,
     unplaced: BTreeMap<ObjectRef, String>,
     stuck_hook: Option<(ObjectRef, &'static str)>,
 }
@@ -103,6 +105,7 @@ impl<'a> Simulation<'a> {
             state,
             pending: Vec::new(),
             reached: BTreeSet::new(),
+            completed: BTreeSet::new(),
             unplaced: BTreeMap::new(),
             stuck_hook: None,
         }
@@ -124,6 +127,7 @@ impl<'a> Simulation<'a> {
             reject(&failures, results);
         }
 
+        results.seen.started.append(&mut self.completed);
         if self.has_missed_commits {
             let reason = "too many pods restart to measure all downtime";
             results.gaps.push(report::Gap::new(report::GapKind::NotVerified, "downtime", reason));
@@ -281,6 +285,10 @@ impl<'a> Simulation<'a> {
             let began = history.epoch.since(self.before.now());
             for (_, commit) in history.commits() {
                 self.observer.note_commit(&commit.events, &commit.after, began + commit.at.elapsed());
+
+                let jobs = commit.events.iter().map(|event| &event.object).filter(|it| it.kind() == "Job");
+                self.completed
+                    .extend(jobs.filter(|job| job.is_condition_true("Complete")).map(ObjectRef::of));
             }
         }
         self.state = self.state.after(&run);

@@ -74,7 +74,7 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     update_release(&mut snapshot, plan, &indexes);
 
     // A run derives its UIDs from the seed and the time, so the next one would repeat those of the new pods.
-    let later = input.clone().at(input.now() + Duration::from_secs(1));
+    let later = input.clone().at(input.now() + Duration::from_secs(1)).up_to(input.latest());
     with_api_versions(
         later.with_snapshot(snapshot).with_served_kinds(input.known_kinds().collect()),
         plan.sent().map(|item| &item.object),

@@ -127,9 +127,11 @@ fn report_collected(comparison: &Comparison, results: &mut Results) {
         }
 
         let title = format!("would be deleted with its owner, and PersistentVolume {volume} with its data");
-        let finding = Finding::new(codes::ARRIVAL_DATA_LOST, Outcome::Warn, ObjectRef::of(claim), title)
+        let mut finding = Finding::new(codes::ARRIVAL_DATA_LOST, Outcome::Warn, ObjectRef::of(claim), title)
             .because("the garbage collector deletes a PVC whose owner is gone")
             .remedy("back the data up first, or set the reclaim policy of the PersistentVolume to Retain");
+        finding.impact = Some(Impact::AtRisk);
+
         if results.seen.lost_data.insert(finding.identity.clone()) {
             results.findings.push(finding);
         }

@@ -32,7 +32,7 @@ pub(super) struct Observations {
     pub(super) outages: Vec<CausedOutage>,
     /// The identities of the findings about data that is gone for good.
     pub(super) lost_data: BTreeSet<String>,
-    /// The CronJobs of which a new pod has started.
+    /// The Jobs and CronJobs of which a pod has run.
     pub(super) started: BTreeSet<ObjectRef>,
     pub(super) assumptions: BTreeMap<ObjectRef, Assumption>,
 }

@@ -31,6 +31,13 @@ fn what_does_not_run_in_a_new_template_is_an_assumption() {
 }
 
 #[test]
+fn a_job_that_is_deleted_when_it_completes_is_settled() {
+    let job = job("").with(&["spec", "ttlSecondsAfterFinished"], 10);
+
+    assert_eq!(decision(&check(&[], &[job], None)), Decision::Go);
+}
+
+#[test]
 fn a_changed_config_map_is_settled_only_by_the_pods_that_read_it() {
     let settings = |level: &str| core("ConfigMap", "settings").with(&["data", "level"], level);
     let with = |pod| check(&[by_kubectl(&web(pod)), by_kubectl(&settings("1"))], &[settings("2")], None);
