@@ -178,9 +178,11 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
         .retain(|finding| finding.code != rules::codes::JOB_FAILED || !jobs.contains(&finding.object));
     chapter.findings.extend(jobs.into_iter().map(|job| {
         let title = "is running and has no retry left, so it fails if a drain evicts its pod";
-        Finding::new(crate::codes::UPGRADE_JOB_INTERRUPTED, Outcome::Warn, job, title)
+        let mut finding = Finding::new(crate::codes::UPGRADE_JOB_INTERRUPTED, Outcome::Warn, job, title)
             .because("an evicted pod counts towards the Job's backoffLimit")
-            .remedy("wait until the Job has finished, or give future Jobs a podFailurePolicy that ignores DisruptionTarget")
+            .remedy("wait until the Job has finished, or give future Jobs a podFailurePolicy that ignores DisruptionTarget");
+        finding.impact = Some(Impact::AtRisk);
+        finding
     }));
 }
 

@@ -200,6 +200,7 @@ pub fn rehearse_copy(
         first.judge();
     }
     claims::pass_on_gaps(&mut chapters);
+    claims::report_gone(&mut chapters);
 
     Ok(RehearsalResult { chapters, forecast })
 }

@@ -105,3 +105,12 @@ fn a_daemonset_needs_new_pods_only_on_new_machines() {
     assert_eq!(status(cluster()), Status::Holds);
     assert_ne!(status(with_node_label(cluster(), AKS)), Status::Holds);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_preflight_failure_outweighs_the_simulated_pods() {
+    let volume = value!({"name": "site", "gitRepo": {"repository": "site.git"}});
+    let object = workload("Deployment", "a", pod_spec().with(&["volumes"], value!([volume])));
+
+    assert_eq!(results(&upgrade([cluster(), vec![object]].concat()), 0)[0], ("a", Some(ClaimResult::Fails)));
+}

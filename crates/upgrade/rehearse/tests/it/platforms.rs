@@ -45,7 +45,8 @@ fn a_rollback_does_not_restore_what_the_drains_delete() {
     warnings.sort();
     assert_eq!(warnings, [lost, down]);
     let rollback = |objects| conclude(play(objects, "1.35", "1.36").unwrap()).chapters.remove(1).headline;
-    assert!(rollback(objects).contains("does not restore"));
+    let headline = rollback(objects);
+    assert!(headline.contains("does not restore") && headline.contains("without 1 workload"), "{headline}");
     assert!(!rollback(cluster()).contains("does not restore"));
 }
 

@@ -2,12 +2,19 @@
 
 use crate::{Downtime, StepForecast, codes, forecast, outages};
 use report::claims::{ClaimResult, Claims};
-use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
+use report::{Code, Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::harm::{Availability, Harm, Subject, is_serving};
 use rules::{NodePlatforms, NodeUpgrade};
 use scenario::simulation::affected_objects;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
+
+/// The warnings that a workload may not get onto a new node, for a reason that the simulator does not reproduce.
+const DOUBTS: [(Code, &str); 3] = [
+    (rules::codes::UPGRADE_IMAGE_UNAVAILABLE, "the image"),
+    (rules::codes::UPGRADE_NODE_LABEL_LOST, "the node selector"),
+    (rules::codes::UPGRADE_REPLACEMENT_BLOCKED, "the eviction"),
+];
 
 /// Records what went wrong between the first and the last state of an upgrade.
 pub(super) fn of_simulation(
@@ -82,32 +89,33 @@ pub(super) fn record_downtime(
     }
 }
 
-/// Records what the replacement of nodes destroys. Returns a gap for each workload that may not fit on a new node.
+/// Records what the preflight checks predict. Returns a gap for each workload that they put in doubt.
 pub(super) fn of_preflight(
     claims: &mut Claims,
     findings: &[Finding],
+    input: &View,
     platforms: &NodePlatforms<'_>,
 ) -> Vec<Gap> {
-    // Whether any node is replaced is then a gap of the runbook.
-    if platforms.in_use().iter().all(|row| row.facts.nodes == NodeUpgrade::Unknown) {
-        return Vec::new();
-    }
-
+    // Whether any disk is replaced is then a gap of the runbook.
+    let is_platform_unknown = platforms.in_use().iter().all(|row| row.facts.nodes == NodeUpgrade::Unknown);
     let mut gaps = Vec::new();
+
     for finding in findings {
-        let object = &finding.object;
-        if finding.code == rules::codes::UPGRADE_LOCAL_DATA_LOST {
-            claims.entry(object).violate(ClaimResult::LosesData, &finding.title, Some(finding));
+        if finding.code == rules::codes::UPGRADE_LOCAL_DATA_LOST && !is_platform_unknown {
+            claims.entry(&finding.object).violate(ClaimResult::LosesData, &finding.title, Some(finding));
+            continue;
         }
 
-        let Some(claim) = claims.get_mut(object) else { continue };
-        if finding.code == rules::codes::UPGRADE_POD_PINNED {
-            claim.violate(ClaimResult::Fails, &finding.title, Some(finding));
-        } else if finding.code == rules::codes::UPGRADE_NODE_LABEL_LOST && !super::is_gone(claim) {
-            let gap = Gap::new(GapKind::NotVerified, format!("the node labels for {object}"), &finding.title);
-            gaps.push(
-                gap.remedy("set the label in the configuration of the node pool").about(object.clone()),
-            );
+        let doubt = DOUBTS.iter().find(|(code, _)| finding.code == *code);
+        for object in affected_objects(input, finding) {
+            let Some(claim) = claims.get_mut(&object) else { continue };
+
+            if finding.outcome == Outcome::Fail {
+                claim.violate(ClaimResult::Fails, &finding.title, Some(finding));
+            } else if let Some((_, part)) = doubt.filter(|_| !super::is_gone(claim)) {
+                let gap = Gap::new(GapKind::NotVerified, format!("{part} of {object}"), &finding.title);
+                gaps.push(gap.remedy(format!("fix {}", finding.code)).about(object));
+            }
         }
     }
     gaps

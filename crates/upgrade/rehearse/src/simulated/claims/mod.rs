@@ -7,7 +7,7 @@ use super::runner::Runner;
 use crate::{PlanStep, StepForecast, addons, lossy};
 use object::{ObjectExt, Value};
 use report::claims::{Claim, ClaimResult, Claims, Event, Proof};
-use report::{Chapter, Finding, Gap, GapKind, ObjectRef};
+use report::{Chapter, Finding, Gap, GapKind, ObjectRef, plural};
 use rules::harm::belongs_to_node;
 use scenario::InitialState;
 use scenario::simulation::claims::{self, Comparison, Reach, Unproven};
@@ -49,7 +49,7 @@ impl Runner<'_> {
 
         let whole = self.sample.map_or(&upgraded.before, |sample| sample.whole);
         harms::of_simulation(claims, &chapter.findings, &upgraded.forecasts, [whole, after]);
-        chapter.gaps.extend(harms::of_preflight(claims, predicted, self.platforms));
+        chapter.gaps.extend(harms::of_preflight(claims, predicted, self.input, self.platforms));
 
         unproven.retain(|workload, _| !claims.get(workload).is_some_and(needs_no_replacement));
         chapter.gaps.extend(unproven.into_iter().map(|(workload, why)| gap("upgrade", workload, why)));
@@ -132,6 +132,28 @@ fn is_gone(claim: &Claim) -> bool {
         .evidence()
         .iter()
         .any(|seen| matches!(seen.result, ClaimResult::Stopped | ClaimResult::NeverRecovers))
+}
+
+/// Says in each later chapter how many workloads it lacks, and keeps one from passing that has none left.
+pub(super) fn report_gone(chapters: &mut [Chapter]) {
+    let count =
+        |chapter: &Chapter| Some(chapter.claims.as_ref()?.iter().filter(|claim| claim.is_workload).count());
+    let Some(all) = chapters.first().and_then(count) else { return };
+
+    for chapter in chapters {
+        match count(chapter).filter(|left| *left < all) {
+            None => {}
+            Some(0) => {
+                chapter
+                    .skipped
+                    .get_or_insert_with(|| "no workload survives the upgrade before it".to_owned());
+                chapter.judge();
+            }
+            Some(left) => {
+                remark(chapter, format!("without {} lost in the upgrade", plural(all - left, "workload")))
+            }
+        }
+    }
 }
 
 /// Gives the gaps of each upgrade to the chapters after it, which start from its result.
