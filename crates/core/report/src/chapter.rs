@@ -307,8 +307,8 @@ impl Chapter {
         }
     }
 
-    /// Takes the pass from a chapter that has an unknown claim, or that found nothing to examine.
-    pub(crate) fn skip_if_unsettled(&mut self) {
+    /// Takes the pass from a chapter that has an unknown or violated claim, or that found nothing to examine.
+    pub(crate) fn withhold_pass(&mut self) {
         let claims = || self.claims.iter().flat_map(Claims::iter);
         let is_empty = self.examined.is_zero() && self.checks.is_empty() && claims().next().is_none();
         let has_gaps = self.claims.as_ref().is_some_and(|claims| !claims.gaps().is_empty());
@@ -324,6 +324,11 @@ impl Chapter {
             || claims().any(|claim| claim.status() == Status::Unknown)
         {
             self.outcome = self.outcome.max(Outcome::Skip);
+        }
+
+        // Its finding may be in another chapter, as when a rollback repeats the downtime of the upgrade.
+        if self.outcome == Outcome::Pass && claims().any(|claim| claim.status() == Status::Violated) {
+            self.outcome = Outcome::Warn;
         }
     }
 

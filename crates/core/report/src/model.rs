@@ -335,7 +335,7 @@ impl Draft {
         }
 
         // This follows the verdict, because an unknown claim does not change the exit code.
-        self.chapters.iter_mut().for_each(Chapter::skip_if_unsettled);
+        self.chapters.iter_mut().for_each(Chapter::withhold_pass);
 
         Report {
             schema_version: SCHEMA_VERSION.to_owned(),

@@ -76,6 +76,10 @@ pub(crate) fn predicate(result: Option<ClaimResult>, claims: &[&Claim]) -> Strin
         && let Some(longest) = claims.iter().filter_map(|claim| claim.downtime()).max()
     {
         text += &format!(" for up to {}", rounded_up(longest));
+
+        if let count @ 1.. = claims.iter().filter(|claim| claim.downtime().is_none()).count() {
+            text += &format!(" ({count} of them without a known end)");
+        }
     }
 
     if result.is_none_or(ClaimResult::is_harm) {
