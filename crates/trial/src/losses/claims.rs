@@ -159,7 +159,11 @@ fn settle_others(claims: &mut Claims, cluster: &Cluster<'_>, results: &[LossResu
 
         if scenario::simulation::claims::wants_no_pods(object) || Replicas::of(object).desired == 0 {
             claim.prove(Proof::Untouched("it runs no pods"));
-        } else if view::Workload::of(object).is_some() {
+        } else if view::Workload::of(object).is_none() || Replicas::of(object).ready > 0 {
+            // The input does not show where its pods run.
+        } else if object["status"].is_empty() {
+            claim.prove(Proof::Untouched("it has no pods yet"));
+        } else {
             claim.violate(ClaimResult::Down, ALREADY_DOWN, None);
         }
     }

@@ -100,13 +100,14 @@ fn replace(before: &InitialState, name: &str) -> Vec<String> {
     lines
 }
 
-fn pod_rules(resource: &str) -> Value {
-    value!([{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": [resource]}])
+fn rules_for(resource: &str) -> Value {
+    let operation = if resource == "nodes" { "UPDATE" } else { "CREATE" };
+    value!([{"apiGroups": [""], "apiVersions": ["v1"], "operations": [operation], "resources": [resource]}])
 }
 
 fn policy(resource: &str, expression: &str) -> Vec<Value> {
     let spec = value!({
-        "matchConstraints": {"resourceRules": pod_rules(resource)}, "validations": [{"expression": expression}],
+        "matchConstraints": {"resourceRules": rules_for(resource)}, "validations": [{"expression": expression}],
     });
     let binding = value!({"policyName": "guard", "validationActions": ["Deny"]});
 
@@ -124,6 +125,19 @@ fn an_operator_replaces_its_pods_only_while_it_runs() {
     assert_eq!(with(operator(1, "a2")), ["replaced", "if operators restore the pods of shop/orders"]);
     assert_eq!(with(operator(0, "a2")), ["missing", unknown]);
     assert_eq!(with(vec![web()]), ["replaced", unknown]);
+}
+
+#[test]
+fn a_pod_that_belongs_to_its_node_still_needs_its_operator_for_a_drain() {
+    let pod = store().remove(0).with(&["metadata", "name"], "orders-a1");
+    let state = cluster(operator(1, "a2"), vec![pod]);
+
+    let mut claims = simulation::claims::list(Event::Upgrade, &state.view());
+    claims.iter_mut().for_each(|claim| claim.prove(Proof::Untouched("")));
+    let mut chapter = Chapter::of_claims("move", "Move", claims);
+    simulation::record_assumptions(&mut chapter, &state, &state);
+
+    assert_eq!(["orders", "keeper"].map(|name| claim(&chapter, name).assumptions.len()), [1, 0]);
 }
 
 #[test]
@@ -159,10 +173,20 @@ fn a_policy_that_cannot_be_evaluated_is_a_gap_only_where_it_matches() {
     assert_eq!(with(policy("services", is_allowed)), ["replaced"]);
 }
 
+/// A saved search belongs to the digest of its scenario.
+#[test]
+fn a_copy_for_a_scenario_file_still_leaves_out_a_policy_that_reads_the_sender() {
+    let trial = cluster(vec![], policy("pods", "request.userInfo.username == 'admin'"));
+    let scenario = simulation::state_for_scenario(trial.input(), 1).unwrap();
+
+    let bindings = "validatingadmissionpolicybindings.admissionregistration.k8s.io";
+    assert_eq!([trial, scenario].map(|copy| copy.stored().count(bindings)), [1, 0]);
+}
+
 #[test]
 fn a_webhook_marks_the_workloads_that_it_matches() {
     let with = |resource: &str, created: &str| {
-        let webhook = value!({"name": "a.example", "clientConfig": {"url": "https://a.example"}, "rules": pod_rules(resource)});
+        let webhook = value!({"name": "a.example", "clientConfig": {"url": "https://a.example"}, "rules": rules_for(resource)});
         let configuration = stored(ADMISSION, "ValidatingWebhookConfiguration", "guard")
             .with(&["metadata", "creationTimestamp"], format!("2026-03-02T{created}:00Z"))
             .with(&["webhooks"], value!([webhook.with(&["admissionReviewVersions"], value!(["v1"]))]));
@@ -172,6 +196,7 @@ fn a_webhook_marks_the_workloads_that_it_matches() {
 
     assert_eq!(with("pods", "11:00"), assumed);
     assert_eq!(with("pods/eviction", "11:00"), assumed);
+    assert_eq!(with("nodes", "11:00"), assumed);
     assert_eq!(with("pods", "12:01"), ["replaced", "unknown: webhook a.example"]);
     assert_eq!(with("services", "11:00"), ["replaced"]);
 }

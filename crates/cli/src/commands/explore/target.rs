@@ -68,7 +68,7 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
     *draft = pipeline::input::draft("explore", &loaded, &args.source.input(), &reads);
-    let initial_state = scenario::simulation::initial_state(&loaded.view, 1)
+    let initial_state = scenario::simulation::state_for_scenario(&loaded.view, 1)
         .map_err(|error| Failure::usage(error.to_string()))?;
     let written = cluster_steps::of_cluster(&initial_state);
     if !written.has_steps() {

@@ -36,6 +36,12 @@ impl StandIns {
         stand_ins
     }
 
+    /// Learns the stand-ins of a copy that is written to a scenario file. A saved search can only be continued if the same
+    /// dump gives the same file.
+    pub fn learn_for_scenario(dump: &View, objects: &mut Vec<Value>) -> Self {
+        Self::default().with_images_and_nodes(dump, objects).learned(dump, objects)
+    }
+
     /// Learns the stand-ins from the objects of a scenario.
     ///
     /// Saved run keys must replay, so image pulls and pod garbage collection work as in any other scenario.

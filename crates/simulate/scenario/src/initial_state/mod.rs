@@ -88,6 +88,14 @@ impl InitialState {
     /// that the view does not list are assumed to exist, and whatever does not run in the simulator gets a
     /// stand-in.
     pub fn of(view: &View, version: KubernetesVersion) -> Self {
+        Self::with_stand_ins(view, version, StandIns::learn)
+    }
+
+    pub(crate) fn with_stand_ins(
+        view: &View,
+        version: KubernetesVersion,
+        learn: fn(&View, &mut Vec<Value>) -> StandIns,
+    ) -> Self {
         let mut importer = ObjectImporter::new(version, view.now());
         let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
         let mut assumed = assumed::references(view, &given, &given);
@@ -99,7 +107,7 @@ impl InitialState {
 
         let unadapted = objects.clone();
         addresses::replace_redacted(&mut objects);
-        let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
+        let stand_ins = Arc::new(learn(view, &mut objects));
 
         // The objects must not change after this comparison.
         let objects = objects.into_boxed_slice();

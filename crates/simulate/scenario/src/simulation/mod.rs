@@ -99,6 +99,12 @@ pub fn initial_state(view: &View, seed: u64) -> Result<InitialState, SimulationE
     start_workloads(import(view), seed)
 }
 
+/// Like [`initial_state`], for a copy that is written to a scenario file.
+pub fn state_for_scenario(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
+    let learn = controlplane::StandIns::learn_for_scenario;
+    start_workloads(InitialState::with_stand_ins(view, version_of(view).0, learn), seed)
+}
+
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
 pub fn needs_bring_up(state: &InitialState) -> bool {
     let stored = state.stored();

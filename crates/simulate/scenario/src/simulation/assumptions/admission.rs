@@ -24,6 +24,7 @@ struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
+    /// Returns the request that creates a pod. Other requests take the namespace and labels of their object from it.
     fn to_create(pod: &'a Value) -> Self {
         Self {
             operation: "CREATE",
@@ -104,6 +105,18 @@ impl<'a> Admission<'a> {
             if subject.is_drained() && !view::stays_on_node(pod) {
                 self.mark(&Request { subresource: "eviction", has_sender: false, ..unlabeled }, found);
             }
+        }
+
+        for pod in subject.pods.iter().filter(|_| subject.is_drained()) {
+            let Some(node) = self.view.snapshot().get("nodes", "", pod.node_name()) else { continue };
+
+            let cordon = Request {
+                operation: "UPDATE",
+                resource: "nodes",
+                has_sender: false,
+                ..Request::to_create(node)
+            };
+            self.mark(&cordon, found);
         }
     }
 

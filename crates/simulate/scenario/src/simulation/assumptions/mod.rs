@@ -17,6 +17,7 @@ use report::{Chapter, Gap, GapKind, ObjectRef};
 use rules::harm::{by_workload, object_of};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
+use view::externally_managed::is_per_node_pod;
 
 /// The condition that components with a small part share, so that a decision has few clauses.
 const KEEP_WORKING: &str = "these keep working:";
@@ -50,7 +51,7 @@ struct Subject<'a> {
 
 impl Subject<'_> {
     fn is_drained(&self) -> bool {
-        self.is_replaced && matches!(self.event, Event::Upgrade | Event::Rollback)
+        self.is_replaced && drains_nodes(self.event)
     }
 }
 
@@ -75,7 +76,11 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
 
     for claim in claims.iter_mut() {
         let pods = pods.remove(&claim.object).unwrap_or_default();
-        let is_replaced = pods.has_new || rests_on_new_pods(claim, event);
+
+        // Such a pod need not stay up without its node, but its operator must let the drain evict it.
+        let leaves_with_node = drains_nodes(event)
+            && pods.all.iter().any(|pod| is_per_node_pod(pod) && !view::stays_on_node(pod));
+        let is_replaced = pods.has_new || leaves_with_node || rests_on_new_pods(claim, event);
         let subject = &Subject { object: &claim.object, pods: &pods.all, event, is_replaced };
         let mut found = Dependencies::default();
 
@@ -103,6 +108,10 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
             chapter.gaps.push(gap);
         }
     }
+}
+
+fn drains_nodes(event: Event) -> bool {
+    matches!(event, Event::Upgrade | Event::Rollback)
 }
 
 /// The evidence tells this for a workload that was not simulated itself.
