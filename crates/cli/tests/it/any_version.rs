@@ -59,7 +59,7 @@ fn an_upgrade_with_the_nearest_api_never_passes_without_a_label() {
         text.contains("Upgrade to 1.41 is not verified") && !text.contains("could not be built"),
         "{text}"
     );
-    for part in ["simulated with the API of 1.37", "--control-plane real", "No-go: the result is unknown"] {
+    for part in ["simulated with the API of 1.37", "--control-plane real", "Undecided"] {
         assert!(text.contains(part), "{part}: {text}");
     }
 

@@ -5,6 +5,7 @@ use crate::support::json;
 use object::{Time, Value, value};
 use rehearse::codes;
 use rehearse::{ClusterPart, DurationRange, Forecast, Plan, StepForecast};
+use report::claims::{Claims, Event, Proof};
 use report::runbook::{Runbook, Step};
 use report::{Basis, Chapter, CheckResult, Draft, Examined, Finding, ObjectRef, Outcome, Source};
 use std::time::Duration;
@@ -298,17 +299,31 @@ fn the_decision_is_go_only_if_everything_was_rehearsed() {
         assert!(html.contains(&format!("<h1>{words}</h1>")));
         words
     };
-    let passed = || Chapter::new("rehearse", "Upgrade", Examined::count(1, "run"));
-    let of_check = |check: CheckResult| Chapter::of_checks("rehearse", "Upgrade", [check]);
-    let check = || CheckResult::new("upgrade-readiness", "", "");
+
+    let web = report::ObjectRef::new("apps/v1", "Deployment", "shop", "web");
+    let unknown = Claims::new(Event::Upgrade, [web.clone()]);
+    let mut proven = unknown.clone();
+    proven.entry(&web).prove(Proof::Replaced(2));
+
+    let passed = || Chapter::of_claims("rehearse", "Upgrade", proven.clone());
     assert_eq!(decision(pools("rack"), passed()), "Go");
+
+    let mut with_error = passed();
+    with_error
+        .checks
+        .push(CheckResult::new("upgrade-readiness", "", "").with_errors(["forbidden".to_owned()]));
+    let mut with_gap = passed();
+    with_gap.gaps.push(report::Gap::new(report::GapKind::NotInInput, "PDBs", "the files have none"));
+
     for (objects, chapter) in [
         (vec![node("alone", &[])], passed()),
         (Vec::new(), passed()),
-        (pools("rack"), of_check(check().with_errors(["forbidden".to_owned()]))),
-        (pools("rack"), of_check(check().with_not_given(true, []))),
+        (pools("rack"), with_error),
+        (pools("rack"), with_gap),
+        (pools("rack"), Chapter::of_claims("rehearse", "Upgrade", unknown)),
+        (pools("rack"), Chapter::new("rehearse", "Upgrade", Examined::count(1, "run"))),
     ] {
-        assert_eq!(decision(objects, chapter), "No-go: the result is unknown");
+        assert_eq!(decision(objects, chapter), "Undecided");
     }
 }
 
@@ -441,7 +456,7 @@ fn a_failed_command_leaves_no_stale_runbook_and_bad_paths_are_refused() {
     cli.write("book.md", "## Decision: Go");
     cli.write("cluster.yaml", "{");
     assert_ne!(rehearse(&cli, &["--runbook", "book.md"]).code, Some(0));
-    assert!(cli.read("book.md").contains("## Decision: No-go: the result is unknown"));
+    assert!(cli.read("book.md").contains("## Decision: Undecided"));
     cli.write("notes.md", "waivers: []");
     for (arguments, error) in [
         (&["--runbook", "book.pdf"][..], "must end in .html or .md"),

@@ -55,17 +55,22 @@ fn screen(report: &Report) -> String {
 
 #[track_caller]
 fn assert_every_format_says(report: &Report, parts: &[&str]) {
-    for written in [
+    let mut formats = vec![
         screen(report),
         write::text(report, &TextOptions::default()),
         write::compact(report, &TextOptions::default()),
         write::markdown(report),
         write::html(report).unwrap(),
-        write::runbook_markdown(report),
-        write::runbook_html(report).unwrap(),
         write::junit(report).unwrap(),
         write::notification_lines(report).join("\n"),
-    ] {
+    ];
+
+    // A runbook is about the upgrade, which the trial of a change does not decide.
+    if report.chapters[0].id != report::change::CHAPTER {
+        formats.extend([write::runbook_markdown(report), write::runbook_html(report).unwrap()]);
+    }
+
+    for written in formats {
         for part in parts {
             assert!(unwrapped(&written).contains(part), "{part} is missing in:\n{written}");
         }
