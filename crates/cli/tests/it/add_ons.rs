@@ -45,7 +45,7 @@ fn manifests_are_upgraded_and_rolled_back() {
 
     let text = rehearse(&cli, "--with new.yaml --runbook runbook.md", 0);
 
-    assert!(text.contains("Rollback of new.yaml: succeeded in simulation; 2 pods restart"), "{text}");
+    assert!(text.contains("Rollback of new.yaml: as far as tested, 1 of 1 workload stays up"), "{text}");
     assert!(text.contains("2 restarted") && text.contains("\nAdd-on upgrade passed in simulation"), "{text}");
 
     let runbook = cli.read("runbook.md");

@@ -82,7 +82,12 @@ fn a_broken_ingress_upgrade_is_caught_and_rolled_back() {
         // No simulation can know that the new pods ignore the Ingress.
         let change = "--with add-ons/ingress --values values.yaml --set ingressClass=internal";
         let simulated = workstation.run(&format!("seaworthy rehearse --context {CONTEXT} {change}"));
-        assert!(simulated.exits(0).contains("Rollback of edge: succeeded in simulation; 1 pod restarts"));
+        let text = simulated.exits(0);
+        let rollback = text.lines().find(|line| line.contains("Rollback of edge: "));
+        assert!(
+            rollback.is_some_and(|line| line.contains("stay up")) && !text.contains("UPGRADE_NO_WAY_BACK"),
+            "{text}"
+        );
 
         workstation.plan(change);
         let report: Value = serde_json::from_str(workstation.live("--format json").exits(1)).expect("JSON");

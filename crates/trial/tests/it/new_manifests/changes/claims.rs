@@ -42,8 +42,8 @@ fn a_changed_config_map_is_settled_only_by_the_pods_that_read_it() {
     let settings = |level: &str| core("ConfigMap", "settings").with(&["data", "level"], level);
     let with = |pod| check(&[by_kubectl(&web(pod)), by_kubectl(&settings("1"))], &[settings("2")], None);
 
-    let read = last_line(&with("volumes: [{name: settings, configMap: {name: settings}}]"));
-    assert!(read.contains("is safe, if programs accept the data of ConfigMap shop/settings"), "{read}");
+    let read = conclude(&with("volumes: [{name: settings, configMap: {name: settings}}]"));
+    assert_eq!(read.decision_words().unwrap(), "Go, if programs accept the data of ConfigMap shop/settings");
     assert_eq!(decision(&with("")), Decision::Unknown);
 }
 
