@@ -278,8 +278,10 @@ impl FieldUse {
             let mut versions = versions(kind, steps.first(), crd_of(kind)).peekable();
             versions.peek()?;
 
-            for allowed in versions.filter_map(|version| version.allowed_at(steps)) {
-                if allowed.is_empty() || allowed.contains(&constant) {
+            for (at, allowed) in versions.filter_map(|version| version.allowed_at(steps)).enumerate() {
+                // The newest release comes first. Older ones declare fewer enumerations, although they validate the values too.
+                let allows_any = allowed.is_empty() && (at == 0 || !kind.is_built_in());
+                if allows_any || allowed.contains(&constant) {
                     return None;
                 }
                 known.extend(allowed);
