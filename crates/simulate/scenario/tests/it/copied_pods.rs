@@ -71,8 +71,7 @@ fn starts(image: &str, pull_secrets: Value, mut objects: Vec<Value>) -> bool {
     }));
 
     let pods = pods_after(&view(objects), ScenarioBuilder::new("idle", ""));
-    let new = pods.iter().find(|pod| pod.label("app").is_some()).unwrap();
-    new.is_ready()
+    pods.iter().any(|pod| pod.label("app").is_some() && pod.is_ready())
 }
 
 #[test]
@@ -203,6 +202,10 @@ fn a_copy_applies_a_mutating_policy_only_if_it_has_the_parameters() {
     let no_such_pool = value!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "pin", "namespace": "default"}, "data": {"pool": "none"},
     });
+    let mut unread = no_such_pool.clone().with(&["metadata", "annotations", view::METADATA_ONLY], "true");
+    unread.remove(&["data"]);
+
     assert!(!starts_with(Some(no_such_pool)));
-    assert!(starts_with(None));
+    assert!(starts_with(Some(unread)));
+    assert!(!starts_with(None), "the binding denies pods if its parameters are known to be missing");
 }
