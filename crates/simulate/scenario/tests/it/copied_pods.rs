@@ -202,7 +202,7 @@ fn a_copy_applies_a_mutating_policy_only_if_it_has_the_parameters() {
     let no_such_pool = value!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "pin", "namespace": "default"}, "data": {"pool": "none"},
     });
-    let mut unread = no_such_pool.clone().with(&["metadata", "annotations", view::METADATA_ONLY], "true");
+    let mut unread = no_such_pool.clone().with(&[view::METADATA_ONLY], true);
     unread.remove(&["data"]);
 
     assert!(!starts_with(Some(no_such_pool)));
