@@ -210,7 +210,7 @@ fn inline_steps_report_their_restarts_and_their_rollback() {
 
     let [upgrade, rollback] = [0, 1].map(|at| &report["chapters"][at]);
     assert_eq!(upgrade["tables"][0]["rows"][0][2], "1 workload restarted", "{upgrade}");
-    assert_eq!(rollback["headline"], "succeeded in simulation");
+    assert_eq!(rollback["headline"], "as far as tested, 1 of 1 workload stays up");
     assert_eq!(rollback["tables"][0]["rows"][0][2], "1", "{rollback}");
 }
 

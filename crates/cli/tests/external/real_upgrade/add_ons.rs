@@ -82,11 +82,11 @@ fn a_broken_ingress_upgrade_is_caught_and_rolled_back() {
         // No simulation can know that the new pods ignore the Ingress.
         let change = "--with add-ons/ingress --values values.yaml --set ingressClass=internal";
         let simulated = workstation.run(&format!("seaworthy rehearse --context {CONTEXT} {change}"));
-        let text = simulated.exits(0);
-        let rollback = text.lines().find(|line| line.contains("Rollback of edge: "));
+        let summary = simulated.exits(0);
+        let rollback = summary.lines().find(|line| line.contains("Rollback of edge: "));
         assert!(
-            rollback.is_some_and(|line| line.contains("stay up")) && !text.contains("UPGRADE_NO_WAY_BACK"),
-            "{text}"
+            rollback.is_some_and(|line| line.contains("stay up")) && !summary.contains("UPGRADE_NO_WAY_BACK"),
+            "{summary}"
         );
 
         workstation.plan(change);
