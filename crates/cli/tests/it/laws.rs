@@ -133,9 +133,15 @@ fn a_failure_never_disappears_silently() {
         let original = Trial::run(&cli, "").decides("no_go");
 
         changes_without_meaning_keep_the_answer(&shop(defect), &original, &mut Random(seed as u64));
-        a_failure_is_selected_or_recorded_as_excluded(&cli);
-        an_accepted_failure_is_counted(&cli, &original);
-        a_defect_is_found_before_it_is_applied(defect);
+
+        // The other laws make no random choice.
+        if seed < DEFECTS.len() {
+            a_defect_is_found_before_it_is_applied(defect);
+        }
+        if seed < testkit::sweep(1, DEFECTS.len()) {
+            a_failure_is_selected_or_recorded_as_excluded(&cli);
+            an_accepted_failure_is_counted(&cli, &original);
+        }
     }
 }
 
