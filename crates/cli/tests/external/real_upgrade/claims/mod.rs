@@ -23,7 +23,7 @@ const SEEDS_VARIABLE: &str = "SEAWORTHY_TEST_SEEDS";
 #[test]
 #[ignore = "needs a real cluster: cargo xtask claims"]
 fn no_claim_that_holds_is_violated_by_real_drains() {
-    let seeds = std::env::var(SEEDS_VARIABLE).unwrap_or_else(|_| "1,2,3".to_owned());
+    let seeds = std::env::var(SEEDS_VARIABLE).unwrap_or_else(|_| "11,12,13".to_owned());
     let seeds: Result<Vec<u64>, _> = seeds.split(',').map(str::parse).collect();
     let seeds = seeds.unwrap_or_else(|_| panic!("{SEEDS_VARIABLE} must be numbers, separated by commas"));
 
