@@ -6,7 +6,7 @@ use crate::waivers::{code_and_value, code_hint};
 use crate::{files, rule_files};
 use document::{Document, DocumentError, Node, Read};
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Draft, Gap, GapKind, Outcome};
+use report::{Chapter, Code, Draft, Gap, GapKind, Outcome, Standing};
 use rules::waivers::Waivers;
 use rules::{Parameters, RuleSet};
 use std::collections::BTreeMap;
@@ -221,6 +221,10 @@ impl Config {
         for finding in chapter.all_findings_mut() {
             let Some((code, outcome)) = self.severities.iter().rfind(|(code, _)| finding.code == *code)
             else {
+                // This says nothing about the cluster, so it counts only for those who give it a severity.
+                if finding.follows_from_version() && finding.counts() {
+                    finding.set_standing(Standing::Expected, "every cluster of this version has this bug");
+                }
                 continue;
             };
             if *outcome < finding.outcome {

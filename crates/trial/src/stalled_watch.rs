@@ -132,7 +132,6 @@ pub(crate) fn test(
             finding.title = format!("a stalled watch multiplies pods; fixed in {FIXED_IN}");
             finding.shown_as =
                 Some(version.as_ref().map_or("Kubernetes".to_owned(), |it| format!("Kubernetes {it}")));
-            finding.set_standing(Standing::Expected, "every cluster of this version has this bug");
         }
         if gate != stall.is_on_by_default {
             let reason =

@@ -224,6 +224,9 @@ fn a_bug_of_the_version_is_not_new_when_another_workload_shows_it() {
     cli.write("before.yaml", healthy);
     cli.write("after.yaml", healthy.replace("storefront", "frontend"));
 
+    report(&cli, "trial -f before.yaml --strict", 0);
+
+    cli.write("seaworthy.yaml", "severities: {REPLICASET_RUNAWAY: warn}");
     report(&cli, "trial -f before.yaml --strict --save-baseline known.json", 1);
     report(&cli, "trial -f after.yaml --strict --baseline known.json", 0);
 }

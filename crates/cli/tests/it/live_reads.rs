@@ -225,7 +225,7 @@ fn a_missing_object_is_read_again_although_the_finding_does_not_name_it() {
 #[test]
 #[ignore = "slow"]
 fn rehearse_confirms_its_failures() {
-    let arguments = ["rehearse", "--controllers=model", "--seeds=1", "--format=json"];
+    let arguments = ["rehearse", "--current-cluster", "--controllers=model", "--seeds=1", "--format=json"];
     let late = with_late_service(respond);
     let missing = with_late_service(|request, _| respond(request, &[]));
 

@@ -152,7 +152,8 @@ fn objects_missing_from_an_export_are_not_treated_as_deleted() {
 
     cli.write("pods/part.yaml", part[1..3].join("---\n"));
     let report = json(cli.run(arguments("pods")).exits(1));
-    let skipped = chapter(&report, "withstand")["skipped"].as_str().expect("a reason").to_owned();
+    let skipped =
+        chapter(&report, "withstand")["checks"][0]["skipped"].as_str().expect("a reason").to_owned();
     assert!(skipped.starts_with("the input has no ReplicaSet"), "{skipped}");
 }
 
@@ -170,7 +171,10 @@ fn a_live_cluster_is_only_read_and_skipped_tests_are_reported() {
     assert!(server.pages_of_pods() >= 3, "pods are read in pages");
     let withstand = chapter(&report, "withstand");
     assert_eq!(withstand["outcome"], "skip");
-    assert!(withstand["skipped"].as_str().expect("a reason").contains("no ReplicaSet"), "{withstand}");
+    assert!(
+        withstand["checks"][0]["skipped"].as_str().expect("a reason").contains("no ReplicaSet"),
+        "{withstand}"
+    );
 }
 
 #[test]
@@ -299,11 +303,13 @@ fn cluster(name: &str) -> String {
 fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zone() {
     let report = json(cli().run(["trial", "-f", HARBOR.as_str(), "-o", "json"]).exits(1));
     let upgrade = chapter(&report, "rehearse");
-    let parts = upgrade["checks"].as_array().expect("checks").iter().chain([upgrade]);
-    let findings = parts.flat_map(|part| part["findings"].as_array().expect("findings"));
-    let failures = findings.filter(|finding| finding["outcome"] == "fail").count();
+    let claims = upgrade["claims"]["items"].as_array().expect("claims");
+    let findings = upgrade["findings"].as_array().expect("findings");
+    let blockers = findings.iter().filter(|finding| finding["code"] == "UPGRADE_DRAIN_BLOCKED").count();
+
     let headline = upgrade["headline"].as_str().expect("a headline");
-    assert!(headline.starts_with(&format!("found {failures} failures")), "{headline}");
+    assert!(headline.contains(&format!(" of {} workloads stay up", claims.len())), "{headline}");
+    assert!(headline.contains(&format!("{blockers} block the drain")), "{headline}");
     assert!(headline.contains("WEBHOOK_DOWN (listed under Health)"), "{headline}");
 
     let losses = chapter(&report, "withstand")["findings"].as_array().expect("findings");
@@ -333,6 +339,6 @@ fn a_rehearsal_without_drains_says_so() {
     let dump = cluster("fargate");
     let ran = cli().run(["rehearse", "--to", "1.35", "--controllers", "model", "-f", &dump]);
     let text = ran.exits(0);
-    assert!(text.contains("node upgrade not rehearsed"), "{text}");
+    assert!(text.replace("\n      ", " ").contains("node upgrade not rehearsed"), "{text}");
     assert!(text.contains("\nControl plane upgrade to 1.35 passed in simulation"), "{text}");
 }

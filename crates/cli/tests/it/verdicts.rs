@@ -23,7 +23,13 @@ fn name(path: &Path) -> &str {
 
 /// Runs a command, and returns its exit code, findings, skipped parts and stand-ins.
 fn verdict(title: &str, args: &[&str]) -> String {
-    let ran = Cli::new(testkit::binary("seaworthy")).run(args.iter().copied().chain(["--format", "json"]));
+    let cli = Cli::new(testkit::binary("seaworthy"));
+    cli.write(
+        "seaworthy.yaml",
+        "accept: [{name: the rest of the cluster, reason: the fixture is all of it}]",
+    );
+
+    let ran = cli.run(args.iter().copied().chain(["--format", "json"]));
     let report = object::json::parse(ran.stdout.as_bytes()).unwrap();
     let mut text = format!("== {title}: exit {}\n", report["verdict"]["exit_code"]);
     for chapter in report["chapters"].items() {
