@@ -84,7 +84,9 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     let of_run = (!problems.is_empty()).then(|| CheckResult::new(RUN, "", "").with_errors(problems));
 
     let chapters = report.chapters.iter().filter(|chapter| {
-        !chapter.findings.is_empty() || chapter.checks.is_empty() && chapter.outcome == Outcome::Pass
+        // An open claim changes the outcome, but the chapter has run, and its earlier findings are gone.
+        let has_run = chapter.errors.is_empty() && chapter.skipped.is_none();
+        !chapter.findings.is_empty() || chapter.checks.is_empty() && has_run
     });
     let of_chapters =
         chapters.map(|chapter| CheckResult::new(&chapter.id, "", "").with_findings(chapter.findings.clone()));
