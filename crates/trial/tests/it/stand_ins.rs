@@ -1,6 +1,6 @@
 //! What the claims rest on when pods need an operator, a policy, a webhook or a preloaded image.
 
-use crate::losses::{HOST, deployment, lose, node, preferring, start};
+use crate::losses::{HOST, deployment, lose, node, preferring, service, start, with_volume, workload};
 use object::{ObjectExt, Value, value};
 use report::Chapter;
 use report::claims::{Claim, ClaimResult, Event, Proof};
@@ -58,7 +58,7 @@ fn store() -> Vec<Value> {
             },
         })
     };
-    let service = crate::losses::service("orders").with(&["spec", "selector", "role"], "primary");
+    let service = service("orders").with(&["spec", "selector", "role"], "primary");
 
     vec![pod("orders-1", "primary", "a1"), pod("orders-2", "replica", "a2"), service]
 }
@@ -101,8 +101,9 @@ fn replace(before: &InitialState, name: &str) -> Vec<String> {
 }
 
 fn rules_for(resource: &str) -> Value {
-    let operation = if resource == "nodes" { "UPDATE" } else { "CREATE" };
-    value!([{"apiGroups": [""], "apiVersions": ["v1"], "operations": [operation], "resources": [resource]}])
+    let is_updated = matches!(resource, "nodes" | "endpointslices" | "replicasets/status");
+    let operation = if is_updated { "UPDATE" } else { "CREATE" };
+    value!([{"apiGroups": ["", "apps", "discovery.k8s.io"], "apiVersions": ["v1"], "operations": [operation], "resources": [resource]}])
 }
 
 fn policy(resource: &str, expression: &str) -> Vec<Value> {
@@ -190,15 +191,88 @@ fn a_webhook_marks_the_workloads_that_it_matches() {
         let configuration = stored(ADMISSION, "ValidatingWebhookConfiguration", "guard")
             .with(&["metadata", "creationTimestamp"], format!("2026-03-02T{created}:00Z"))
             .with(&["webhooks"], value!([webhook.with(&["admissionReviewVersions"], value!(["v1"]))]));
-        replace(&cluster(vec![web()], vec![configuration]), "web")
+        replace(&cluster(vec![web(), service("web")], vec![configuration]), "web")
     };
     let assumed = ["replaced", "if no request is rejected by webhook a.example"];
 
     assert_eq!(with("pods", "11:00"), assumed);
     assert_eq!(with("pods/eviction", "11:00"), assumed);
     assert_eq!(with("nodes", "11:00"), assumed);
+    assert_eq!(with("endpointslices", "11:00"), assumed);
+    assert_eq!(with("replicasets/status", "11:00"), assumed);
     assert_eq!(with("pods", "12:01"), ["replaced", "unknown: webhook a.example"]);
     assert_eq!(with("services", "11:00"), ["replaced"]);
+}
+
+#[test]
+fn a_pod_that_can_leave_its_local_data_is_unknown() {
+    let with = |objects| replace(&cluster(objects, vec![]), "web");
+    let unknown = ["replaced", "unknown: the local data of Deployment shop/web"];
+
+    let inline = |path: &str| {
+        let mounts = value!([{"name": "data", "mountPath": "/data"}]);
+        let spec = value!({
+            "containers": [{"name": "app", "image": "web", "volumeMounts": mounts}],
+            "volumes": [{"name": "data", "hostPath": {"path": path}}],
+        });
+        web().with(
+            &["spec", "template", "spec"],
+            spec.with(&["affinity"], &preferring(HOST, "a1")["affinity"]),
+        )
+    };
+    assert_eq!(with(vec![inline("/mnt/data")]), unknown);
+    assert_eq!(with(vec![inline("/var/log")]), ["replaced"]);
+
+    let mut objects = with_volume("web", HOST, "a2").to_vec();
+    objects[0].remove(&["spec", "local"]);
+    objects[0].set(&["spec", "hostPath", "path"], "/mnt/data");
+    assert_eq!(with(objects.clone()), ["replaced"]);
+
+    objects[0].remove(&["spec", "nodeAffinity"]);
+    objects[2].set(&["spec", "template", "spec", "affinity"], &preferring(HOST, "a1")["affinity"]);
+    assert_eq!(with(objects), unknown);
+}
+
+#[test]
+fn a_new_pod_counts_only_if_its_service_lists_it() {
+    let with = |rule| replace(&cluster(vec![web(), service("web")], policy("endpointslices", rule)), "web");
+
+    assert_eq!(with("true"), ["replaced"]);
+    assert_eq!(with("false"), ["replaced", "unknown: the endpoints of Service shop/web"]);
+}
+
+#[test]
+fn a_service_with_local_traffic_needs_a_pod_on_every_node() {
+    let local = service("agent").with(&["spec", "internalTrafficPolicy"], "Local");
+    let with = |kind: &str| {
+        let mut agent = workload(kind, "agent", 1, value!({}));
+        agent.remove(&["spec", "replicas"]);
+        replace(&cluster(vec![web(), agent, local.clone()], vec![]), "web")
+    };
+
+    assert_eq!(with("DaemonSet"), ["replaced"]);
+    assert_eq!(with("Deployment"), ["replaced", "unknown: the callers of Service shop/agent"]);
+}
+
+#[test]
+fn the_backend_of_an_api_service_needs_its_authentication_config_map() {
+    let spec = value!({
+        "group": "acme.io", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100,
+        "service": {"namespace": "shop", "name": "web", "port": 443},
+    });
+    let api = stored("apiregistration.k8s.io/v1", "APIService", "v1.acme.io").with(&["spec"], spec);
+
+    let bound_to = |account: &str| {
+        let rules = value!([{"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get"]}]);
+        let role = stored(RBAC, "ClusterRole", "reader").with(&["rules"], rules);
+        let binding = stored(RBAC, "ClusterRoleBinding", "reader")
+            .with(&["roleRef"], value!({"kind": "ClusterRole", "name": "reader"}))
+            .with(&["subjects"], value!([{"kind": "ServiceAccount", "namespace": "shop", "name": account}]));
+        replace(&cluster(vec![web(), service("web")], vec![api.clone(), role, binding]), "web")
+    };
+
+    assert_eq!(bound_to("default"), ["replaced"]);
+    assert_eq!(bound_to("other"), ["replaced", "unknown: the permissions of Deployment shop/web"]);
 }
 
 #[test]

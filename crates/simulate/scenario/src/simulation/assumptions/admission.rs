@@ -6,6 +6,7 @@ use super::{Dependencies, Subject};
 use crate::InitialState;
 use controlplane::{Duty, LimitedPolicy, PolicyNeed, StandIns, WEBHOOK_CONFIGURATIONS};
 use object::{ObjectExt, Selector, Value, value};
+use report::claims::Event;
 use view::View;
 
 pub(super) const ALLOW: &str = "no request is rejected by";
@@ -98,6 +99,7 @@ impl<'a> Admission<'a> {
             self.mark(&Request { has_sender: !lacks_sender, ..create }, found);
             self.mark(&Request { operation: "DELETE", ..create }, found);
             self.mark(&Request { operation: "UPDATE", subresource: "status", ..create }, found);
+            self.mark_controller_writes(pod, subject.event, found);
 
             // A Binding or an Eviction does not have the labels of its pod.
             let unlabeled = Request { labels: &Value::Null, ..create };
@@ -117,6 +119,49 @@ impl<'a> Admission<'a> {
                 ..Request::to_create(node)
             };
             self.mark(&cordon, found);
+        }
+    }
+
+    /// Marks the writes by which controllers follow a new pod: to its endpoints, its PDBs and its owners.
+    fn mark_controller_writes(&self, pod: &Value, event: Event, found: &mut Dependencies) {
+        if self.webhooks.is_empty() && self.stand_ins.limited_policies().is_empty() {
+            return;
+        }
+        let update = Request { operation: "UPDATE", ..Request::to_create(pod) };
+        let status = Request { subresource: "status", ..update };
+
+        for service in self.view.services_selecting(pod.namespace(), pod.labels()) {
+            self.mark(&Request { resource: "endpoints", labels: service.labels(), ..update }, found);
+
+            let labels = service.labels().clone().with(&["kubernetes.io/service-name"], service.name());
+            let labels =
+                &labels.with(&["endpointslice.kubernetes.io/managed-by"], "endpointslice-controller.k8s.io");
+            let slice = Request { group: "discovery.k8s.io", resource: "endpointslices", labels, ..update };
+            for operation in ["CREATE", "UPDATE"] {
+                self.mark(&Request { operation, ..slice }, found);
+            }
+        }
+
+        for budget in self.view.budgets_selecting(pod.namespace(), pod.labels()) {
+            let labels = budget.labels();
+            self.mark(
+                &Request { group: "policy", resource: "poddisruptionbudgets", labels, ..status },
+                found,
+            );
+        }
+
+        let Some(owner) = pod.controller_of() else { return };
+        let (group, _) = schema::split_api_version(owner.api_version);
+        let resource = self.view.resource_of(group, owner.kind);
+        let labels = self.view.snapshot().get(&resource, pod.namespace(), owner.name).unwrap_or(pod).labels();
+        let of_owner = Request { group, resource: &resource.resource, labels, ..status };
+        self.mark(&of_owner, found);
+
+        // Only a rollout creates and scales ReplicaSets.
+        if event == Event::Change && owner.kind == "ReplicaSet" {
+            for operation in ["CREATE", "UPDATE"] {
+                self.mark(&Request { operation, subresource: "", ..of_owner }, found);
+            }
         }
     }
 

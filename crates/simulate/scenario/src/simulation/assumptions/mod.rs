@@ -3,9 +3,12 @@
 //! Such a thing is an assumption if the input shows that it works, and otherwise a gap.
 
 mod admission;
+mod extension_servers;
 mod import;
+mod local_data;
 mod nodes;
 mod operators;
+mod services;
 
 pub use nodes::new_node_assumption;
 
@@ -44,6 +47,8 @@ struct Subject<'a> {
     object: &'a ObjectRef,
     /// Its pods before the event, and its new ones.
     pods: &'a [&'a Value],
+    old_pods: &'a [&'a Value],
+    new_pods: &'a [&'a Value],
     event: Event,
     /// Whether the claim rests on the replacement of its pods.
     is_replaced: bool,
@@ -58,6 +63,8 @@ impl Subject<'_> {
 #[derive(Default)]
 struct Pods<'a> {
     all: Vec<&'a Value>,
+    /// How many of them, from the first, existed before the event.
+    old_count: usize,
     has_new: bool,
 }
 
@@ -72,6 +79,10 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
     let mut pods = pods_by_claim(claims, &old, &new);
     let admission = Admission::of(before, &new);
     let differences = import::Differences::of(before);
+    let endpoints = services::Endpoints::of(&new);
+    let extension_servers = extension_servers::ExtensionServers::of(before.input(), &new);
+
+    let mut has_drained = false;
     let mut dependents: BTreeMap<Gap, Vec<ObjectRef>> = BTreeMap::new();
 
     for claim in claims.iter_mut() {
@@ -81,7 +92,10 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
         let leaves_with_node = drains_nodes(event)
             && pods.all.iter().any(|pod| is_per_node_pod(pod) && !view::stays_on_node(pod));
         let is_replaced = pods.has_new || leaves_with_node || rests_on_new_pods(claim, event);
-        let subject = &Subject { object: &claim.object, pods: &pods.all, event, is_replaced };
+        let (old_pods, new_pods) = pods.all.split_at(pods.old_count);
+        let subject =
+            &Subject { object: &claim.object, pods: &pods.all, old_pods, new_pods, event, is_replaced };
+        has_drained |= subject.is_drained();
         let mut found = Dependencies::default();
 
         differences.mark(subject, &mut found);
@@ -90,6 +104,14 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
             admission.mark_pods(subject, &mut found);
             import::mark_placeholders(subject, after, &mut found);
             nodes::mark(subject, after, &mut found);
+            endpoints.mark(subject, &mut found);
+            extension_servers.mark(subject, &mut found);
+        }
+
+        // Where the disk itself is lost, a finding already says so.
+        let loses_data = claim.evidence().iter().any(|seen| seen.result == ClaimResult::LosesData);
+        if is_replaced && event != Event::Loss && !loses_data {
+            local_data::mark(subject, &new, &mut found);
         }
         if event == Event::Change {
             let [stored, written] = [&old, &new].map(|view| object_of(view, &claim.object));
@@ -100,6 +122,10 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
         for gap in found.gaps {
             dependents.entry(gap).or_default().push(claim.object.clone());
         }
+    }
+
+    if has_drained {
+        dependents.extend(services::node_local_gaps(before, &old).into_iter().map(|gap| (gap, Vec::new())));
     }
 
     for (gap, objects) in dependents {
@@ -137,6 +163,7 @@ fn pods_by_claim<'a>(claims: &Claims, before: &'a View, after: &'a View) -> BTre
             let Some(claim) = claims.get(&workload) else { continue };
 
             let own = found.entry(claim.object.clone()).or_default();
+            own.old_count += if are_new { 0 } else { pods.len() };
             own.all.extend(pods);
             // A CronJob creates pods with or without the event.
             own.has_new |= are_new && claim.result() != Some(ClaimResult::Untouched);

@@ -64,7 +64,7 @@ fn mark_image(pod: &Value, container: &Value, after: &InitialState, found: &mut 
     }
 }
 
-fn could_run(stored: &Snapshot, pod: &Value, node: &Value) -> bool {
+pub(super) fn could_run(stored: &Snapshot, pod: &Value, node: &Value) -> bool {
     if view::stays_on_node(pod) {
         return pod.node_name() == node.name();
     }
