@@ -2,6 +2,7 @@
 
 use super::apply::Comparison;
 use super::edits::Edit;
+use super::later_effects::{self, Cluster};
 use super::plan::Plan;
 use super::reactions::{self, Reaction};
 use super::results::Observations;
@@ -150,13 +151,22 @@ impl Evidence<'_> {
         let needed: BTreeMap<ObjectRef, usize> =
             running.map(|workload| (workload.name, workload.needed)).collect_map();
 
+        let cluster = Cluster { input: plan.cluster, before, after };
         for edit in edits {
             let unproven = unproven.remove(&edit.name);
+            if self.seen.rejected.contains(&edit.name) {
+                continue;
+            }
+
+            let later = later_effects::of(edit, cluster).filter(|_| self.claims.event == Event::Change);
+            if let Some(reason) = &later {
+                self.leave_open(&edit.name, reason);
+            }
 
             match Workload::of(edit.object()) {
-                _ if self.seen.rejected.contains(&edit.name) => {}
                 Some(_) => self.of_workload(edit, unproven, needed.get(&edit.name).copied()),
-                None => self.of_object(edit, after),
+                None if later.is_none() => self.of_object(edit, cluster),
+                None => {}
             }
         }
 
@@ -198,6 +208,9 @@ impl Evidence<'_> {
             self.assume(name, [reactions::not_needed(name)]);
         } else if harm == Some(Harm::BelowMajority) {
             self.leave_open(name, "the members that remain are no majority of the present ones");
+        } else if remaining > 1 && edit.new["spec"]["replicas"].int() < edit.old["spec"]["replicas"].int() {
+            // A single replica gets its condition from the simulated losses.
+            self.assume(name, [Assumption::new("fewer replicas are enough for", name.to_string())]);
         }
 
         self.assume(name, templates::assumptions(edit));
@@ -209,10 +222,10 @@ impl Evidence<'_> {
         }
     }
 
-    fn of_object(&mut self, edit: &Edit<'_>, after: &View) {
+    fn of_object(&mut self, edit: &Edit<'_>, cluster: Cluster<'_>) {
         let name = &edit.name;
 
-        match reactions::of(edit, after) {
+        match reactions::of(edit, cluster) {
             Reaction::Simulated(assumptions) => self.assume(name, assumptions),
             Reaction::ReadBy(readers) => {
                 for object in readers.iter().chain([name]) {

@@ -13,6 +13,7 @@ mod findings;
 mod helm;
 mod hooks;
 mod kinds;
+mod later_effects;
 mod limitations;
 mod merge;
 mod new_pods;

@@ -34,7 +34,8 @@ const SAFE_SYSCTLS: [&str; 12] = [
     "net.ipv4.tcp_wmem",
 ];
 const DRIVERS: &str = "csidrivers.storage.k8s.io";
-const WORKLOADS: [&str; 3] = ["daemonsets.apps", "deployments.apps", "statefulsets.apps"];
+/// The resources whose pods are offered to the API server.
+pub(super) const WORKLOADS: [&str; 3] = ["daemonsets.apps", "deployments.apps", "statefulsets.apps"];
 /// When the pods are offered to the API server; it and the copy's controllers have started by then.
 const BEGIN: Duration = Duration::from_secs(60);
 /// How long the pod of a CronJob may take to start.

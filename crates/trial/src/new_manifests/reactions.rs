@@ -1,6 +1,9 @@
 //! Whether the software that reacts to an object without pods has run in the simulation. For a kind that is not listed, it has not.
+//!
+//! An edit of a listed kind has a condition, unless it reaches nothing that exists or all that it reaches has run.
 
 use super::edits::{Edit, changed_fields, changed_metadata};
+use super::later_effects::Cluster;
 use super::templates::new_settings;
 use object::{ObjectExt, Selector, Value};
 use report::ObjectRef;
@@ -21,7 +24,8 @@ pub(super) fn not_needed(object: &ObjectRef) -> Assumption {
     Assumption::new("nothing else needs", object.to_string())
 }
 
-pub(super) fn of(edit: &Edit<'_>, after: &View) -> Reaction {
+pub(super) fn of(edit: &Edit<'_>, cluster: Cluster<'_>) -> Reaction {
+    let after = cluster.after;
     let Edit { name, old, new, .. } = edit;
     let mut fields: BTreeSet<&str> = changed_metadata(old, new);
     if !edit.changes_content() && fields.is_empty() {
@@ -29,20 +33,28 @@ pub(super) fn of(edit: &Edit<'_>, after: &View) -> Reaction {
     }
 
     match (schema::split_api_version(&name.api_version).0, name.kind.as_str()) {
-        ("", "LimitRange" | "Namespace" | "PersistentVolumeClaim" | "ResourceQuota")
+        // The simulated drains are all that a budget acts on.
+        ("policy", "PodDisruptionBudget") => {}
+
+        (
+            "",
+            "LimitRange"
+            | "Namespace"
+            | "ResourceQuota"
+            | "Service"
+            | "ServiceAccount"
+            | "PersistentVolume"
+            | "PersistentVolumeClaim",
+        )
         | (
             "admissionregistration.k8s.io",
             "ValidatingAdmissionPolicy" | "ValidatingAdmissionPolicyBinding",
         )
-        | ("autoscaling", "HorizontalPodAutoscaler")
-        | ("policy", "PodDisruptionBudget")
-        | ("scheduling.k8s.io", "PriorityClass") => {}
-
-        // Programs use these too, so what they have relied on so far may be gone.
-        ("", "PersistentVolume" | "Service" | "ServiceAccount")
         | ("apiextensions.k8s.io" | "rbac.authorization.k8s.io", _)
+        | ("autoscaling", "HorizontalPodAutoscaler")
+        | ("scheduling.k8s.io", "PriorityClass")
         | ("storage.k8s.io", "StorageClass") => {
-            fields.extend(changed_fields(old, new, &["metadata", "spec", "status"]));
+            fields.extend(changed_fields(old, new, &["apiVersion", "kind", "metadata", "spec", "status"]));
             fields.extend(changed_fields(&old["spec"], &new["spec"], &[]));
         }
 
@@ -70,10 +82,35 @@ pub(super) fn of(edit: &Edit<'_>, after: &View) -> Reaction {
 
     let assumption = if new.is_null() {
         Some(not_needed(name))
+    } else if edit.is_update() {
+        new_settings(name, &fields)
+    } else if reaches_nothing(new, cluster) {
+        None
     } else {
-        new_settings(name, &fields).filter(|_| edit.is_update())
+        Some(Assumption::new("your workloads work with the new", name.to_string()))
     };
     Reaction::Simulated(Vec::from_iter(assumption))
+}
+
+/// Returns whether a created object leaves all that exists alone, apart from what the simulation shows.
+fn reaches_nothing(object: &Value, cluster: Cluster<'_>) -> bool {
+    match object.kind() {
+        // These only grant something, act on what names them, or have been tested against the pods that they select.
+        "ClusterRole"
+        | "ClusterRoleBinding"
+        | "CustomResourceDefinition"
+        | "Namespace"
+        | "PersistentVolumeClaim"
+        | "PodDisruptionBudget"
+        | "PriorityClass"
+        | "Role"
+        | "RoleBinding" => true,
+        "Service" => object["spec"]["externalIPs"].is_empty(),
+        "ServiceAccount" if object.name() != "default" => true,
+        _ => {
+            !object.namespace().is_empty() && cluster.existing_workloads(Some(object.namespace())).is_empty()
+        }
+    }
 }
 
 /// Returns the workloads whose pods refer to a ConfigMap or Secret.

@@ -218,6 +218,14 @@ impl Risk<'_> {
             warning = warning.about([finding.subject.as_str(), WITH_CHANGE]);
         }
 
+        // The usual advice is about a faulty test, but this one was not failing before.
+        if finding.code == rehearse::codes::UPGRADE_TEST_INCONCLUSIVE {
+            warning.remedy = vec![
+                "check that quotas, policies and nodes still allow this operation after the change"
+                    .to_owned(),
+            ];
+        }
+
         if stays {
             warning.title = format!("the upgrade has this failure only {WITH_CHANGE}");
             warning.remedy = vec!["correct the change before you upgrade".to_owned()];

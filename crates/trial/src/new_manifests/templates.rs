@@ -1,7 +1,7 @@
 //! What the simulation cannot run in a changed pod template. A field counts as not simulated unless it is listed here.
 
 use super::edits::{Edit, changed_fields, changed_metadata};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, Quantity, Value};
 use report::ObjectRef;
 use report::claims::Assumption;
 use scenario::simulation::abbreviate;
@@ -9,19 +9,19 @@ use std::collections::BTreeSet;
 use view::{PodSpec, PodTemplate};
 
 /// The fields of a pod on which only the scheduler acts, and the lists of containers, which are compared one by one.
-const SIMULATED: [&str; 11] = [
+const SIMULATED: [&str; 8] = [
     "affinity",
     "containers",
     "initContainers",
     "nodeName",
     "nodeSelector",
-    "preemptionPolicy",
-    "priority",
-    "priorityClassName",
     "schedulingGates",
     "tolerations",
     "topologySpreadConstraints",
 ];
+
+/// The fields of a workload whose effect only a rollout shows.
+const ROLLOUT: [&str; 4] = ["minReadySeconds", "progressDeadlineSeconds", "strategy", "updateStrategy"];
 
 /// Returns the pod template of a workload, or a pod itself.
 pub(super) fn template_of(workload: &Value) -> &Value {
@@ -30,7 +30,8 @@ pub(super) fn template_of(workload: &Value) -> &Value {
 
 /// Returns the assumption that some fields of an object work, if there are any.
 pub(super) fn new_settings(object: &ObjectRef, fields: &BTreeSet<&str>) -> Option<Assumption> {
-    let subject = format!("{object} ({})", abbreviate(fields.iter()));
+    // None is left out, because any of them may be the one that matters.
+    let subject = format!("{object} ({})", Vec::from_iter(fields.iter().copied()).join(", "));
     (!fields.is_empty()).then(|| Assumption::new("the new settings work in", subject))
 }
 
@@ -48,6 +49,7 @@ pub(super) fn assumptions(edit: &Edit<'_>) -> Vec<Assumption> {
         if !earlier.is_null() {
             fields.extend(changed_fields(earlier, container, &["image", "resources"]));
             fields.extend(changed_fields(&earlier["resources"], &container["resources"], &["requests"]));
+            fields.extend(lowers_requests(earlier, container).then_some("requests"));
         }
     }
 
@@ -55,6 +57,7 @@ pub(super) fn assumptions(edit: &Edit<'_>) -> Vec<Assumption> {
         fields.extend(changed_fields(&old["spec"], &new["spec"], &SIMULATED));
         fields.extend(changed_metadata(old, new));
         fields.extend(changed_metadata(edit.old, edit.new));
+        fields.extend(changed_settings(edit, old != new));
 
         if container_names(old) != container_names(new) {
             fields.insert("containers");
@@ -67,6 +70,25 @@ pub(super) fn assumptions(edit: &Edit<'_>) -> Vec<Assumption> {
         assumptions.push(Assumption::new("the new image works in", subject));
     }
     assumptions
+}
+
+/// The scheduler shows whether a higher request fits, but nothing shows whether a lower one is enough.
+fn lowers_requests(old: &Value, new: &Value) -> bool {
+    let mut requests = old["resources"]["requests"].entries();
+    requests.any(|(name, amount)| {
+        Quantity::of(&new["resources"]["requests"][name.as_str()]).unwrap_or_default()
+            < Quantity::of(amount).unwrap_or_default()
+    })
+}
+
+/// Returns the changed fields around a template that act later, such as a schedule or a retention policy.
+fn changed_settings<'a>(edit: &Edit<'a>, rolls_out: bool) -> BTreeSet<&'a str> {
+    let [old, new] = [&edit.old["spec"], &edit.new["spec"]];
+
+    let mut fields = changed_fields(old, new, &["containers", "jobTemplate", "replicas", "template"]);
+    fields.extend(changed_fields(&old["jobTemplate"]["spec"], &new["jobTemplate"]["spec"], &["template"]));
+    fields.retain(|field| !rolls_out || !ROLLOUT.contains(field));
+    fields
 }
 
 fn container_names(template: &Value) -> [Vec<&str>; 2] {

@@ -1,6 +1,7 @@
 //! Tests changes to objects that exist: merges, Helm releases, restarts and downtime.
 
 mod claims;
+mod later_effects;
 
 use super::{CLUSTER, last_line, objects};
 use object::{ObjectExt, Time, Value, value, yaml};
