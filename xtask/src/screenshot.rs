@@ -19,7 +19,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     };
     steps::run(demo.args(["demo", "--quiet", "--output"]).arg(&directory), "")?;
 
-    browser.args(["--headless", "--disable-gpu", "--hide-scrollbars", "--window-size=1120,462"]);
+    browser.args(["--headless", "--disable-gpu", "--hide-scrollbars", "--window-size=1120,737"]);
     browser.args([
         "--no-first-run",
         "--disable-background-networking",
