@@ -11,7 +11,7 @@ fn apply(existing: &[Value], manifests: &[Value]) -> Report {
 #[track_caller]
 fn assert_undecided(existing: &[Value], manifests: &[Value], reason: &str) {
     let report = apply(existing, manifests);
-    let gaps = &report.coverage.gaps;
+    let gaps = &report.coverage.as_ref().unwrap().gaps;
 
     assert_eq!(report.decision, Some(Decision::Unknown), "{}", report.verdict.words);
     assert!(gaps.iter().any(|gap| gap.reason.contains(reason)), "{gaps:?}");
