@@ -57,7 +57,7 @@ pub(super) fn assumptions(edit: &Edit<'_>) -> Vec<Assumption> {
         fields.extend(changed_fields(&old["spec"], &new["spec"], &SIMULATED));
         fields.extend(changed_metadata(old, new));
         fields.extend(changed_metadata(edit.old, edit.new));
-        fields.extend(changed_settings(edit, old != new));
+        fields.extend(changed_settings(edit.old, edit.new, old != new));
 
         if container_names(old) != container_names(new) {
             fields.insert("containers");
@@ -82,12 +82,18 @@ fn lowers_requests(old: &Value, new: &Value) -> bool {
 }
 
 /// Returns the changed fields around a template that act later, such as a schedule or a retention policy.
-fn changed_settings<'a>(edit: &Edit<'a>, rolls_out: bool) -> BTreeSet<&'a str> {
-    let [old, new] = [&edit.old["spec"], &edit.new["spec"]];
+fn changed_settings<'a>(old: &'a Value, new: &'a Value, rolls_out: bool) -> BTreeSet<&'a str> {
+    let [old, new] = [&old["spec"], &new["spec"]];
+    let mut fields = BTreeSet::new();
 
-    let mut fields = changed_fields(old, new, &["containers", "jobTemplate", "replicas", "template"]);
-    fields.extend(changed_fields(&old["jobTemplate"]["spec"], &new["jobTemplate"]["spec"], &["template"]));
-    fields.retain(|field| !rolls_out || !ROLLOUT.contains(field));
+    for field in changed_fields(old, new, &["containers", "replicas", "template"]) {
+        // A CronJob contains the spec of its Jobs.
+        if !new[field]["spec"].is_null() {
+            fields.extend(changed_settings(&old[field], &new[field], rolls_out));
+        } else if !rolls_out || !ROLLOUT.contains(&field) {
+            fields.insert(field);
+        }
+    }
     fields
 }
 
