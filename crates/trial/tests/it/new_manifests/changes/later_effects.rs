@@ -2,16 +2,17 @@
 
 use super::*;
 use crate::new_manifests::conclude;
-use report::{Decision, Report};
+use report::Decision;
 
-fn apply(existing: &[Value], manifests: &[Value]) -> Report {
-    conclude(&check(&existing.iter().map(by_kubectl).collect::<Vec<_>>(), manifests, None))
+fn apply(existing: &[Value], manifests: &[Value]) -> Chapter {
+    check(&existing.iter().map(by_kubectl).collect::<Vec<_>>(), manifests, None)
 }
 
 #[track_caller]
 fn assert_undecided(existing: &[Value], manifests: &[Value], reason: &str) {
-    let report = apply(existing, manifests);
-    let gaps = &report.coverage.as_ref().unwrap().gaps;
+    let chapter = apply(existing, manifests);
+    let report = conclude(&chapter);
+    let gaps = &chapter.gaps;
 
     assert_eq!(report.decision, Some(Decision::Unknown), "{}", report.verdict.words);
     assert!(gaps.iter().any(|gap| gap.reason.contains(reason)), "{gaps:?}");
@@ -20,7 +21,7 @@ fn assert_undecided(existing: &[Value], manifests: &[Value], reason: &str) {
 /// Returns the conditions.
 #[track_caller]
 fn assert_go(existing: &[Value], manifests: &[Value]) -> String {
-    let report = apply(existing, manifests);
+    let report = conclude(&apply(existing, manifests));
 
     assert_eq!(report.decision, Some(Decision::Go), "{}", report.verdict.words);
     report.assumptions.concat()
@@ -155,4 +156,18 @@ fn a_lower_request_is_a_condition() {
 
     assert!(assert_go(&requesting("1Gi"), &requesting("1Mi")).contains("(requests)"));
     assert_eq!(assert_go(&requesting("1Gi"), &requesting("2Gi")), "");
+}
+
+#[test]
+fn an_autoscaler_is_a_condition_and_a_second_one_is_undecided() {
+    let spec = "{maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}}";
+    let autoscaler = |name| {
+        core("HorizontalPodAutoscaler", name)
+            .with(&["apiVersion"], "autoscaling/v2")
+            .with(&["spec"], parse(spec))
+    };
+    let existing = [with_resources("{requests: {cpu: '1'}}"), autoscaler("first")];
+
+    assert!(assert_go(&existing[..1], &[autoscaler("first")]).contains("HorizontalPodAutoscaler shop/first"));
+    assert_undecided(&existing, &[autoscaler("second")], "may also set the replicas");
 }
