@@ -166,8 +166,13 @@ fn an_autoscaler_is_a_condition_and_a_second_one_is_undecided() {
             .with(&["apiVersion"], "autoscaling/v2")
             .with(&["spec"], parse(spec))
     };
-    let existing = [with_resources("{requests: {cpu: '1'}}"), autoscaler("first")];
+    let metrics = parse(
+        "{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1beta1.metrics.k8s.io},
+          spec: {group: metrics.k8s.io, version: v1beta1, service: {namespace: shop, name: web, port: 80}},
+          status: {conditions: [{type: Available, status: 'True'}]}}",
+    );
+    let existing = [metrics, service("web"), with_resources("{requests: {cpu: '1'}}"), autoscaler("first")];
 
-    assert!(assert_go(&existing[..1], &[autoscaler("first")]).contains("HorizontalPodAutoscaler shop/first"));
+    assert!(assert_go(&existing[..3], &[autoscaler("first")]).contains("HorizontalPodAutoscaler shop/first"));
     assert_undecided(&existing, &[autoscaler("second")], "may also set the replicas");
 }
