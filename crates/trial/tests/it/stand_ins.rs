@@ -313,3 +313,37 @@ fn the_only_node_takes_its_workloads_with_it() {
     assert_eq!(claim(&chapter, "web").result(), Some(ClaimResult::NeverRecovers));
     assert_eq!(claim(&chapter, "idle").result(), Some(ClaimResult::Untouched));
 }
+
+#[test]
+fn a_volume_needs_its_server() {
+    let with = |replicas| {
+        let volumes =
+            value!([{"name": "data", "nfs": {"server": "files.shop.svc.cluster.local", "path": "/"}}]);
+        let client = deployment("web", 2, value!({"volumes": volumes}));
+        cluster(vec![client, deployment("files", replicas, preferring(HOST, "a2")), service("files")], vec![])
+    };
+    assert_eq!(replace(&with(0), "web"), ["replaced", "unknown: the volumes on Service shop/files"]);
+
+    let served = with(1);
+    assert_eq!(replace(&served, "web"), ["replaced"]);
+
+    let losses = lose(&served, LossSelection::WithinBudget);
+    let evidence = &claim(&losses, "web").evidence()[0];
+    assert_eq!(evidence.text, "it cannot use its volumes while Service shop/files is down");
+}
+
+#[test]
+fn a_volume_needs_its_driver_on_the_node() {
+    let with = |driver: &str| {
+        let volumes = value!([{"name": "data", "csi": {"driver": "disk.acme.io"}}]);
+        let drivers = value!([{"name": driver, "nodeID": "a2"}]);
+        let objects = vec![
+            web().with(&["spec", "template", "spec", "volumes"], volumes),
+            stored("storage.k8s.io/v1", "CSINode", "a2").with(&["spec", "drivers"], drivers),
+        ];
+        replace(&cluster(objects, vec![]), "web").pop().unwrap()
+    };
+
+    assert_eq!(with("disk.acme.io"), "if these keep working: CSI driver disk.acme.io");
+    assert_eq!(with("other.acme.io"), "unknown: CSI driver disk.acme.io");
+}

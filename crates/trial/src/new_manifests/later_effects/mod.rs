@@ -9,7 +9,7 @@ mod traffic;
 use super::edits::Edit;
 use object::{ObjectExt, Value};
 use report::ObjectRef;
-use rules::harm::object_of;
+use rules::harm::{belongs_to_node, object_of};
 use std::collections::BTreeSet;
 use view::{View, Workload};
 
@@ -38,7 +38,7 @@ pub(super) fn of(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String> {
         return Some(format!("it belongs to {owner}, whose controller may revert the change"));
     }
     if Workload::of(edit.new).is_some() {
-        return traffic::of_workload(edit, cluster);
+        return of_deserted_nodes(edit, cluster).or_else(|| traffic::of_workload(edit, cluster));
     }
 
     match edit.new.kind() {
@@ -58,6 +58,20 @@ pub(super) fn of(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// A pod that belongs to its node serves the other pods there, so its peers on other nodes cannot take over.
+fn of_deserted_nodes(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String> {
+    let [before, after] = [cluster.before, cluster.after].map(|view| {
+        let pods = view
+            .list_in("pods", &edit.name.namespace)
+            .filter(|pod| belongs_to_node(pod) && !pod.is_deleting());
+        let own = pods.filter(|pod| rules::workload_of(view, pod) == edit.name);
+        own.map(ObjectExt::node_name).filter(|node| !node.is_empty()).collect::<BTreeSet<&str>>()
+    });
+
+    let deserted = report::abbreviate(before.difference(&after), 3);
+    (!deserted.is_empty()).then(|| format!("it stops running on {deserted}, where other pods may need it"))
 }
 
 /// Some operators do not mark their references with `controller`, so any owner counts.

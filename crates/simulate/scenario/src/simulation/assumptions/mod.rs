@@ -9,6 +9,7 @@ mod local_data;
 mod nodes;
 mod operators;
 mod services;
+mod storage;
 
 pub use nodes::new_node_assumption;
 
@@ -81,6 +82,7 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
     let differences = import::Differences::of(before);
     let endpoints = services::Endpoints::of(&new);
     let extension_servers = extension_servers::ExtensionServers::of(before.input(), &new);
+    let mut storage = storage::Storage::of(before.input(), &old, &new);
 
     let mut has_drained = false;
     let mut dependents: BTreeMap<Gap, Vec<ObjectRef>> = BTreeMap::new();
@@ -100,6 +102,7 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
 
         differences.mark(subject, &mut found);
         operators::mark(subject, before.stand_ins(), &mut found);
+        storage.mark(subject, &mut found);
         if is_replaced {
             admission.mark_pods(subject, &mut found);
             import::mark_placeholders(subject, after, &mut found);
@@ -124,6 +127,7 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
         }
     }
 
+    storage.pass_on_outages(claims);
     if has_drained {
         dependents.extend(services::node_local_gaps(before, &old).into_iter().map(|gap| (gap, Vec::new())));
     }

@@ -1,8 +1,7 @@
-//! The claims that rest on what a new pod needs from its node: the node itself, its images and its volumes.
+//! The claims that rest on what a new pod needs from its node: the node itself, and its images.
 
-use super::{Dependencies, KEEP_WORKING, Subject};
+use super::{Dependencies, Subject};
 use crate::InitialState;
-use crate::initial_state::ASSUMED_DRIVER;
 use crate::simulation::added_node;
 use object::{ObjectExt, Value};
 use report::claims::Assumption;
@@ -23,12 +22,6 @@ pub(super) fn mark(subject: &Subject<'_>, after: &InitialState, found: &mut Depe
     for pod in subject.pods {
         let pool = stored.get("nodes", "", pod.node_name()).and_then(|node| added_node(after, node));
         found.assumptions.extend(pool.as_deref().map(new_node_assumption));
-
-        for driver in volumes(stored, pod).filter_map(|volume| volume["spec"]["csi"]["driver"].as_str()) {
-            if driver != ASSUMED_DRIVER {
-                found.assume(KEEP_WORKING, format!("CSI driver {driver}"));
-            }
-        }
 
         for container in PodSpec::of_pod(pod).all_containers() {
             if seen.insert([container["image"].str(), container["imagePullPolicy"].str()]) {

@@ -176,3 +176,17 @@ fn an_autoscaler_is_a_condition_and_a_second_one_is_undecided() {
     assert!(assert_go(&existing[..3], &[autoscaler("first")]).contains("HorizontalPodAutoscaler shop/first"));
     assert_undecided(&existing, &[autoscaler("second")], "may also set the replicas");
 }
+
+#[test]
+fn a_daemon_set_must_stay_on_its_nodes() {
+    let agent = |selector: &str| {
+        [parse(&format!(
+            "{{apiVersion: apps/v1, kind: DaemonSet, metadata: {{name: agent, namespace: shop}},
+              spec: {{selector: {{matchLabels: {{app: agent}}}}, template: {{metadata: {{labels: {{app: agent}}}},
+                spec: {{nodeSelector: {{{selector}}}, containers: [{{name: agent, image: 'agent:1'}}]}}}}}}}}"
+        ))]
+    };
+
+    assert_undecided(&agent(""), &agent("kubernetes.io/hostname: node-1"), "it stops running on");
+    assert_go(&agent(""), &agent("kubernetes.io/os: linux"));
+}
