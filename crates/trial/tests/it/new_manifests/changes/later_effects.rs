@@ -187,6 +187,7 @@ fn a_daemon_set_must_stay_on_its_nodes() {
         ))]
     };
 
-    assert_undecided(&agent(""), &agent("kubernetes.io/hostname: node-1"), "it stops running on");
-    assert_go(&agent(""), &agent("kubernetes.io/os: linux"));
+    let existing = [[web("")], agent("")].concat();
+    assert_undecided(&existing, &agent("kubernetes.io/hostname: node-1"), "it stops running on");
+    assert_go(&existing, &agent("kubernetes.io/os: linux"));
 }
