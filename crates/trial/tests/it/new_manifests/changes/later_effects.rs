@@ -179,15 +179,15 @@ fn an_autoscaler_is_a_condition_and_a_second_one_is_undecided() {
 
 #[test]
 fn a_daemon_set_must_stay_on_its_nodes() {
-    let agent = |selector: &str| {
+    let agent = |selector: &str, image: &str| {
         [parse(&format!(
             "{{apiVersion: apps/v1, kind: DaemonSet, metadata: {{name: agent, namespace: shop}},
               spec: {{selector: {{matchLabels: {{app: agent}}}}, template: {{metadata: {{labels: {{app: agent}}}},
-                spec: {{nodeSelector: {{{selector}}}, containers: [{{name: agent, image: 'agent:1'}}]}}}}}}}}"
+                spec: {{nodeSelector: {{{selector}}}, containers: [{{name: agent, image: '{image}'}}]}}}}}}}}"
         ))]
     };
 
-    let existing = [[web("")], agent("")].concat();
-    assert_undecided(&existing, &agent("kubernetes.io/hostname: node-1"), "it stops running on");
-    assert_go(&existing, &agent("kubernetes.io/os: linux"));
+    let existing = [[web("")], agent("", "agent:1")].concat();
+    assert_undecided(&existing, &agent("disk: ssd", "agent:1"), "it stops running on");
+    assert_go(&existing, &agent("", "agent:2"));
 }
