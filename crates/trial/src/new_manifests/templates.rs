@@ -31,7 +31,7 @@ pub(super) fn template_of(workload: &Value) -> &Value {
 /// Returns the assumption that some fields of an object work, if there are any.
 pub(super) fn new_settings(object: &ObjectRef, fields: &BTreeSet<&str>) -> Option<Assumption> {
     // None is left out, because any of them may be the one that matters.
-    let subject = format!("{object} ({})", Vec::from_iter(fields.iter().copied()).join(", "));
+    let subject = format!("{object} ({})", fields.iter().copied().collect::<Vec<_>>().join(", "));
     (!fields.is_empty()).then(|| Assumption::new("the new settings work in", subject))
 }
 
