@@ -60,7 +60,7 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
             let mut object = object.clone();
             view::shift_times(&mut object, -elapsed);
 
-            // The copy has created this custom resource anew, and no operator has written its status.
+            // The copy has recreated this custom resource, and no operator has written its status.
             if is_custom_version(object.api_version())
                 && let Some(live) = input.snapshot().get(resource, object.namespace(), object.name())
             {

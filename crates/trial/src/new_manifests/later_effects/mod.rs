@@ -1,4 +1,4 @@
-//! What an edit does to existing objects through requests that nobody made in the simulation, such as the next restart of a pod.
+//! What an edit does to existing objects through requests that the simulation does not send, such as the next restart of a pod.
 //!
 //! Each function returns why the input speaks against assuming that the edit works.
 
