@@ -128,6 +128,17 @@ impl LastLine<'_> {
         self.chapters.iter().find(|chapter| chapter.id == change::CHAPTER)
     }
 
+    /// Counts the objects about which the evidence of a check has settled nothing.
+    fn not_verified(&self) -> Option<String> {
+        let gaps = self.chapters.iter().flat_map(|chapter| &chapter.checks).flat_map(|check| &check.gaps);
+        let objects: BTreeSet<_> = gaps
+            .filter(|gap| gap.kind == crate::GapKind::NotVerified)
+            .flat_map(crate::Gap::objects)
+            .collect();
+
+        (!objects.is_empty()).then(|| format!("{} not verified", plural(objects.len(), "object")))
+    }
+
     fn passed(&self) -> String {
         let is_partial = crate::verdict::is_partial(self.chapters, self.terms);
         let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
@@ -156,6 +167,7 @@ impl LastLine<'_> {
         if !too_new.is_empty() {
             remarks.push(format!("{} too new to tell", plural(too_new.len(), "object")));
         }
+        remarks.extend(self.not_verified());
         if is_partial {
             remarks.push(self.terms.omission.clone().unwrap_or_else(|| "partial input".to_owned()));
         } else if !self.terms.headline.is_about_change && self.settlement.is_undecided() {

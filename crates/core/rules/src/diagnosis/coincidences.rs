@@ -1,19 +1,21 @@
-//! What else happened when the problem of a working pod began: new lines in logs, restarts, new clients and stopped workloads.
+//! What else happened when the problem of a working pod began: new lines in logs, restarts, new clients and edits.
 //!
 //! The error that repeats is often only an effect. Its trigger is logged once, at any level, and perhaps by a server.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use object::{ObjectExt, OrderBy, Time, Value};
 use report::{EdgeKind, Finding, ObjectRef, ObservationKind};
 use view::logs::LogName;
+use view::managers::{FieldManager, writers};
 
-use super::{Diagnoser, Onset, Patient, observe};
+use super::{Diagnoser, Onset, Patient, config, observe, rollout};
 use crate::age::{Age, created_at};
 use crate::causes::mentions::Mentions;
 use crate::container::{Container, containers};
+use crate::format::listed;
 use crate::logs::echoes::Settings;
 use crate::logs::level::Level;
 use crate::logs::lines;
@@ -29,6 +31,16 @@ const LINES_MAX: usize = 3;
 const PODS_MAX: usize = 3;
 /// If more workloads have started or stopped, none of them stands out.
 const WORKLOADS_MAX: usize = 3;
+
+/// The objects whose changes take effect without a new pod.
+const EDITED: [&str; 6] = [
+    "configmaps",
+    "secrets",
+    "services",
+    "ingresses.networking.k8s.io",
+    "networkpolicies.networking.k8s.io",
+    "serviceaccounts",
+];
 
 /// The first line of its template in a log.
 struct NewLine<'a> {
@@ -60,6 +72,12 @@ pub(super) fn explain<'a>(
 
     let servers = Mentions::of(graph, finding, patient).suspects(graph, &workload::of_pod(view, patient.pod));
 
+    // Only the time connects these to the problem, so any other change is a better lead.
+    if finding.diagnosis.iter().all(|observation| observation.kind != ObservationKind::Change) {
+        rollouts(diagnoser, finding, patient.pod, onset);
+        edits(diagnoser, finding, patient.pod, onset);
+    }
+
     restarts(diagnoser, finding, patient, onset);
     new_clients(diagnoser, finding, patient.pod, &servers, onset);
     if diagnoser.may_quote {
@@ -90,6 +108,58 @@ fn stopped_workloads(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: 
                 texts.push(format!("{} was scaled to zero replicas {ago}", ObjectRef::of(stopped)));
             }
         }
+    }
+    add_changes(finding, texts);
+}
+
+/// Says what the rollouts of other workloads changed, without advising a rollback.
+fn rollouts(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &Value, onset: Time) {
+    let view = diagnoser.view;
+
+    let mut started = BTreeMap::new();
+    for other in view.list_in("pods", pod.namespace()) {
+        if !view::is_controlled_by(other, "Job")
+            && created_at(other).is_some_and(|time| coincides(time, onset))
+        {
+            started.insert(workload::of_pod(view, other), other);
+        }
+    }
+    if started.len() > WORKLOADS_MAX {
+        return;
+    }
+
+    let mut explained = finding.clone();
+    for other in started.into_values() {
+        rollout::explain(diagnoser, &mut explained, Some(other), Some(Onset::at(onset)));
+    }
+    finding.diagnosis = explained.diagnosis;
+}
+
+/// Names the objects of the namespace that a user or a pipeline wrote when the problem began.
+fn edits(diagnoser: &Diagnoser<'_, '_>, finding: &mut Finding, pod: &Value, onset: Time) {
+    let view = &diagnoser.view.recording();
+
+    let mut texts = Vec::new();
+    for object in EDITED.iter().flat_map(|resource| view.list_in(*resource, pod.namespace())) {
+        let mut users = writers(object).filter(FieldManager::is_user);
+        let Some(writer) = users.find(|user| user.time().is_some_and(|time| coincides(time, onset))) else {
+            continue;
+        };
+
+        // The only manager of an object has all fields, whichever it changed.
+        let owned = writer.fields()["f:spec"].entries().filter(|_| writers(object).count() > 1);
+        let fields: Vec<String> = owned
+            .filter_map(|(field, _)| Some(format!("spec.{}", field.as_str().strip_prefix("f:")?)))
+            .collect();
+        let parts =
+            if fields.is_empty() { config::keys(object, writer) } else { format!(", {}", listed(&fields)) };
+
+        let verb = if is_earlier(created_at(object), onset) { "changed" } else { "created" };
+        texts.push(format!(
+            "{} was {verb} when the problem began (by {}{parts})",
+            ObjectRef::of(object),
+            writer.name()
+        ));
     }
     add_changes(finding, texts);
 }

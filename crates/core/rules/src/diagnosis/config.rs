@@ -155,7 +155,7 @@ fn last_update(object: &Value, is_of_interest: impl Fn(&Value) -> bool) -> Optio
 }
 
 /// Names the keys that a manager wrote. The only manager of an object has all keys, whichever it changed.
-fn keys(object: &Value, manager: FieldManager<'_>) -> String {
+pub(super) fn keys(object: &Value, manager: FieldManager<'_>) -> String {
     let fields = manager.fields()["f:data"].entries();
     let keys: Vec<&str> = fields.filter_map(|(field, _)| field.as_str().strip_prefix("f:")).collect();
 

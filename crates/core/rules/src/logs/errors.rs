@@ -15,19 +15,19 @@ const ONCE_WINDOW: Duration = Duration::from_hours(24);
 /// After a pause of this length, errors of the same template are a new run.
 const GAP_MAX: Duration = Duration::from_mins(3);
 /// Fewer errors, or errors within a shorter time, are normal while a dependency restarts.
-const ERRORS_MIN: usize = 5;
-const LASTED_MIN: Duration = Duration::from_mins(1);
+pub(super) const ERRORS_MIN: usize = 5;
+pub(super) const LASTED_MIN: Duration = Duration::from_mins(1);
 /// The errors are over after a pause that is at least this long, and twice their usual interval.
 const PAUSE_MIN: Duration = Duration::from_mins(1);
 /// Errors that are further apart, on average, are those of an occasional retry.
-const INTERVAL_MAX: Duration = Duration::from_secs(90);
+pub(super) const INTERVAL_MAX: Duration = Duration::from_secs(90);
 
 /// An error is new if it has become this many times as frequent.
 const RISE: u128 = 4;
 /// An error that begins this soon after the first line has been there from the start.
-const STARTUP: Duration = Duration::from_secs(30);
+pub(super) const STARTUP: Duration = Duration::from_secs(30);
 /// Errors dominate with this percentage of the messages. An attempt often logs a line or two before it fails.
-const DOMINANT_PERCENT: usize = 40;
+pub(super) const DOMINANT_PERCENT: usize = 40;
 /// This percentage is enough if the log cannot show whether the errors are new, unless they are logged as warnings.
 const DOUBTFUL_PERCENT: usize = 10;
 
@@ -36,9 +36,9 @@ const DOUBTFUL_PERCENT: usize = 10;
 pub(super) struct Message<'a> {
     pub(super) text: &'a str,
     pub(super) level: Level,
-    time: Option<Time>,
+    pub(super) time: Option<Time>,
     /// Its index among the messages of the log.
-    position: usize,
+    pub(super) position: usize,
 }
 
 /// How errors compare with the rest of their log. The most alarming is first.
@@ -48,6 +48,8 @@ pub(super) enum Trend {
     Dominant,
     /// The process does not recover from it, so one line is enough.
     Unrecoverable,
+    /// They are no errors, but report much longer durations than before.
+    Slower,
     /// They would be new or dominant, but have not lasted long enough to tell.
     Beginning,
     /// They have always been a small part of the log.
@@ -71,17 +73,17 @@ impl<'a> Run<'a> {
 }
 
 /// Returns the times of the first and the last message.
-fn period(messages: &[Message<'_>]) -> Option<(Time, Time)> {
+pub(super) fn period(messages: &[Message<'_>]) -> Option<(Time, Time)> {
     let mut times = messages.iter().filter_map(|message| message.time);
     let first = times.next()?;
     Some((first, times.next_back().unwrap_or(first)))
 }
 
 pub(super) struct Log<'a> {
-    messages: Vec<Message<'a>>,
-    now: Time,
+    pub(super) messages: Vec<Message<'a>>,
+    pub(super) now: Time,
     /// Whether earlier lines were not read.
-    is_cut: bool,
+    pub(super) is_cut: bool,
     /// Whether the container has recently replaced another, which may not have had its errors.
     is_replacement: bool,
 }
@@ -137,48 +139,11 @@ impl<'a> Log<'a> {
         }
 
         if runs.iter().all(|run| run.trend >= Trend::Beginning) {
-            runs.extend(self.messages.iter().rev().take(ERRORS_MIN).find_map(|last| self.takeover_by(*last)));
+            runs.extend(self.change());
         }
 
         runs.order_by_key(|run| (run.trend, run.last().level < Level::Error, Reverse(run.errors.len())));
         runs
-    }
-
-    /// Finds a failure that has neither a level nor known words, because its message has replaced the usual one.
-    fn takeover_by(&self, last: Message<'a>) -> Option<Run<'a>> {
-        if last.level != Level::Unknown {
-            return None;
-        }
-
-        let new = self.like(last);
-        let (before, since) = self.messages.split_at(new[0].position);
-        if !self.goes_on(&new) || !self.rises_at(&new, 0) || 100 * new.len() < DOMINANT_PERCENT * since.len()
-        {
-            return None;
-        }
-
-        // The lines of a start also end, but they have not gone on for a while.
-        let has_ended = |usual: &Message<'a>| {
-            let alike = self.like(*usual);
-            let was_steady = period(&alike).zip(new[0].time).is_some_and(|((first, last), onset)| {
-                (self.is_cut || last.since(first) >= LASTED_MIN)
-                    && onset.since(last) <= INTERVAL_MAX
-                    && last.since(onset) <= STARTUP
-            });
-            was_steady && alike.len() >= ERRORS_MIN
-        };
-        let mut previous = before.iter().rev().take(ERRORS_MIN).filter(|usual| usual.level < Level::Warning);
-
-        previous.any(has_ended).then_some(Run { errors: new, trend: Trend::New })
-    }
-
-    /// Returns the messages with the level and the template of one of them.
-    fn like(&self, one: Message<'a>) -> Vec<Message<'a>> {
-        let template = Template::of(one.text);
-        let is_alike =
-            |other: &Message<'a>| other.level == one.level && template.matches(&Template::of(other.text));
-
-        self.messages.iter().copied().filter(is_alike).collect()
     }
 
     fn judge(&self, alike: &[Message<'a>]) -> Option<Run<'a>> {
@@ -218,7 +183,7 @@ impl<'a> Log<'a> {
     }
 
     /// Returns whether the errors from `at` on are much more frequent than those before.
-    fn rises_at(&self, alike: &[Message<'_>], at: usize) -> bool {
+    pub(super) fn rises_at(&self, alike: &[Message<'_>], at: usize) -> bool {
         let first = alike[at];
 
         let (before, after) = match period(&self.messages).zip(first.time) {
@@ -247,7 +212,7 @@ impl<'a> Log<'a> {
         interval <= STARTUP && self.now.since(last) <= (interval * 2).max(STARTUP / 3)
     }
 
-    fn goes_on(&self, errors: &[Message<'_>]) -> bool {
+    pub(super) fn goes_on(&self, errors: &[Message<'_>]) -> bool {
         let count = errors.len();
 
         // Without times, only a log that has ended in errors for a while shows that they go on.

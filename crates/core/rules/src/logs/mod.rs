@@ -1,5 +1,6 @@
 //! Log health: containers that run do not keep logging errors that are new or dominate their logs.
 
+mod changes;
 pub(crate) mod echoes;
 mod errors;
 pub(crate) mod level;
@@ -23,6 +24,7 @@ use crate::context::CheckContext;
 use crate::format::span;
 use crate::parameters::Parameter;
 use crate::workload;
+use changes::{Doubt, RECENT};
 use echoes::Settings;
 use errors::{Log, Run, Trend};
 use level::Level;
@@ -83,7 +85,12 @@ fn evaluate(context: &mut CheckContext<'_>) {
             is_checked = true;
 
             let log = without_colors(log);
-            let mut runs = Log::parse(&log, view.now(), is_replacement(view, pod)).runs();
+            let log = Log::parse(&log, view.now(), is_replacement(view, pod));
+            let mut runs = log.runs();
+            if let Some(doubt) = log.doubt().filter(|_| runs.is_empty()) {
+                context.not_covered(gap(doubt, &workload::of_pod(view, pod)).about(ObjectRef::of(pod)));
+            }
+
             if runs.extract_if(.., |run| run.trend == Trend::Background).count() > 0 {
                 let owner = ObjectRef::of(pod);
                 let name = container.name;
@@ -116,6 +123,26 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
 }
 
+fn gap(doubt: Doubt, owner: &ObjectRef) -> Gap {
+    let recent = span(RECENT);
+    let (subject, reason) = match doubt {
+        Doubt::RecentErrors => (
+            format!("recent errors of {owner}"),
+            format!("they do not go on, but were logged in the last {recent}"),
+        ),
+        Doubt::Silence => (
+            format!("the silence of {owner}"),
+            "its steady log has stopped, so it is idle or hangs".to_owned(),
+        ),
+        Doubt::UnreadLines => (
+            format!("earlier log lines of {owner}"),
+            format!("the lines that were read cover less than {recent}"),
+        ),
+    };
+
+    Gap::new(GapKind::NotVerified, subject, reason).remedy("read the log with kubectl logs")
+}
+
 /// Removes the escape sequences with which a program colors its levels.
 fn without_colors(log: &str) -> String {
     let mut parts = log.split("\u{1b}[");
@@ -140,7 +167,8 @@ fn by_advice(runs: Vec<Run<'_>>) -> Vec<Errors<'_>> {
     let mut others = Vec::new();
 
     for run in runs {
-        let Some(pattern) = run.errors.iter().rev().find_map(|error| patterns::find(error.text)) else {
+        let pattern = run.errors.iter().rev().find_map(|error| patterns::find(error.text));
+        let Some(pattern) = pattern.filter(|_| run.trend != Trend::Slower) else {
             others.push(run);
             continue;
         };
@@ -173,6 +201,7 @@ fn finding(
 
     let what = match (errors.pattern, run.trend) {
         (Some(pattern), _) => &pattern.what,
+        (None, Trend::Slower) => "much longer durations than before",
         (None, _) if run.last().level == Level::Unknown => "a new message instead of its usual one",
         (None, Trend::New) if run.last().level == Level::Warning => "a new warning",
         (None, Trend::New) => "a new error",

@@ -94,6 +94,72 @@ fn a_message_without_a_level_is_reported_if_it_replaces_the_usual_one() {
 }
 
 #[test]
+fn work_that_has_become_much_slower_is_reported() {
+    for (fast, slow) in [
+        ("INFO query took 0.02 seconds", "INFO query took 7.02 seconds"),
+        ("INFO GET /items 200 35ms", "INFO GET /items 200 4.1s"),
+        (r#"{"msg":"done","status":200,"ms":40}"#, r#"{"msg":"done","status":200,"ms":4000}"#),
+        ("done status=200 latency_ms=40", "done status=200 latency_ms=4000"),
+    ] {
+        interleaved(&[repeated(fast, 50..57), repeated(slow, 57..60)]).says("much longer durations");
+        interleaved(&[repeated(fast, 50..53), repeated(slow, 53..57), repeated(fast, 57..60)]).is_quiet();
+        interleaved(&[repeated(slow, 50..60)]).is_quiet();
+    }
+
+    let uptime = |minute| repeated(&format!("INFO up for {}s", (minute - 29) * 60), minute..minute + 1);
+    interleaved(&(30..60).map(uptime).collect::<Vec<_>>()).is_quiet();
+}
+
+#[test]
+fn a_log_that_settles_nothing_is_a_gap() {
+    let gaps = |logs: &[String]| -> Vec<String> {
+        let results = interleaved(logs).results();
+        let of_logs = results.iter().filter(|result| result.name == "log-health");
+        of_logs.flat_map(|result| &result.gaps).map(|gap| gap.subject.clone()).collect()
+    };
+    let work = |minutes| repeated("INFO order stored", minutes);
+
+    assert_eq!(gaps(&[work(40..60), repeated(REFUSED, 56..57)]), ["recent errors of Deployment shop/web"]);
+    assert_eq!(gaps(&[work(40..56)]), ["the silence of Deployment shop/web"]);
+    assert_eq!(gaps(&[work(58..60).repeat(25)]), ["earlier log lines of Deployment shop/web"]);
+
+    assert!(gaps(&[work(40..60), repeated(REFUSED, 45..46)]).is_empty());
+    assert!(gaps(&[repeated(REFUSED, 56..57), work(57..60)]).is_empty());
+    assert!(gaps(&[work(40..41)]).is_empty());
+}
+
+#[test]
+fn an_object_that_was_edited_when_the_errors_began_is_named() {
+    let edited = |time: &str| {
+        let managers = format!(
+            "[{{manager: helm, time: @01:00}}, {{manager: kubectl-edit, time: {time}, fieldsV1: {{'f:spec': {{'f:externalName': {{}}}}}}}}]"
+        );
+        let fields = [("spec.type", "ExternalName"), ("metadata.managedFields", &managers)];
+        interleaved(&[repeated("ERROR it is sealed", 57..60)]).and(object("v1", "Service", "ledger", &fields))
+    };
+
+    edited("@11:57")
+        .says("Service shop/ledger was changed when the problem began (by kubectl-edit, spec.externalName)");
+    edited("@11:30").omits("shop/ledger");
+}
+
+#[test]
+fn a_sidecar_that_restarted_when_the_errors_began_is_named() {
+    let restarted = |time: &str| {
+        let statuses = format!(
+            "[{{name: app, ready: true, state: {{running: {{startedAt: @01:00}}}}}}, \
+             {{name: proxy, ready: true, restartCount: 1, state: {{running: {{startedAt: {time}}}}}}}]"
+        );
+        let fields =
+            [("spec.containers", "[{name: app}, {name: proxy}]"), ("status.containerStatuses", &statuses)];
+        interleaved(&[repeated("ERROR the ledger is sealed", 57..60)]).set("Pod", &fields)
+    };
+
+    restarted("@11:57").says("container \"proxy\" of the same pod restarted");
+    restarted("@11:30").omits("of the same pod");
+}
+
+#[test]
 fn the_line_that_was_new_when_the_errors_began_is_quoted() {
     let with_trigger = |minute: u32| {
         let trigger = format!("2026-03-02T11:{minute}:55Z INFO switched to the archive");
