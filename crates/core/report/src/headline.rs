@@ -131,10 +131,8 @@ impl LastLine<'_> {
     /// Counts the objects about which the evidence of a check has settled nothing.
     fn not_verified(&self) -> Option<String> {
         let gaps = self.chapters.iter().flat_map(|chapter| &chapter.checks).flat_map(|check| &check.gaps);
-        let objects: BTreeSet<_> = gaps
-            .filter(|gap| gap.kind == crate::GapKind::NotVerified)
-            .flat_map(crate::Gap::objects)
-            .collect();
+        let objects: BTreeSet<_> =
+            gaps.filter(|gap| gap.kind == GapKind::NotVerified).flat_map(Gap::objects).collect();
 
         (!objects.is_empty()).then(|| format!("{} not verified", plural(objects.len(), "object")))
     }

@@ -120,12 +120,36 @@ fn evaluate(context: &mut CheckContext<'_>) {
         let pods = pods_of(context, &of_caller[0].caller);
 
         for call in of_caller {
-            judged.push((*call, judge(context, &policies, &typos, Edge { call, pods: &pods })));
+            let judgement = judge(context, &policies, &typos, Edge { call, pods: &pods });
+            judged.push((*call, judgement.or(judge_twins(call, of_caller))));
         }
     }
     network::excuse_shared(&mut judged);
 
     report(context, judged);
+}
+
+/// A caller that has the addresses of two Services probably expects two servers.
+fn judge_twins(call: &Call<'_>, of_caller: &[&Call<'_>]) -> Judgement {
+    let Server::Service(service) = call.server else { return Judgement::Possible };
+    let own = &service["spec"];
+
+    for other in
+        of_caller.iter().filter(|other| other.address.effective_port() == call.address.effective_port())
+    {
+        let Server::Service(twin) = other.server else { continue };
+        let spec = &twin["spec"];
+
+        let is_neighbor = twin.namespace() == service.namespace() && twin.name() != service.name();
+        let has_same_pods = !own["selector"].is_empty() && own["selector"] == spec["selector"];
+        if is_neighbor && has_same_pods && own["clusterIP"] != "None" && spec["clusterIP"] != "None" {
+            let twin = ObjectRef::of(twin);
+            return Judgement::NotVerified(format!(
+                "it selects the same pods as {twin}, which is called too"
+            ));
+        }
+    }
+    Judgement::Possible
 }
 
 /// Records the workloads that have calls as the subjects of the check.

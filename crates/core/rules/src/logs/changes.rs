@@ -13,7 +13,7 @@ use super::templates::Template;
 /// Work is slow if it takes this many times as long as before, and at least `SLOW_MIN`.
 const SLOWDOWN: u32 = 10;
 const SLOW_MIN: Duration = Duration::from_secs(1);
-/// A log is silent after a pause that is this many times its longest one before.
+/// A log is silent after a pause that is this many times its usual one.
 const SILENCE: u32 = 10;
 /// A log must be without errors for this long to show that they are over.
 pub(super) const RECENT: Duration = Duration::from_mins(5);
@@ -25,6 +25,8 @@ pub(super) enum Doubt {
     RecentErrors,
     /// The program may be idle, or it may hang.
     Silence,
+    /// Nothing shows that a new pod does the work of the one that it has replaced.
+    OnlyStart,
     /// The lines that were read cover only a short time.
     UnreadLines,
 }
@@ -56,14 +58,25 @@ impl<'a> Log<'a> {
             return Some(Doubt::RecentErrors);
         }
 
-        let times: Vec<Time> = self.messages.iter().filter_map(|message| message.time).collect();
-        let longest_pause = times.windows(2).map(|pair| pair[1].since(pair[0])).max().unwrap_or_default();
-        let was_steady = end.since(start) >= (longest_pause * SILENCE).max(LASTED_MIN);
-        if was_steady && self.now.since(end) >= (longest_pause * SILENCE).max(LASTED_MIN) {
+        let mut latest = self.messages.iter().rev().take(ERRORS_MIN);
+        let usual = latest.find_map(|last| Some(self.like(*last)).filter(|alike| alike.len() >= ERRORS_MIN));
+        if usual.as_ref().is_some_and(|usual| self.is_overdue(usual, end)) {
             return Some(Doubt::Silence);
+        }
+        if usual.is_none() && self.is_replacement && end.since(start) <= STARTUP {
+            return Some(Doubt::OnlyStart);
         }
 
         (self.is_cut && self.now.since(start) < RECENT).then_some(Doubt::UnreadLines)
+    }
+
+    /// Returns whether a steady message, and with it the whole log, has paused for much longer than its usual interval.
+    fn is_overdue(&self, usual: &[Message<'_>], end: Time) -> bool {
+        let Some((first, last)) = period(usual) else { return false };
+        let lasted = last.since(first);
+        let interval = lasted / u32::try_from(usual.len()).unwrap_or(u32::MAX);
+
+        (self.is_cut || lasted >= LASTED_MIN) && self.now.since(end) >= (interval * SILENCE).max(LASTED_MIN)
     }
 
     fn slowdown(&self, alike: &[Message<'a>]) -> Option<Run<'a>> {

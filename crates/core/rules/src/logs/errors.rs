@@ -85,7 +85,7 @@ pub(super) struct Log<'a> {
     /// Whether earlier lines were not read.
     pub(super) is_cut: bool,
     /// Whether the container has recently replaced another, which may not have had its errors.
-    is_replacement: bool,
+    pub(super) is_replacement: bool,
 }
 
 impl<'a> Log<'a> {

@@ -134,6 +134,9 @@ fn gap(doubt: Doubt, owner: &ObjectRef) -> Gap {
             format!("the silence of {owner}"),
             "its steady log has stopped, so it is idle or hangs".to_owned(),
         ),
+        Doubt::OnlyStart => {
+            (format!("the work of {owner}"), "its new pod has logged only its start".to_owned())
+        }
         Doubt::UnreadLines => (
             format!("earlier log lines of {owner}"),
             format!("the lines that were read cover less than {recent}"),

@@ -120,12 +120,42 @@ fn a_log_that_settles_nothing_is_a_gap() {
     let work = |minutes| repeated("INFO order stored", minutes);
 
     assert_eq!(gaps(&[work(40..60), repeated(REFUSED, 56..57)]), ["recent errors of Deployment shop/web"]);
-    assert_eq!(gaps(&[work(40..56)]), ["the silence of Deployment shop/web"]);
+    assert_eq!(
+        gaps(&["2026-03-02T11:00:00Z starting".to_owned(), work(53..56)]),
+        ["the silence of Deployment shop/web"]
+    );
     assert_eq!(gaps(&[work(58..60).repeat(25)]), ["earlier log lines of Deployment shop/web"]);
 
     assert!(gaps(&[work(40..60), repeated(REFUSED, 45..46)]).is_empty());
     assert!(gaps(&[repeated(REFUSED, 56..57), work(57..60)]).is_empty());
     assert!(gaps(&[work(40..41)]).is_empty());
+}
+
+#[test]
+fn a_new_pod_that_has_logged_only_its_start_is_not_verified() {
+    let is_verified = |log: &str| {
+        let shop =
+            Shop::new().set("Pod", &[("metadata.creationTimestamp", "@11:56")]).log("web-1-a", false, log);
+        shop.results().iter().flat_map(|result| &result.gaps).all(|gap| !gap.subject.contains("shop/web"))
+    };
+
+    assert!(!is_verified("2026-03-02T11:56:05Z INFO ready"));
+    assert!(is_verified(&repeated("INFO order stored", 56..60)));
+}
+
+#[test]
+fn calls_to_two_services_with_the_same_pods_are_not_verified() {
+    let is_verified = |selector: &str| {
+        let container = "[{name: app, env: [{name: WEB_URL, value: 'http://web:80'}, {name: VOTE_URL, value: 'http://vote:80'}]}]";
+        let vote =
+            object("v1", "Service", "vote", &[("spec.selector", selector), ("spec.ports", "[{port: 80}]")]);
+        let shop = with_client(Shop::new(), "INFO done", &[("spec.containers", container)]).and(vote);
+
+        shop.results().iter().flat_map(|result| &result.gaps).all(|gap| !gap.reason.contains("the same pods"))
+    };
+
+    assert!(!is_verified("{app: web}"));
+    assert!(is_verified("{app: vote}"));
 }
 
 #[test]

@@ -81,7 +81,7 @@ impl Health {
 
 fn is_doubt(cluster: &Cluster<'_>, warning: &Finding) -> bool {
     let may_be_broken = match Code::parse(&warning.code) {
-        Some(codes::POD_LOGS_ERRORS | codes::POD_PROCESS_OOM_KILLED) => true,
+        Some(codes::POD_LOGS_ERRORS | codes::POD_PROCESS_OOM_KILLED | codes::CALL_PORT_MISSING) => true,
         // A namespace may have unused Services, but that of a named workload is meant to lead to it.
         Some(codes::SERVICE_SELECTS_NOTHING) if !cluster.pipeline.options.selection.objects.is_empty() => {
             true
