@@ -69,6 +69,7 @@ fn a_selection_covers_its_servers_but_not_every_error_of_its_callers() {
 
     let of_server = check("selected-caller-of-broken-server", &["deploy/bottler", "--logs"], 0);
     assert!(!of_server.contains("MISCONF"), "{of_server}");
+    assert!(of_server.contains("1 object not verified"), "{of_server}");
 }
 
 #[test]

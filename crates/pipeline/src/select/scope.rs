@@ -7,7 +7,7 @@ use super::dependencies::Dependencies;
 use crate::failure::Failure;
 use object::{CollectMap, ObjectExt, Selector, Value};
 use report::claims::{ClaimEvidence, ClaimResult};
-use report::{Chapter, CheckResult, Finding, Impact, Note, ObjectRef, Outcome};
+use report::{Chapter, CheckResult, Finding, Gap, GapKind, Impact, Note, ObjectRef, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -125,8 +125,7 @@ impl<'a> Scope<'a> {
 
     /// Returns whether a caller logs errors about a selected workload, which may not notice that its responses are wrong.
     fn is_error_of_caller(&self, finding: &Finding) -> bool {
-        let is_caller = finding.owner.as_ref().is_some_and(|owner| self.dependencies.callers.contains(owner));
-        if !is_caller || finding.code != rules::codes::POD_LOGS_ERRORS {
+        if self.logging_caller(finding).is_none() {
             return false;
         }
 
@@ -192,6 +191,7 @@ impl<'a> Scope<'a> {
         let is_related =
             |finding: &Finding| self.is_about_server(finding) || self.is_error_of_caller(finding);
         let kept = &linked | &self.kept_identities(chapter, &is_related);
+        self.doubt_callers(chapter, &kept);
         self.filter_claims(chapter, &kept);
 
         for findings in
@@ -209,6 +209,24 @@ impl<'a> Scope<'a> {
         hidden
     }
 
+    /// The errors of a caller may be about a selected workload, even if they do not name it.
+    fn doubt_callers(&self, chapter: &mut Chapter, kept: &BTreeSet<String>) {
+        for check in &mut chapter.checks {
+            for finding in check.findings.iter().filter(|finding| !kept.contains(&finding.identity)) {
+                let Some(caller) = self.logging_caller(finding) else { continue };
+
+                let reason = "it calls a selected workload, and its errors may be about that";
+                let gap = Gap::new(GapKind::NotVerified, format!("the errors of {caller}"), reason);
+                check.gaps.push(gap.about(finding.object.clone()).remedy("check the whole namespace"));
+            }
+        }
+    }
+
+    fn logging_caller<'f>(&self, finding: &'f Finding) -> Option<&'f ObjectRef> {
+        let owner = finding.owner.as_ref().filter(|_| finding.code == rules::codes::POD_LOGS_ERRORS);
+        owner.filter(|owner| self.dependencies.callers.contains(owner))
+    }
+
     /// Keeps the claims and the gaps of the covered objects. Another workload stays if it may block the drain for all.
     fn filter_claims(&self, chapter: &mut Chapter, kept: &BTreeSet<String>) {
         let is_covered = |object: &ObjectRef| self.contains(&key_of_reference(object));
@@ -221,8 +239,17 @@ impl<'a> Scope<'a> {
             claims.retain(&|claim| is_covered(&claim.object) || claim.evidence().iter().any(blocks_drain));
         }
 
-        for gaps in chapter.checks.iter_mut().map(|check| &mut check.gaps).chain([&mut chapter.gaps]) {
-            gaps.retain_mut(|gap| gap.select(&is_covered));
+        chapter.gaps.retain_mut(|gap| gap.select(&is_covered));
+
+        // The logs of callers and servers are evidence about the selection too.
+        let view = self.view.recording();
+        let is_related = |object: &ObjectRef| {
+            let pod = view.get("pods", &object.namespace, &object.name).filter(|_| object.kind == "Pod");
+            is_covered(object)
+                || pod.is_some_and(|pod| self.is_caller(pod) || self.dependencies.servers.contains(object))
+        };
+        for check in &mut chapter.checks {
+            check.gaps.retain_mut(|gap| gap.select(&is_related));
         }
     }
 

@@ -113,7 +113,8 @@ fn repair(view: &View, finding: &mut Finding, pod: &Value, object: &Value, faile
     }
 
     // The old template would run with the new configuration. Only Helm restores both.
-    if managed_by::deployer(object).is_none() {
+    let has_deployer = |object: &Value| managed_by::deployer(object).is_some();
+    if !has_deployer(object) || !crate::workload::get(view, &workload).is_some_and(has_deployer) {
         finding.actions.retain(|action| !matches!(action, Action::RollBack(_)));
     }
     finding

@@ -12,7 +12,7 @@ const NAMED_MAX: usize = 4;
 const VALUE_CHARS_MAX: usize = 90;
 
 /// The fields of a container that most often break it, in that order.
-const SUSPECTS: [&str; 5] = ["image", "command", "args", "env", "resources"];
+pub(super) const SUSPECTS: [&str; 5] = ["image", "command", "args", "env", "resources"];
 
 /// Returns the changes from one template to another, the most suspect first. An added or removed map is split into
 /// its fields.

@@ -162,6 +162,10 @@ fn can_cause(finding: &Finding, changes: &[Change<'_>]) -> bool {
     match Code::parse(&finding.code) {
         Some(codes::WORKLOAD_WEBHOOK_DOWN) => false,
         Some(codes::POD_UNSCHEDULABLE) => touches(&PLACEMENT) && !changes.iter().all(adds_toleration),
+        // Pod Security does not look at what a container runs.
+        Some(codes::WORKLOAD_REFUSED_BY_SECURITY) => {
+            !changes.iter().all(|change| differences::SUSPECTS.iter().any(|field| has_field(change, field)))
+        }
         Some(codes::POD_NOT_SCHEDULED) => touches(&["schedulerName"]),
         Some(codes::WORKLOAD_OVER_QUOTA | codes::WORKLOAD_OUTSIDE_LIMITS) => {
             touches(&["resources"]) || changes.iter().any(is_whole_container)

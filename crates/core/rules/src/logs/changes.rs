@@ -23,6 +23,8 @@ pub(super) const RECENT: Duration = Duration::from_mins(5);
 pub(super) enum Doubt {
     /// Errors have stopped so recently that they may come back.
     RecentErrors,
+    /// Warnings have begun, but most of the work seems to go on.
+    NewWarnings,
     /// The program may be idle, or it may hang.
     Silence,
     /// Nothing shows that a new pod does the work of the one that it has replaced.
@@ -56,6 +58,12 @@ impl<'a> Log<'a> {
         let errors = self.messages.iter().filter(|message| message.level >= Level::Error);
         if errors.filter(|error| error.time.is_some_and(is_recent)).count() >= ERRORS_MIN {
             return Some(Doubt::RecentErrors);
+        }
+
+        let mut warnings = self.messages.clone();
+        warnings.retain(|message| message.level == Level::Warning);
+        if (0..warnings.len()).any(|at| self.rises_at(&warnings, at) && self.goes_on(&warnings[at..])) {
+            return Some(Doubt::NewWarnings);
         }
 
         let mut latest = self.messages.iter().rev().take(ERRORS_MIN);

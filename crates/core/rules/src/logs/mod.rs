@@ -137,6 +137,9 @@ fn gap(doubt: Doubt, owner: &ObjectRef) -> Gap {
         Doubt::OnlyStart => {
             (format!("the work of {owner}"), "its new pod has logged only its start".to_owned())
         }
+        Doubt::NewWarnings => {
+            (format!("new warnings of {owner}"), "they go on, but do not dominate its log".to_owned())
+        }
         Doubt::UnreadLines => (
             format!("earlier log lines of {owner}"),
             format!("the lines that were read cover less than {recent}"),

@@ -129,6 +129,10 @@ fn a_log_that_settles_nothing_is_a_gap() {
     assert!(gaps(&[work(40..60), repeated(REFUSED, 45..46)]).is_empty());
     assert!(gaps(&[repeated(REFUSED, 56..57), work(57..60)]).is_empty());
     assert!(gaps(&[work(40..41)]).is_empty());
+
+    let warning = |minutes| gaps(&[work(50..60).repeat(3), repeated("WARN still queued", minutes)]);
+    assert_eq!(warning(57..60), ["new warnings of Deployment shop/web"]);
+    assert!(warning(50..60).is_empty());
 }
 
 #[test]
