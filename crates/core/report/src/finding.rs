@@ -201,7 +201,7 @@ impl Basis {
     }
 }
 
-/// The place in an input file at which an object starts.
+/// A line of an input file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Location {
     /// The path, relative to the working directory if the file is inside it.
@@ -214,6 +214,17 @@ impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
     }
+}
+
+/// The field that a finding is about, if its evidence does not name it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FieldRef {
+    /// A JSON pointer into the finding's object.
+    Pointer(String),
+    /// The message with which the API server rejects the object.
+    Rejection(String),
+    /// A JSON pointer into the values of a Helm release.
+    HelmValue(String),
 }
 
 /// A rule that a policy lacks.
@@ -305,6 +316,11 @@ pub struct Finding {
     /// Where the object was read, if the input is a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<Location>,
+    #[serde(skip)]
+    pub field: Option<FieldRef>,
+    /// Where the field at fault is set. That may be another file than the object's, such as a patch or a values file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub field_location: Option<Location>,
     /// How the finding was established. Only `rehearse` sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<Basis>,
@@ -352,6 +368,8 @@ impl Finding {
             caused_by: None,
             shared_cause: None,
             location: None,
+            field: None,
+            field_location: None,
             basis: None,
             rank: None,
         }
@@ -396,6 +414,32 @@ impl Finding {
     pub fn evidence(mut self, evidence: Evidence) -> Self {
         self.evidence.push(evidence);
         self
+    }
+
+    /// Names the field at fault by its JSON pointer in the object.
+    #[must_use]
+    pub fn at_field(mut self, pointer: impl Into<String>) -> Self {
+        self.field = Some(FieldRef::Pointer(pointer.into()));
+        self
+    }
+
+    /// Names the field at fault by the API server's message about it.
+    #[must_use]
+    pub fn at_rejected_field(mut self, message: impl Into<String>) -> Self {
+        self.field = Some(FieldRef::Rejection(message.into()));
+        self
+    }
+
+    /// Names the field at fault by its JSON pointer in the values of a Helm release.
+    #[must_use]
+    pub fn at_helm_value(mut self, pointer: impl Into<String>) -> Self {
+        self.field = Some(FieldRef::HelmValue(pointer.into()));
+        self
+    }
+
+    /// Returns the line to display: that of the field, or else the first of the object.
+    pub fn shown_location(&self) -> Option<&Location> {
+        self.field_location.as_ref().or(self.location.as_ref())
     }
 
     /// Sets why it matters.

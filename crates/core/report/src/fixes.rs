@@ -70,6 +70,9 @@ pub struct Patch {
     /// The shell command that applies the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apply: Option<String>,
+    /// The file with a unified diff that makes the same change in the manifests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_diff: Option<String>,
 }
 
 /// A finding of a kind that has a mechanical remedy, but for which no patch was written.
@@ -122,6 +125,12 @@ impl Fixes {
             });
         }
 
+        let in_source = self.patches.iter().filter(|patch| patch.source_diff.is_some()).count();
+        if in_source > 0 {
+            sentences
+                .push(format!("For {in_source} of {}, source.diff edits your files.", self.patches.len()));
+        }
+
         let count = |status| self.unfixed.iter().filter(|unfixed| unfixed.status == status).count();
         let tried = [UnfixedStatus::Rejected, UnfixedStatus::NotTested]
             .into_iter()
@@ -164,6 +173,7 @@ impl Patch {
                 format!("{manager}; change it there too, or the patch may be reverted"),
             ));
         }
+        facts.extend(self.source_diff.clone().map(|file| ("Diff of the source", file)));
         facts
     }
 }

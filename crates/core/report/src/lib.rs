@@ -70,7 +70,7 @@ pub use decision::Decision;
 pub use edge::EdgeKind;
 pub use examined::Examined;
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
-pub use finding::{Basis, Evidence, Finding, Impact, Location, MissingRule, ObjectRef, Standing};
+pub use finding::{Basis, Evidence, FieldRef, Finding, Impact, Location, MissingRule, ObjectRef, Standing};
 pub use fixes::{FindingRef, Fixes, Patch, RemainingDowntime, Unfixed, UnfixedStatus};
 pub use headline::Headline;
 #[doc(hidden)]

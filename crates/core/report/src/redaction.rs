@@ -35,7 +35,8 @@ const FIXED: [&str; 21] = [
     "loss_codes",
 ];
 /// The fields with the names of objects and files, which are useless unless they are exact.
-const NAMING: [&str; 8] = ["source", "name", "namespace", "location", "file", "directory", "apply", "next"];
+const NAMING: [&str; 9] =
+    ["source", "source_diff", "name", "namespace", "location", "file", "directory", "apply", "next"];
 
 /// What a field holds.
 #[derive(Clone, Copy, PartialEq)]

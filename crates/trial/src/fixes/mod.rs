@@ -168,6 +168,7 @@ impl FixSearch<'_> {
             diff: diff::of(patch),
             file,
             apply,
+            source_diff: None,
             object,
         }
     }

@@ -109,6 +109,7 @@ pub(super) fn table(text: &mut String, outline: &Outline<'_>, entries: &[&Ranked
         let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
         let object = plain(&format!("{}{chapter}", finding.shown_object()));
         let mut lines = vec![finding.title.clone()];
+        lines.extend(finding.shown_location().map(|location| format!("File: {location}")));
         lines.extend(finding.too_new.then(|| "Too new: its grace period has not ended".to_owned()));
         lines.extend(finding.basis.map(|basis| format!("Basis: {}", basis.words())));
         lines.extend(finding.diagnosis.iter().map(ToString::to_string));

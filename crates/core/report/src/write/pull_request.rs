@@ -85,7 +85,8 @@ fn problem(entry: &Ranked<'_>) -> String {
         clipped(&finding.title)
     );
 
-    let mut details: Vec<String> = finding.diagnosis.iter().map(ToString::to_string).collect();
+    let mut details = Vec::from_iter(finding.shown_location().map(|location| format!("file: {location}")));
+    details.extend(finding.diagnosis.iter().map(ToString::to_string));
     details.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
     details.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
     if !entry.is_symptom {

@@ -110,7 +110,7 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
     lines.extend(finding.remedy.iter().map(|step| format!("help: {step}")));
 
     // Code scanning needs a file for each result. An object without one gets a path made of its name.
-    let (uri, line) = finding.location.as_ref().map_or_else(
+    let (uri, line) = finding.shown_location().map_or_else(
         || (uri(&["", &object.kind, &object.full_name()].join("/"), true), 1),
         |location| (uri(&location.file, false), location.line),
     );

@@ -130,6 +130,7 @@ fn fixes() -> report::Fixes {
             diff: String::new(),
             file: text(),
             apply: text(),
+            source_diff: text(),
         }],
         unfixed: vec![report::Unfixed {
             finding,

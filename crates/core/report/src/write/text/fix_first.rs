@@ -73,6 +73,9 @@ impl Page {
         );
 
         self.wrapped("   ", PLAIN, &finding.title);
+        if place == Place::Summary {
+            self.source_line("   ", finding);
+        }
         if let Some(observation) = finding.diagnosis.first() {
             self.wrapped(&format!("   {}: ", observation.kind.as_str()), PLAIN, &observation.text);
         }

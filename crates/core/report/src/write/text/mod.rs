@@ -12,7 +12,7 @@ use super::outline::{Cause, Outline, affected, cause_text};
 use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason, workloads};
 use crate::phrase::plural;
 use crate::rank::Ranked;
-use crate::{Chapter, Code, Decision, Outcome, ProblemKind, Report, Standing, Verdict};
+use crate::{Chapter, Code, Decision, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
 use fix_first::Place;
 use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
 
@@ -166,10 +166,7 @@ impl Page {
             return;
         }
 
-        if let Some(location) = finding.location.as_ref().filter(|_| !finding.follows_from_version()) {
-            let line = format!("--> {}", self.paint(DIM, &location.to_string()));
-            self.line(&format!("{}{line}", if columns(&line) + 4 > self.width() { "" } else { "    " }));
-        }
+        self.source_line("    ", finding);
 
         // Findings of one code that are grouped have much the same diagnosis, but each program has its own errors.
         let is_repeat = entry.is_symptom
@@ -207,6 +204,17 @@ impl Page {
         for step in &finding.remedy {
             self.step("    help: ", step);
         }
+    }
+
+    /// Writes the file and line of a finding without wrapping them, so that a terminal can open the file.
+    fn source_line(&mut self, indent: &str, finding: &Finding) {
+        let Some(location) = finding.shown_location().filter(|_| !finding.follows_from_version()) else {
+            return;
+        };
+
+        let line = format!("--> {}", self.paint(DIM, &location.to_string()));
+        let indent = if columns(&line) + indent.len() > self.width() { "" } else { indent };
+        self.line(&format!("{indent}{line}"));
     }
 
     fn figures(&mut self, chapter: &Chapter) {

@@ -59,7 +59,8 @@ pub fn whole() -> Report {
             .map(str::to_owned)
             .to_vec(),
     ];
-    crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });
+    crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 3 });
+    crashing.field_location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });
     let service = ObjectRef::new("v1", "Service", "shop", "search");
     let mut symptom = Finding::unregistered("NO_ENDPOINTS", Outcome::Fail, service, "has no ready endpoints");
     symptom.caused_by = Some(crashing.identity.clone());
