@@ -48,6 +48,7 @@ mod origins;
 mod parallel;
 mod record;
 pub mod redact;
+pub mod repository;
 
 pub use cluster::{
     BUILT_IN, CUSTOM, CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, DataError, Filter, OBJECTS_MAX, PAGE_OBJECTS,

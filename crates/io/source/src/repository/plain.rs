@@ -1,0 +1,58 @@
+//! Directories of plain manifests.
+
+use super::Repository;
+use super::manifests::identity;
+use super::recipe::{Content, Recipe};
+use super::tree::{parent, shown};
+use object::ObjectExt;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// Returns one recipe for each directory in which some of the files have manifests.
+pub(super) fn recipes<'a>(
+    repository: &Repository<'_>,
+    files: impl Iterator<Item = &'a PathBuf>,
+) -> Vec<Recipe> {
+    let mut directories: BTreeMap<&Path, Vec<PathBuf>> = BTreeMap::new();
+    for file in files {
+        let manifests = repository.tree.manifests(file);
+        if !manifests.objects.is_empty() || manifests.error.is_some() {
+            directories.entry(parent(file)).or_default().push(file.clone());
+        }
+    }
+
+    let mut recipes = Vec::new();
+    for (directory, files) in directories {
+        let mut recipe = Recipe::standalone(repository, directory);
+        recipe.add(&repository.tree, Content::Files(files));
+        recipes.push(recipe);
+    }
+    recipes
+}
+
+/// Puts directories into one environment, unless they define the same object. Those are separated where their paths diverge, so
+/// that `prod/web` and `staging/web` also take `prod/db` and `staging/cache` with them.
+pub(super) fn assign_environments(recipes: &mut [Recipe]) {
+    let mut last_definitions: BTreeMap<String, &Path> = BTreeMap::new();
+    let mut boundaries: BTreeSet<PathBuf> = BTreeSet::new();
+
+    for recipe in &*recipes {
+        let directory = recipe.unit.directory.as_path();
+
+        // Applications that share a namespace often each define it.
+        for object in recipe.written().filter(|object| object.kind() != "Namespace") {
+            if let Some(other) = last_definitions.insert(identity(object), directory)
+                && other != directory
+            {
+                let shared = directory.iter().zip(other).take_while(|(one, another)| one == another).count();
+                boundaries
+                    .extend([directory, other].map(|path| path.iter().take(shared + 1).collect::<PathBuf>()));
+            }
+        }
+    }
+
+    for recipe in recipes {
+        let boundary = recipe.unit.directory.ancestors().find(|ancestor| boundaries.contains(*ancestor));
+        recipe.unit.environment = shown(boundary.unwrap_or(Path::new("")));
+    }
+}
