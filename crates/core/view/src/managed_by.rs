@@ -12,6 +12,16 @@ use crate::managers::writers;
 const FLUX: [(&str, &str); 2] =
     [("helm.toolkit.fluxcd.io", "HelmRelease"), ("kustomize.toolkit.fluxcd.io", "Kustomization")];
 
+/// The prefixes of the labels and annotations with which EKS, kOps and OpenShift mark their own objects.
+const PLATFORM_KEYS: [&str; 4] = [
+    "eks.amazonaws.com/component",
+    "addon.kops.k8s.io/",
+    "include.release.openshift.io/",
+    "operator.openshift.io/",
+];
+
+const PLATFORM_NAMESPACES: [&str; 4] = ["kube-system", "openshift", "openshift-*", "gke-managed-*"];
+
 /// A Helm release or a GitOps object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deployer<'a> {
@@ -110,6 +120,31 @@ pub fn operator(object: &Value) -> Option<String> {
     controller.filter(|_| !is_deployed).map(|controller| controller.name().to_owned())
 }
 
+/// Returns whether GKE, AKS or RKE2 ships the workload, and so upgrades it with the control plane.
+pub fn is_upgraded_by_provider(workload: &Value) -> bool {
+    workload.label("addonmanager.kubernetes.io/mode") == Some("Reconcile")
+        || workload.label("kubernetes.azure.com/managedby") == Some("aks")
+        || workload.annotation("meta.helm.sh/release-name").is_some_and(|name| name.starts_with("rke2-"))
+}
+
+/// Returns whether an object is part of the Kubernetes distribution or of the managed service.
+///
+/// Platforms leave many of their objects unmarked. In their namespaces, an object is therefore the user's only if it is a
+/// manifest, or if Helm or a GitOps tool deploys it.
+pub fn is_of_platform(object: &Value) -> bool {
+    let metadata = &object["metadata"];
+    let mut keys = metadata["labels"].entries().chain(metadata["annotations"].entries());
+    let is_marked = keys.any(|(key, _)| PLATFORM_KEYS.iter().any(|start| key.as_str().starts_with(start)));
+    if is_marked || is_upgraded_by_provider(object) {
+        return true;
+    }
+
+    let is_reserved =
+        PLATFORM_NAMESPACES.iter().any(|pattern| object::name_fits(pattern, object.namespace()));
+    let is_stored = !object.uid().is_empty() || !metadata["creationTimestamp"].is_empty();
+    is_reserved && is_stored && deployer(object).is_none()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -130,6 +165,21 @@ mod tests {
         assert_eq!(check(&format!("{flux}, {helm}")).as_deref(), Some("Flux HelmRelease flux/shop"));
         assert_eq!(check(argo_cd).as_deref(), Some("Argo CD Application team/shop"));
         assert_eq!(check("labels: {app.kubernetes.io/instance: shop}"), None);
+    }
+
+    #[test]
+    fn an_object_in_a_namespace_of_the_platform_needs_a_sign_of_the_user() {
+        let check = |metadata: &str| is_of_platform(&object("Deployment", metadata));
+
+        assert!(check("uid: a, namespace: openshift-console"));
+        assert!(check(
+            "uid: a, namespace: kube-system, annotations: {meta.helm.sh/release-name: rke2-coredns}"
+        ));
+        assert!(check("uid: a, namespace: dns, labels: {eks.amazonaws.com/component: coredns}"));
+
+        assert!(!check("uid: a, namespace: kube-system, annotations: {meta.helm.sh/release-name: reloader}"));
+        assert!(!check("namespace: kube-system"));
+        assert!(!check("uid: a, namespace: shop"));
     }
 
     #[test]

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, OrderBy};
 use report::{Finding, ObjectRef};
+use view::managed_by::is_upgraded_by_provider;
 
 use super::Upgrade;
 use super::add_on_changes::VersionChange;
 use super::data::UpgradeData;
-use super::installations::{installations, is_upgraded_by_provider, running};
+use super::installations::{installations, running};
 use super::platforms::NodePlatforms;
 use crate::codes;
 use crate::context::CheckContext;

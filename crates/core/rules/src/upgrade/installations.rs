@@ -52,13 +52,6 @@ pub(super) fn settings(view: &View, template: &Template<'_>, version: Option<&Ve
     lines.join("\n") + "\n"
 }
 
-/// Returns whether GKE, AKS or RKE2 ships the workload, and so upgrades it with the control plane.
-pub(super) fn is_upgraded_by_provider(workload: &Value) -> bool {
-    workload.label("addonmanager.kubernetes.io/mode") == Some("Reconcile")
-        || workload.label("kubernetes.azure.com/managedby") == Some("aks")
-        || workload.annotation("meta.helm.sh/release-name").is_some_and(|name| name.starts_with("rke2-"))
-}
-
 /// Returns the first workload for each namespace and version of an add-on.
 pub(super) fn installations<'a>(
     running: &[Template<'a>],

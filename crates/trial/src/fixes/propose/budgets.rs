@@ -116,7 +116,7 @@ impl<'a> Proposer<'a> {
             let pods = self.protected_by(budget).len();
             let terms = selector_of(budget).requirements().len();
 
-            let is_editable = managed_by::operator(given).is_none();
+            let is_editable = managed_by::operator(given).is_none() && !managed_by::is_of_platform(given);
             (is_editable, pods, blocks(budget, pods), managed_by::deployer(given).is_none(), Reverse(terms))
         })
     }

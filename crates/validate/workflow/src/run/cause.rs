@@ -116,6 +116,7 @@ impl Causes {
             finding.stages.clear();
             // The file exists only inside the step.
             finding.location = None;
+            finding.field_location = None;
             finding.outcome = finding.outcome.min(outcome);
             finding.about([workflow, step, original.subject.as_str()])
         };
