@@ -597,21 +597,6 @@ addOnChanges:
       message: is not enforced by Calico 3.32 and later, and the cluster has no ClusterNetworkPolicy
       remedy: convert it to a ClusterNetworkPolicy
 
-  - name: flux-stored-versions
-    addOn: Flux source-controller
-    versions: "1.7-"
-    source: https://github.com/fluxcd/flux2/issues/5598
-    checked: 2026-02-25
-    rule:
-      code: UPGRADE_ADDON_BREAKING_CHANGE
-      kinds: CustomResourceDefinition
-      variables:
-        removed: object.field('status.storedVersions', []).filter(version, version in ['v1beta1', 'v2beta1'])
-      when: object.metadata.name.endsWith('.toolkit.fluxcd.io')
-      require: size(removed) == 0
-      message: lists {{ removed }} as stored, so the API server rejects the CRD of Flux 2.7 and later
-      remedy: run flux migrate before you upgrade Flux
-
   - name: loki-removed-options
     addOn: Loki
     versions: "3.0-"

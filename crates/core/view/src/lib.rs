@@ -31,6 +31,7 @@ mod deprecated_api;
 mod dump_time;
 pub mod externally_managed;
 pub mod hashed;
+pub mod helm;
 mod known_kind;
 pub mod logs;
 mod lookup;

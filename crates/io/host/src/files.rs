@@ -128,17 +128,17 @@ pub fn is_same_file(one: &Path, other: &Path) -> bool {
     identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
-/// A temporary file for child processes. No directory lists it, so it disappears however this process ends.
-pub struct UnnamedFile(fs::File);
+/// Data that a child process reads as a file. It passes through a pipe, so it never reaches the disk.
+pub struct PipedFile(io::PipeReader);
 
-impl UnnamedFile {
-    pub fn new(bytes: &[u8]) -> io::Result<Self> {
-        let file = tempfile::tempfile()?;
-        // On macOS, a child reads from this descriptor's position, which therefore stays at the start.
-        std::os::unix::fs::FileExt::write_all_at(&file, bytes, 0)?;
-        rustix::io::fcntl_setfd(&file, rustix::io::FdFlags::empty())?;
+impl PipedFile {
+    pub fn new(bytes: Vec<u8>) -> io::Result<Self> {
+        let (reader, mut writer) = io::pipe()?;
+        rustix::io::fcntl_setfd(&reader, rustix::io::FdFlags::empty())?;
 
-        Ok(Self(file))
+        // The write fails only if the child exits without reading, which it reports itself.
+        std::thread::Builder::new().spawn(move || drop(writer.write_all(&bytes)))?;
+        Ok(Self(reader))
     }
 
     /// Returns the path at which one child can read it.

@@ -1,10 +1,11 @@
-//! Helm 3 releases. Helm stores each release in a Secret, with its manifests and values.
+//! Helm releases. Helm stores each revision in a Secret or a ConfigMap, with its manifests and values.
 //!
 //! `data.release` is JSON, compressed with gzip, encoded in base64, and encoded again like all Secret data
-//! (`pkg/storage/driver/util.go` of Helm). Only the manifests of the deployed release are kept, except for
-//! Secrets; values and templates are dropped.
+//! (`pkg/storage/driver/util.go` of Helm). A view gets only the chart's metadata and the manifests of the deployed
+//! revision, without Secrets. The values and templates are read separately, as a [`StoredRelease`].
 
 use crate::redact::REDACTED_DATA;
+use crate::render::ChartContents;
 use base64ct::{Base64, Encoding};
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use host::text::decode_base64;
@@ -16,6 +17,37 @@ pub(crate) const RELEASE_TYPE: &str = "helm.sh/release.v1";
 
 /// The size limit for a decompressed release. A Secret holds 1 MiB.
 const RELEASE_BYTES_MAX: usize = 64 << 20;
+
+/// The field that marks a release whose values were left out of a copy. Helm ignores it.
+const VALUES_REMOVED: &str = "seaworthy_values_removed";
+
+/// The chart and the values of a revision. It has no `Debug`, because values may be secret.
+pub struct StoredRelease {
+    /// A copy without Secrets has only its metadata.
+    pub chart: ChartContents,
+    /// The user's values, or `None` if a copy has left them out.
+    pub values: Option<Value>,
+}
+
+impl StoredRelease {
+    /// Decodes a Secret or ConfigMap that has not been redacted.
+    pub fn of(stored: &Value) -> Option<Self> {
+        let release = parse(stored).ok()?;
+        let chart = &release["chart"];
+
+        let files = chart["templates"].items().iter().filter_map(|file| decode_base64(file["data"].str()));
+        let templates = String::from_utf8_lossy(&files.flatten().collect::<Vec<u8>>()).into_owned();
+
+        Some(Self {
+            chart: ChartContents {
+                metadata: chart["metadata"].clone(),
+                defaults: chart["values"].clone(),
+                templates,
+            },
+            values: (!release[VALUES_REMOVED].bool()).then(|| release["config"].clone()),
+        })
+    }
+}
 
 /// Why a release cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -37,18 +69,18 @@ enum ReleaseError {
     InvalidManifest(#[from] yaml::YamlError),
 }
 
-/// Adds the installed objects to the Secret of a deployed release, in the field `release`. Other objects are
+/// Adds the installed objects to the Secret or ConfigMap of a deployed release, in the field `release`. Other objects are
 /// unchanged.
-pub(crate) fn keep_manifests(secret: &mut Value) {
-    let is_superseded = secret.label("status").is_some_and(|status| status != "deployed");
-    if secret["type"] != RELEASE_TYPE || is_superseded {
+pub(crate) fn keep_manifests(stored: &mut Value) {
+    let is_superseded = stored.label("status").is_some_and(|status| status != "deployed");
+    if is_superseded || stored["type"] != RELEASE_TYPE && !is_release_config_map(stored) {
         return;
     }
-    let name = secret.label("name").unwrap_or(secret.name()).to_owned();
-    let release = read(secret["data"]["release"].str())
-        .unwrap_or_else(|error| Some(value!({"error": error.to_string()})));
+
+    let name = stored.label("name").unwrap_or(stored.name()).to_owned();
+    let release = read(stored).unwrap_or_else(|error| Some(value!({"error": error.to_string()})));
     if let Some(release) = release {
-        secret.set(&["release"], release.with(&["name"], name));
+        stored.set(&["release"], release.with(&["name"], name));
     }
 }
 
@@ -71,10 +103,16 @@ pub(crate) fn is_release_config_map(object: &Value) -> bool {
 /// the Secrets in its manifests. Helm can still list, upgrade and uninstall it.
 pub(crate) fn without_secrets(object: &Value) -> Option<String> {
     let is_secret = object.kind() == "Secret" && object["type"] == RELEASE_TYPE;
-    let stored = object["data"]["release"].as_str().filter(|_| is_secret || is_release_config_map(object))?;
-    let whole = parse(&if is_secret { decode_base64(stored)? } else { stored.as_bytes().to_vec() }).ok()?;
+    if !is_secret && !is_release_config_map(object) {
+        return None;
+    }
+
+    let whole = parse(object).ok()?;
     let mut release = value!({"chart": {"metadata": &whole["chart"]["metadata"]}});
-    for field in ["name", "namespace", "version", "apply_method"] {
+    if !whole["config"].is_empty() {
+        release.set(&[VALUES_REMOVED], true);
+    }
+    for field in ["name", "namespace", "version", "apply_method", VALUES_REMOVED] {
         release.set_or_omit(&[field], &whole[field]);
     }
     for field in ["status", "first_deployed", "last_deployed"] {
@@ -109,18 +147,24 @@ fn objects_of(manifest: &str) -> Result<Vec<Value>, ReleaseError> {
     Ok(documents.into_iter().flat_map(open).filter(|object| !object.kind().is_empty()).collect())
 }
 
-fn parse(stored: &[u8]) -> Result<Value, ReleaseError> {
-    let packed = std::str::from_utf8(stored).ok().and_then(decode_base64).ok_or(ReleaseError::NotBase64)?;
+fn parse(stored: &Value) -> Result<Value, ReleaseError> {
+    let text = stored["data"]["release"].str();
+    if text == REDACTED_DATA {
+        return Err(ReleaseError::Redacted);
+    }
+
+    let mut packed = decode_base64(text).ok_or(ReleaseError::NotBase64)?;
+    if stored.kind() != "ConfigMap" {
+        packed = std::str::from_utf8(&packed).ok().and_then(decode_base64).ok_or(ReleaseError::NotBase64)?;
+    }
+
     let release = if packed.starts_with(&[0x1f, 0x8b]) { unpack(&packed)? } else { packed };
     let limits = json::Limits { bytes_max: RELEASE_BYTES_MAX, ..json::Limits::default() };
     Ok(json::parse_within(&release, limits)?)
 }
 
-fn read(text: &str) -> Result<Option<Value>, ReleaseError> {
-    if text == REDACTED_DATA {
-        return Err(ReleaseError::Redacted);
-    }
-    let release = parse(&decode_base64(text).ok_or(ReleaseError::NotBase64)?)?;
+fn read(stored: &Value) -> Result<Option<Value>, ReleaseError> {
+    let release = parse(stored)?;
     if release["info"]["status"] != "deployed" {
         return Ok(None);
     }
@@ -128,6 +172,7 @@ fn read(text: &str) -> Result<Option<Value>, ReleaseError> {
     objects.retain(|object| object.kind() != "Secret");
     Ok(Some(value!({
         "revision": &release["version"], "chart": &release["chart"]["metadata"]["name"],
+        "kubeVersion": &release["chart"]["metadata"]["kubeVersion"], "applyMethod": &release["apply_method"],
         "hasValues": !release["config"].is_empty(), "objects": objects,
     })))
 }
@@ -173,6 +218,21 @@ mod tests {
         let mut old = secret("superseded", manifest);
         keep_manifests(&mut old);
         assert!(old["release"].is_null());
+    }
+
+    #[test]
+    fn a_release_in_a_config_map_is_read_and_copied_without_its_values() {
+        let secret = secret("deployed", "{kind: Service, metadata: {name: a}}");
+        let once = String::from_utf8(decode_base64(secret["data"]["release"].str()).unwrap()).unwrap();
+        let mut stored = value!({"kind": "ConfigMap", "metadata": {"labels": {"owner": "helm"}}, "data": {"release": once}});
+        assert_eq!(StoredRelease::of(&stored).unwrap().values, Some(value!({"password": "hunter2"})));
+
+        crate::redact::redact_for_copy(&mut stored);
+        assert_eq!(StoredRelease::of(&stored).unwrap().values, None);
+        assert!(!parse(&stored).unwrap().to_string().contains("hunter2"));
+
+        keep_manifests(&mut stored);
+        assert_eq!(stored["release"]["objects"][0].kind(), "Service");
     }
 
     #[test]

@@ -48,6 +48,7 @@ mod origins;
 mod parallel;
 mod record;
 pub mod redact;
+pub mod render;
 pub mod repository;
 
 pub use cluster::{
@@ -60,7 +61,7 @@ pub use error::SourceError;
 pub use files::{
     FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream,
 };
-pub use helm::is_release;
+pub use helm::{StoredRelease, is_release};
 pub use loaded::{LoadProblem, Loaded, NowFrom, Objects, OnDemand, Options, Origin, PlacedObject, Progress};
 pub use origins::Origins;
 pub use record::{

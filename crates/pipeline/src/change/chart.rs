@@ -3,7 +3,7 @@
 use super::{ChangeOptions, tool};
 use crate::failure::Failure;
 use crate::files;
-use host::files::UnnamedFile;
+use host::files::PipedFile;
 use object::{ObjectExt, OrderBy, Value, value, yaml};
 use schema::Schema;
 use std::collections::BTreeSet;
@@ -100,7 +100,7 @@ impl Chart {
         // A values file may be a pipe with decrypted values, which can be read only once and must not stay on the disk.
         let mut copies = Vec::new();
         for (_, text) in &self.values {
-            let copy = UnnamedFile::new(text.as_bytes())
+            let copy = PipedFile::new(text.clone().into_bytes())
                 .map_err(|error| Failure::unchecked(format!("cannot create a temporary file: {error}")))?;
             helm.arg(format!("--values={}", copy.path()));
             copies.push(copy);

@@ -48,14 +48,16 @@ const INSTALL_ORDER: [&str; 32] = [
 ];
 
 /// The release that a change installs or upgrades.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct HelmRelease {
     pub name: String,
     /// The objects of the chart's `crds` directories. `None` if they may be among the manifests.
     pub crds: Option<Vec<Value>>,
+    /// The major version of the Helm that applies it, if that is known.
+    pub helm_major: Option<u32>,
 }
 
-/// A deployed release whose Secret was read.
+/// A deployed release whose Secret or ConfigMap was read.
 #[derive(Clone, Copy, Debug)]
 pub struct InstalledRelease<'a> {
     pub namespace: &'a str,
@@ -64,14 +66,16 @@ pub struct InstalledRelease<'a> {
     pub chart: &'a str,
     /// Whether it was installed with values of its own.
     pub has_values: bool,
-    revision: i64,
+    /// The redacted Secret or ConfigMap.
+    pub storage: &'a Value,
+    pub revision: i64,
     /// Its manifests, without Secrets and hooks.
-    objects: &'a [Value],
+    pub objects: &'a [Value],
 }
 
 /// Returns the deployed releases of a cluster.
 pub fn installed_releases(view: &View) -> impl Iterator<Item = InstalledRelease<'_>> {
-    let secrets = view.list("secrets").filter(|secret| !secret["release"]["objects"].is_null());
+    let secrets = view::helm::deployed(view).filter(|secret| !secret["release"]["objects"].is_null());
     secrets.map(|secret| {
         let release = &secret["release"];
         InstalledRelease {
@@ -79,6 +83,7 @@ pub fn installed_releases(view: &View) -> impl Iterator<Item = InstalledRelease<
             name: release["name"].str(),
             chart: release["chart"].str(),
             has_values: release["hasValues"].bool(),
+            storage: secret,
             revision: release["revision"].int(),
             objects: release["objects"].items(),
         }
@@ -127,7 +132,29 @@ impl<'a> Release<'a> {
     pub(super) fn is_installed(&self) -> bool {
         // A kept object outlives its release.
         self.stored.is_some()
+            || self.latest().is_some_and(|latest| latest.label("status") != Some("uninstalled"))
             || self.cluster.snapshot().iter().any(|(_, object)| self.owns(object) && !is_kept(object))
+    }
+
+    fn latest(&self) -> Option<&'a Value> {
+        view::helm::latest(self.cluster, self.namespace, self.name)
+    }
+
+    /// Helm 4 installs with server-side apply, and upgrades a release in the way in which it was last applied.
+    pub(super) fn applies_server_side(&self, helm_major: Option<u32>) -> bool {
+        if helm_major == Some(3) {
+            return false;
+        }
+        if let Some(method) = self.stored.and_then(|it| it.storage["release"]["applyMethod"].as_str()) {
+            return method == "ssa";
+        }
+        if !self.is_installed() {
+            return helm_major.is_some();
+        }
+
+        let owned = self.cluster.snapshot().iter().filter(|(_, live)| self.owns(live));
+        let mut managers = owned.flat_map(|(_, live)| live["metadata"]["managedFields"].items());
+        managers.any(|entry| entry["manager"] == "helm" && entry["operation"] == "Apply")
     }
 
     pub(super) fn has_manifests(&self) -> bool {

@@ -35,12 +35,8 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
     let mut declared = Vec::new();
     let mut unreadable = Vec::new();
 
-    for secret in view.list("secrets") {
+    for secret in view::helm::deployed(view) {
         let release = &secret["release"];
-        if release.is_null() {
-            continue;
-        }
-
         let name = format!("Helm release {}/{}", secret.namespace(), release["name"].str());
         if let Some(message) = release["error"].as_str() {
             unreadable.push(format!("{name} cannot be read: {message}"));

@@ -42,6 +42,19 @@ report::define_codes! {
         source: "reference/using-api/deprecation-guide",
     }
 
+    UPGRADE_CHART_UNSUPPORTED {
+        outcome: Warn,
+        requires: Some("secrets"),
+        meaning: "the chart of a Helm release does not allow the target Kubernetes version",
+        example: "Release shop/web: its chart has the kubeVersion \"<1.36.0-0\", which excludes Kubernetes 1.36",
+        causes: &["The authors of the chart have limited it to older versions with `kubeVersion` in its `Chart.yaml`."],
+        why: "the release keeps running, but Helm refuses every upgrade with this chart, even one that only changes a value",
+        remedy: &["before the upgrade, move the release to a version of the chart that allows both Kubernetes versions"],
+        advice: &["`helm show chart CHART --version VERSION` prints the `kubeVersion` of a newer chart."],
+        parameters: &["target"],
+        source: "https://helm.sh/docs/topics/charts/#the-kubeversion-field",
+    }
+
     UPGRADE_GATE_REFUSED {
         outcome: Fail,
         meaning: "a component sets a feature gate that the target Kubernetes version has removed or locked",

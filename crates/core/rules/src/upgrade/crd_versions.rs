@@ -32,7 +32,7 @@ pub(super) fn no_longer_served(before: &View, after: &View) -> Vec<Finding> {
 
             let objects = after.list(new.name()).filter(|object| is_applied_as(object, &api_version));
             let users: Vec<ObjectRef> =
-                objects.chain(after.list("secrets").filter(is_in_release)).map(ObjectRef::of).collect();
+                objects.chain(view::helm::deployed(after).filter(is_in_release)).map(ObjectRef::of).collect();
             let Some(first) = users.first() else { continue };
 
             let title = format!("is deployed with {kind} {api_version}, which the new CRD no longer serves");

@@ -1,6 +1,4 @@
-//! Removed API versions in stored Helm releases. The next `helm upgrade` fails on them.
-//!
-//! `source` decodes each release into the field `release` of its Secret.
+//! Helm releases whose next `helm upgrade` fails after the upgrade, because of a removed API version or their `kubeVersion`.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +18,7 @@ const GONE_GROUP: &str = "extensions";
 /// Returns whether every release could be decoded.
 pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
     let mut has_read_all = true;
-    for secret in context.view().list("secrets").filter(|secret| !secret["release"].is_null()) {
+    for secret in view::helm::deployed(context.view()) {
         let release = &secret["release"];
         let name = release["name"].str();
         if let Some(error) = release["error"].as_str() {
@@ -28,6 +26,18 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
             has_read_all = false;
             continue;
         }
+
+        let subject = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
+        let constraint = release["kubeVersion"].str();
+        if super::kube_version::allows(constraint, upgrade.to.minor) == Some(false) {
+            let title = format!(
+                "its chart has the kubeVersion {constraint:?}, which excludes Kubernetes {}",
+                upgrade.to
+            );
+            let finding = context.finding_on(codes::UPGRADE_CHART_UNSUPPORTED, subject.clone(), title);
+            context.report(finding);
+        }
+
         let mut gone: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for object in release["objects"].items() {
             if !is_served(object.api_version(), object.kind(), upgrade.to) {
@@ -45,8 +55,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
             listed(&kinds),
             upgrade.to
         );
-        let release = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
-        let mut finding = context.finding_on(codes::UPGRADE_RELEASE_BROKEN, release, title);
+        let mut finding = context.finding_on(codes::UPGRADE_RELEASE_BROKEN, subject, title);
         for (kind, names) in &gone {
             finding = finding.evidence(Evidence::new(kind.as_str(), listed(names)).on(ObjectRef::of(secret)));
         }

@@ -15,6 +15,7 @@ mod data;
 mod flags;
 mod helm;
 mod installations;
+mod kube_version;
 mod labels;
 mod objects;
 mod platforms;
@@ -146,7 +147,8 @@ pub fn release_of(view: &View) -> Option<KubernetesVersion> {
 
 /// Returns whether a check or a code needs Helm releases, which sources read only on request.
 pub fn needs_releases(name: &str) -> bool {
-    name == CHECK.name || name == codes::UPGRADE_RELEASE_BROKEN.as_str()
+    [CHECK.name, codes::UPGRADE_CHART_UNSUPPORTED.as_str(), codes::UPGRADE_RELEASE_BROKEN.as_str()]
+        .contains(&name)
 }
 
 fn evaluate(context: &mut CheckContext<'_>) {
