@@ -27,9 +27,13 @@ pub(crate) struct SourceArgs {
     #[arg(long, conflicts_with_all = ["manifests", "context"])]
     current_cluster: bool,
 
-    /// Read Kubernetes objects from this file, directory or archive instead of a cluster. Can be repeated
+    /// Read Kubernetes objects from this file, directory or archive instead of a cluster. Charts and overlays are
+    /// rendered. Can be repeated
     #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
+
+    #[command(flatten)]
+    repository: RepositoryArgs,
 
     /// Compute ages and timeouts as if it were this time, such as 2026-01-15T10:00:00Z
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -47,6 +51,26 @@ pub(crate) struct SourceArgs {
     /// The timeout of each request to the API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
+}
+
+// The options for paths with charts, overlays, or the objects of Flux or Argo CD.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct RepositoryArgs {
+    /// Read only this environment of a repository, such as clusters/prod or overlays/staging
+    #[arg(long, value_name = "NAME")]
+    environment: Option<String>,
+
+    /// Let Helm and Kustomize download the remote charts and bases that a repository uses
+    #[arg(long)]
+    download: bool,
+}
+
+impl RepositoryArgs {
+    pub(crate) fn options(&self) -> source::RepositoryOptions {
+        // A shell completes the name of a directory with a slash.
+        let environment = self.environment.as_deref().map(|name| name.trim_end_matches('/').to_owned());
+        source::RepositoryOptions { download: self.download, environment }
+    }
 }
 
 fn parse_namespace(text: &str) -> Result<String, String> {
@@ -103,6 +127,7 @@ impl SourceArgs {
         Input {
             context: self.context.clone(),
             manifests: self.manifests.clone(),
+            repository: self.repository.options(),
             at: self.at,
             namespace: if self.all_namespaces { Vec::new() } else { self.namespace.clone() },
             ..cluster(None, self.kubeconfig.as_deref(), self.request_timeout)

@@ -11,8 +11,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Each cluster is in memory while it is checked, so this bounds the memory of a run.
 const CLUSTERS_AT_ONCE: usize = 8;
 
-/// Starts the subject of every finding of a run on several clusters. Baselines store it.
-const SUBJECT_PREFIX: &str = "context \"";
+/// One of these starts the subject of every finding of a run on several clusters. Baselines store them.
+const CONTEXT_PREFIX: &str = "context \"";
+const ENVIRONMENT_PREFIX: &str = "environment \"";
+
+/// One of several clusters in a report.
+#[derive(Clone, Copy)]
+pub(crate) enum Part<'a> {
+    Context(&'a str),
+    /// An environment of a repository.
+    Environment(&'a str),
+}
 
 /// Examines the clusters in parallel, and combines their drafts in the order of `contexts`.
 pub(crate) fn examine_all(
@@ -101,17 +110,27 @@ fn not_checked(all: &mut Draft, context: &str, failure: Failure) -> Chapter {
     chapter
 }
 
-fn prefix(context: &str) -> String {
-    format!("{SUBJECT_PREFIX}{}\"", context.replace('\\', "\\\\").replace('"', "\\\""))
+fn prefix(part: Part<'_>) -> String {
+    let (start, name) = match part {
+        Part::Context(name) => (CONTEXT_PREFIX, name),
+        Part::Environment(name) => (ENVIRONMENT_PREFIX, name),
+    };
+    format!("{start}{}\"", name.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 /// Adds the cluster to the name, the subject and the identity of each finding, and `--context` to the commands in its advice.
-pub(crate) fn qualify(chapter: &mut Chapter, context: &str) {
-    let prefix = prefix(context);
-    let kubectl = format!("kubectl --context {} ", redact::shell_word(context));
+pub(crate) fn qualify(chapter: &mut Chapter, part: Part<'_>) {
+    let prefix = prefix(part);
+    let (place, kubectl) = match part {
+        Part::Context(name) => {
+            (format!("cluster {name}"), format!("kubectl --context {} ", redact::shell_word(name)))
+        }
+        Part::Environment(name) => (format!("environment {name}"), "kubectl ".to_owned()),
+    };
+
     let mut identities = BTreeMap::new();
     for finding in chapter.all_findings_mut() {
-        let shown = format!("{} in cluster {context}", finding.shown_object());
+        let shown = format!("{} in {place}", finding.shown_object());
         let qualified = finding.clone().about([prefix.as_str(), &finding.subject]).shown_as(shown);
         let old = std::mem::replace(finding, qualified);
         identities.insert(old.identity, finding.identity.clone());
@@ -127,9 +146,11 @@ pub(crate) fn qualify(chapter: &mut Chapter, context: &str) {
 }
 
 /// Returns a stored finding's subject without its cluster, or `None` if the finding is of another cluster.
-pub(crate) fn local_subject<'a>(finding: &'a Finding, context: Option<&str>) -> Option<&'a str> {
-    match context {
-        Some(context) => finding.subject.strip_prefix(&prefix(context))?.strip_prefix(' '),
-        None => Some(finding.subject.as_str()).filter(|subject| !subject.starts_with(SUBJECT_PREFIX)),
+pub(crate) fn local_subject<'a>(finding: &'a Finding, part: Option<Part<'_>>) -> Option<&'a str> {
+    match part {
+        Some(part) => finding.subject.strip_prefix(&prefix(part))?.strip_prefix(' '),
+        None => Some(finding.subject.as_str()).filter(|subject| {
+            !subject.starts_with(CONTEXT_PREFIX) && !subject.starts_with(ENVIRONMENT_PREFIX)
+        }),
     }
 }

@@ -3,13 +3,14 @@
 use crate::Frontend;
 use crate::failure::Failure;
 use crate::input::{Input, draft};
+use crate::repository::describe_unrendered;
 use drift::{
     Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster, dry_run_requests,
     record_dry_runs, replaced_since,
 };
 use kubeclient::{Client, ClientConfig};
-use report::{Chapter, Draft, Headline, Problem, ProblemKind, Report};
-use source::{Loaded, Options};
+use report::{Chapter, Draft, Headline, ObjectRef, Problem, ProblemKind, Report};
+use source::{Environment, Loaded, Options};
 use std::path::{Path, PathBuf};
 
 /// Compares a cluster with the snapshot `since`, or with manifests, or else with its own Helm releases and last applied
@@ -20,7 +21,7 @@ pub fn run(
     since: Option<&Path>,
     frontend: &dyn Frontend,
 ) -> Result<Report, Failure> {
-    let (declared, origins) = read(manifests)?;
+    let Declared { declared, origins, unknown } = read(manifests, input)?;
     let earlier = since.map(|path| earlier(path, input)).transpose()?;
     let running = input.load_with_releases(frontend, None)?;
 
@@ -28,6 +29,7 @@ pub fn run(
     // Finding drift is the purpose of this command, so warnings fail it too.
     draft.strict = true;
     draft.headline = Headline::default().passed("No drift found").failed("Drift found");
+    draft.problems.extend(unknown.into_iter().map(|what| Problem::new(ProblemKind::CouldNotLook, what)));
 
     let mut declared = match &earlier {
         Some(earlier) => declared_by_snapshot(&earlier.view),
@@ -61,23 +63,41 @@ pub fn run(
     Ok(draft.conclude())
 }
 
+#[derive(Default)]
+struct Declared {
+    declared: Vec<Declaration>,
+    origins: source::Origins,
+    /// What cannot be compared, one sentence each.
+    unknown: Vec<String>,
+}
+
 /// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.
-fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failure> {
+fn read(paths: &[PathBuf], input: &Input) -> Result<Declared, Failure> {
     if paths.is_empty() {
-        return Ok((Vec::new(), source::Origins::default()));
+        return Ok(Declared::default());
     }
-    let given = source::read_objects(paths, None)?;
+    let given = Environment::one(paths, &input.repository, input.namespace())?.objects()?;
     if let Some(error) = given.problems.first() {
         return Err(Failure::usage(error.to_string()).hint(
-            "if the files are templates, render them first, for example: helm template ./chart | seaworthy drift -",
+            "to compare a chart with your own values, run: helm template NAME ./chart -f VALUES | seaworthy drift -",
         ));
     }
 
-    let declare = |mut placed: source::PlacedObject| {
+    let mut unknown = describe_unrendered(&given.caveats.unrendered);
+    let mut declared = Vec::new();
+    for mut placed in given.objects {
         source::redact::redact(&mut placed.object);
-        Declaration::new(placed.object, placed.place)
-    };
-    Ok((given.objects.into_iter().map(declare).collect(), given.origins))
+
+        let name = ObjectRef::of(&placed.object);
+        if given.caveats.with_placeholders.contains(&name)
+            && source::repository::has_unknown_value(&placed.object)
+        {
+            unknown.push(format!("cannot compare {name}: it has a value that the repository does not show"));
+        } else {
+            declared.push(Declaration::new(placed.object, placed.place));
+        }
+    }
+    Ok(Declared { declared, origins: given.origins, unknown })
 }
 
 fn earlier(path: &Path, input: &Input) -> Result<Loaded, Failure> {

@@ -109,6 +109,12 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
         SourceError::Unreachable { context, source, .. } => {
             return (CouldNotLook, unreachable(context, source.connect_error()));
         }
+        SourceError::SeveralEnvironments { known, .. } | SourceError::NoSuchEnvironment { known, .. } => {
+            return (
+                Usage,
+                vec![format!("select one with --environment: {}", report::abbreviate(known, 30))],
+            );
+        }
         SourceError::Empty { .. } => (
             CouldNotLook,
             "pass .yaml, .yml or .json manifests, or the output of a command such as `kubectl get pods -A \

@@ -2,12 +2,14 @@
 
 use crate::failure::{Failure, did_you_mean};
 use crate::frontend::Frontend;
+use crate::repository;
 use kubeclient::{Client, ClientConfig, Impersonation};
 use object::{GroupResource, ObjectExt, Time};
 use report::{CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Unread};
-use source::{Loaded, Options, Origin, Progress, SourceError};
+use source::{Environment, Loaded, Options, Origin, Progress, RepositoryOptions, SourceError};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use view::View;
 
@@ -19,6 +21,9 @@ pub struct Input {
     pub kubeconfig: Option<PathBuf>,
     /// Files, directories and archives.
     pub manifests: Vec<PathBuf>,
+    pub repository: RepositoryOptions,
+    /// The part of `manifests` to read, if they have been rendered already.
+    pub environment: Option<Arc<Environment>>,
     /// The time for ages and timeouts, instead of the source's own.
     pub at: Option<Time>,
     /// The namespaces to read. Without any, all are read.
@@ -90,7 +95,10 @@ impl Input {
     ) -> Result<Loaded, Failure> {
         let loaded = self.with_progress(frontend, options, |options| match &self.manifests[..] {
             [] => read_cluster(&self.access(), options),
-            paths => source::read_paths(paths, options),
+            paths => match &self.environment {
+                Some(environment) => environment.load(options),
+                None => Environment::one(paths, &self.repository, self.namespace())?.load(options),
+            },
         })?;
         show_traffic(&loaded, frontend);
         Ok(loaded)
@@ -147,13 +155,18 @@ impl Input {
 
     /// Reads the source again without `--namespace`, to find the namespace that was meant.
     fn suggest_namespace(&self, misspelled: &str, frontend: &dyn Frontend) -> Option<String> {
-        // A pipe cannot be read twice.
-        let is_stored = |path: &PathBuf| path.is_file() || path.is_dir();
-        if !self.manifests.iter().all(is_stored) {
+        if self.has_pipe() {
             return None;
         }
         let all = self.in_namespace(None).load(frontend, Some(&["namespaces"])).ok()?;
         namespace_hint(misspelled, &all.view)
+    }
+
+    /// Returns whether one of the paths can be read only once.
+    pub(crate) fn has_pipe(&self) -> bool {
+        self.manifests
+            .iter()
+            .any(|path| path == Path::new("-") || path.exists() && !path.is_file() && !path.is_dir())
     }
 
     /// Returns the client configuration, unless the source is files.
@@ -287,6 +300,12 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
     for problem in &loaded.problems {
         draft.problems.push(Problem::new(ProblemKind::CouldNotLook, problem.to_string()));
     }
+
+    // A report on several environments names their units together.
+    if input.environment.as_ref().is_none_or(|environment| environment.name.is_empty()) {
+        repository::record_unrendered(&loaded.caveats.unrendered, &mut draft);
+    }
+    draft.gaps.extend(loaded.caveats.gaps());
     draft
 }
 
@@ -308,9 +327,10 @@ pub(crate) fn names(entries: &[&str], resource: &GroupResource, view: &View) -> 
 }
 
 /// Validates the loaded manifests. Returns `None` if there are none.
-pub(crate) fn manifests(loaded: &Loaded) -> Option<CheckResult> {
+pub(crate) fn manifests(loaded: &Loaded, input: &Input) -> Option<CheckResult> {
     let manifests = loaded.manifests.iter().map(|placed| (&placed.object, placed.place.as_str()));
-    trial::validate_manifests(manifests, &loaded.view)
+    let validated = trial::validate_manifests(manifests, &loaded.view)?;
+    Some(repository::complete_validation(validated, &loaded.caveats, &input.namespaces()))
 }
 
 fn describe(loaded: &Loaded, input: &Input) -> report::Source {

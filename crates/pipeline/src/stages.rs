@@ -1,5 +1,6 @@
 //! The order of the stages.
 
+use crate::clusters::Part;
 use crate::config::{Config, ConfigSources};
 use crate::failure::Failure;
 use crate::frontend::Frontend;
@@ -8,7 +9,7 @@ use crate::load::LoadedCluster;
 use crate::publish::Destinations;
 use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
-use crate::{accepted_gaps, baseline, clusters, files, rbac, unknown};
+use crate::{accepted_gaps, baseline, clusters, environments, files, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
 use report::{Chapter, CheckResult, Code, Draft, Finding, Report};
@@ -141,6 +142,11 @@ pub trait Job: Sync {
     /// Returns the checks whose failures a second read of a live cluster must confirm, as [`rules::run_all`] takes them.
     fn checks(&self) -> Option<&[&str]> {
         None
+    }
+
+    /// Returns whether it runs once for each environment of a repository. Otherwise the user must select one.
+    fn takes_several_environments(&self) -> bool {
+        false
     }
 
     /// Adds the chapters.
@@ -330,11 +336,19 @@ impl Pipeline {
         job.prepare()?;
 
         let (mut draft, changes) = match &input.contexts()[..] {
-            [] | [_] => self.examine(job, None, &waivers, baseline, frontend)?,
+            [] if job.takes_several_environments() && !input.manifests.is_empty() && !input.has_pipe() => {
+                let examine = |input: &Input, part: Option<Part<'_>>| {
+                    self.examine(job, input, part, &waivers, baseline, frontend)
+                };
+                environments::examine_all(self, &waivers, &examine)?
+            }
+            [] | [_] => self.examine(job, input, None, &waivers, baseline, frontend)?,
             contexts => {
                 let quiet = frontend.without_progress();
-                let examine =
-                    |context: &str| Ok(self.examine(job, Some(context), &waivers, baseline, &*quiet)?.0);
+                let examine = |context: &str| {
+                    let part = Some(Part::Context(context));
+                    Ok(self.examine(job, &input.in_context(context), part, &waivers, baseline, &*quiet)?.0)
+                };
                 (clusters::examine_all(contexts, examine, frontend), Vec::new())
             }
         };
@@ -344,22 +358,21 @@ impl Pipeline {
         Ok((destinations.conclude(draft, input, began.elapsed(), frontend), changes))
     }
 
-    /// Runs the stages before publishing on one cluster. `context` is set if it is one of several.
+    /// Runs the stages before publishing on one cluster. `part` is set if it is one of several.
     pub(crate) fn examine(
         &self,
         job: &dyn Job,
-        context: Option<&str>,
+        input: &Input,
+        part: Option<Part<'_>>,
         waivers: &Accepted,
         baseline: Option<&Baseline>,
         frontend: &dyn Frontend,
     ) -> Result<(Draft, Vec<FindingChange>), Failure> {
-        let input =
-            context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
-        let mut cluster = self.load(job, &input, frontend)?;
+        let mut cluster = self.load(job, input, frontend)?;
         let confirmed = job.checks().and_then(|checks| self.confirm(checks, &mut cluster, frontend));
 
         let LoadedCluster { input, loaded, views, mut draft } = cluster;
-        if loaded.objects == 0 && !loaded.problems.is_empty() {
+        if loaded.objects == 0 && (!loaded.problems.is_empty() || !loaded.caveats.unrendered.is_empty()) {
             // None of the input was usable, so the errors are the whole report.
             draft.unread.clear();
             return Ok((draft, Vec::new()));
@@ -385,9 +398,9 @@ impl Pipeline {
 
         // The waivers come first, so that a waived finding is neither new nor unchanged.
         let baseline =
-            baseline.map(|baseline| comparable(baseline, job, &cluster, context, &draft.chapters, &hidden));
-        if let Some(context) = context {
-            draft.chapters.iter_mut().for_each(|chapter| clusters::qualify(chapter, context));
+            baseline.map(|baseline| comparable(baseline, job, &cluster, part, &draft.chapters, &hidden));
+        if let Some(part) = part {
+            draft.chapters.iter_mut().for_each(|chapter| clusters::qualify(chapter, part));
         }
         let changes = baseline.map(|baseline| job.compare(&baseline, &loaded.view, &mut draft));
 
@@ -439,7 +452,7 @@ fn comparable(
     baseline: &Baseline,
     job: &dyn Job,
     cluster: &Cluster<'_>,
-    context: Option<&str>,
+    part: Option<Part<'_>>,
     chapters: &[Chapter],
     hidden: &[Finding],
 ) -> Baseline {
@@ -451,7 +464,7 @@ fn comparable(
     let namespaces = cluster.input.namespaces();
 
     baseline.filtered(|earlier| {
-        let Some(subject) = clusters::local_subject(earlier, context) else { return false };
+        let Some(subject) = clusters::local_subject(earlier, part) else { return false };
         let key = (earlier.code.as_str(), subject);
 
         match found.get(&key) {

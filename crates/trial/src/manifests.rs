@@ -14,6 +14,9 @@ use view::View;
 
 const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
+/// OpenShift's aggregated APIs and Backstage's catalog look like custom resources, but allow other names.
+const GROUPS_WITHOUT_CRDS: [&str; 2] = [".openshift.io", "backstage.io"];
+
 /// The server's messages are truncated to this length, because they may quote a whole pod template.
 const MESSAGE_CHARS_MAX: usize = 1_000;
 
@@ -116,7 +119,7 @@ pub(crate) fn rejections(view: &View, manifests: &[Value]) -> Vec<Option<String>
 }
 
 fn finding(object: &Value, location: &str, outcome: Outcome, title: String) -> Finding {
-    let [rule] = CHECK.rules else { unreachable!("the check has one rule") };
+    let rule = CHECK.rule(rules::codes::MANIFEST_INVALID.as_str()).expect("a rule of the check");
     let mut named = ObjectRef::of(object);
     if named.name.is_empty() {
         object["metadata"]["generateName"].str().clone_into(&mut named.name);
@@ -172,11 +175,41 @@ impl<'a> Validator<'a> {
         if instead.is_empty() && schema.type_for_kind(group, version, object.kind()).is_some() {
             Validation::Skipped("the API server does not store objects of this kind")
         } else if !is_meant_as_built_in(group, object.kind()) {
-            Validation::NoCrd
+            self.validate_metadata(group, object).map_or_else(Validation::Rejected, |()| Validation::NoCrd)
         } else if self.has_version() && rules::release_of(self.view).is_none() {
             Validation::Skipped("the API versions of the cluster's Kubernetes version are not known")
         } else {
             Validation::Rejected(not_served(object, instead))
+        }
+    }
+
+    /// Validates the part of a custom resource that no CRD can change. It has the same rules as in a ConfigMap.
+    fn validate_metadata(&self, group: &str, object: &Value) -> Result<(), Rejection> {
+        let is_aggregated =
+            |service: &Value| service["spec"]["group"] == group && !service["spec"]["service"].is_null();
+        let has_other_rules = !group.contains('.')
+            || GROUPS_WITHOUT_CRDS.iter().any(|suffix| group.ends_with(suffix))
+            || object.annotation("config.kubernetes.io/local-config").is_some();
+        if has_other_rules {
+            return Ok(());
+        }
+
+        let mut config_map = value!({"apiVersion": "v1", "kind": "ConfigMap"});
+        for (field, value) in object["metadata"].entries() {
+            if ["name", "generateName", "namespace", "labels", "annotations"].contains(&field.as_str()) {
+                config_map.set(&["metadata", field.as_str()], value.clone());
+            }
+        }
+
+        match self.create(&self.server, &GroupVersionResource::new("", "v1", "configmaps"), true, config_map)
+        {
+            Err(_) if self.view.list("apiservices.apiregistration.k8s.io").any(is_aggregated) => Ok(()),
+            Err(Rejection::Invalid { message }) => {
+                let reason = message.split_once(": ").map_or(message.as_str(), |(_, reason)| reason);
+                let message = format!("{}.{group} {:?} is invalid: {reason}", object.kind(), object.name());
+                Err(Rejection::Invalid { message })
+            }
+            other => other,
         }
     }
 

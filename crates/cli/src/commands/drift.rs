@@ -44,7 +44,7 @@ If several codes apply, the order of priority is 4, 2, 1, 3.";
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct DriftArgs {
-    /// The manifests to compare with the cluster: files, directories, archives, or - for stdin
+    /// The manifests to compare with the cluster: files, directories, archives, charts, overlays, or - for stdin
     #[arg(value_name = "DECLARED")]
     declared: Vec<PathBuf>,
 

@@ -5,7 +5,7 @@ mod recorded_run;
 use crate::console::{Console, print_stderr};
 use crate::outcome::CommandOutput;
 use crate::output::print;
-use crate::sources::parse_duration;
+use crate::sources::{RepositoryArgs, parse_duration};
 use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
 use pipeline::failure::Failure;
@@ -69,6 +69,9 @@ pub(crate) struct UpArgs {
     /// and CronJobs do not catch up on missed runs. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
     manifests: Vec<PathBuf>,
+
+    #[command(flatten, next_help_heading = "Cluster")]
+    repository: RepositoryArgs,
 
     /// Save the cluster's objects in this directory, and restore them at the next start
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
@@ -150,7 +153,12 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
 
     let version_note = plan.detected_version.and_then(super::programs::simulated_as);
     let stand_ins = plan.stand_ins.as_deref().and_then(super::programs::stand_ins_note);
-    for note in version_note.iter().chain(&plan.manifests.note()).chain(&stand_ins).filter(|_| !console.quiet)
+    for note in version_note
+        .iter()
+        .chain(&plan.manifests.unrendered)
+        .chain(&plan.manifests.note())
+        .chain(&stand_ins)
+        .filter(|_| !console.quiet)
     {
         print_stderr(&format!("note: {note}"));
     }
@@ -210,6 +218,7 @@ fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
         version: args.kubernetes_version,
         scenario: args.scenario.as_deref().map(super::scenario_input::read).transpose()?,
         manifests: args.manifests.clone(),
+        repository: args.repository.options(),
         token_file: args.token_auth_file.clone(),
         state_directory: args.state.clone(),
         nodes: args.nodes,

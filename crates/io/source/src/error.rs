@@ -35,6 +35,10 @@ pub enum SourceError {
     /// The credentials were rejected, or API discovery failed.
     #[error("API discovery failed on {server} (context {context}): {source}")]
     Discovery { server: String, context: String, source: Box<RequestError> },
+    #[error("{path} has {} environments, which do not run in one cluster", known.len())]
+    SeveralEnvironments { path: String, known: Vec<String> },
+    #[error("environment {name:?} not found in {path}")]
+    NoSuchEnvironment { name: String, path: String, known: Vec<String> },
     /// `place` names the source.
     #[error("namespace {namespace:?} not found in {place}")]
     NoSuchNamespace { namespace: String, place: String },

@@ -11,6 +11,7 @@ mod manifests;
 mod notes;
 mod quoted;
 mod removed_versions;
+pub(crate) mod units;
 
 pub(crate) use batch::{Batch, Document, File, FileName, ParsedObject, SyntaxError};
 pub(crate) use export_time::ExportPeriod;
@@ -53,7 +54,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, mut objects, lists, mut problems, broken, export_periods, logs, .. } = batch;
+    let Batch { files, mut objects, lists, mut problems, broken, export_periods, logs, caveats, .. } = batch;
 
     let manifests = manifests::among(&objects, &files, options.namespace);
     notes.extend(count_note(
@@ -138,6 +139,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         now_from,
         objects,
         manifests,
+        caveats,
         problems,
         notes,
         is_assumed_complete: missing > 0 || record.is_none() && given.is_cluster,
@@ -184,7 +186,7 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, objects, mut problems, .. } = batch;
+    let Batch { files, objects, mut problems, caveats, .. } = batch;
     let collector = Collector::of(
         objects,
         &files,
@@ -196,7 +198,7 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
     let origins = Origins::new(&files, collector.places, &collector.kept);
     let placed = |given: ParsedObject| PlacedObject { place: given.place.text(&files), object: given.object };
     let objects = collector.kept.into_iter().map(placed).collect();
-    Objects { objects, origins, newest, problems: sorted(problems), notes, record }
+    Objects { objects, origins, newest, problems: sorted(problems), notes, record, caveats }
 }
 
 fn sorted(mut problems: Vec<LoadProblem>) -> Vec<LoadProblem> {

@@ -2,7 +2,8 @@
 //! manifests and dumps.
 //!
 //! Every source returns a [`Loaded`]: the view, the origin of its "now", and everything that could not be read.
-//! [`read_objects`] uses the same file reader, but returns the unmodified objects.
+//! [`read_objects`] uses the same file reader, but returns the unmodified objects. Commands read paths through an
+//! [`Environment`], which also renders the charts and overlays among them.
 //!
 //! ```
 //! let manifests = "\
@@ -38,7 +39,9 @@
 //! - Secret values are replaced before an object reaches a view, unless [`Options::secrets`] is set. See [`mod@redact`].
 //! - This crate does not evaluate objects, print, or choose exit codes.
 
+mod caveats;
 mod cluster;
+mod environment;
 mod error;
 mod files;
 mod gather;
@@ -51,15 +54,18 @@ pub mod redact;
 pub mod render;
 pub mod repository;
 
+pub use caveats::{Caveats, Duplicate, DuplicateKind, repository_gaps};
 pub use cluster::{
     BUILT_IN, CUSTOM, CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, DataError, Filter, OBJECTS_MAX, PAGE_OBJECTS,
     Prometheus, PrometheusError, Query, Rereader, UsageReading, apply_dry, data_of, has_credentials,
     is_custom_group, is_named, is_read_as_custom, may_read_kubelets, read_cluster, read_data, read_kubelets,
     read_logs, read_namespaces, read_secret,
 };
+pub use environment::{Environment, RepositoryOptions};
 pub use error::SourceError;
 pub use files::{
-    FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream,
+    FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, is_packaged_chart, read_objects, read_path, read_paths,
+    read_stream,
 };
 pub use helm::{StoredRelease, is_release};
 pub use loaded::{LoadProblem, Loaded, NowFrom, Objects, OnDemand, Options, Origin, PlacedObject, Progress};

@@ -1,6 +1,6 @@
 //! The options and results that all sources share.
 
-use crate::{Origins, Record, Rereader};
+use crate::{Caveats, Origins, Record, Rereader};
 use object::{GroupResource, Time, Value};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -98,6 +98,7 @@ pub struct Loaded {
     /// The objects of files that have none of the metadata that an API server writes, as they were written. The values of
     /// Secrets are masked.
     pub manifests: Vec<PlacedObject>,
+    pub caveats: Caveats,
     /// Input that could not be read or parsed, and so was not evaluated.
     pub problems: Vec<LoadProblem>,
     /// Informational notes, one sentence each. They never mean that input was lost.
@@ -139,6 +140,7 @@ impl Loaded {
 pub struct Objects {
     /// In input order, without duplicates, and with Secret values.
     pub objects: Vec<PlacedObject>,
+    pub caveats: Caveats,
     /// The file and line of each object.
     pub origins: Origins,
     /// The newest timestamp in the objects, which is a lower bound for when they were exported.
@@ -227,8 +229,6 @@ pub struct LoadProblem {
     /// The column, from 1.
     pub column: Option<usize>,
     pub message: String,
-    /// Whether the input is a Helm chart, which must be rendered first.
-    pub is_helm_chart: bool,
 }
 
 impl fmt::Display for LoadProblem {

@@ -229,8 +229,15 @@ impl<'a> Checks<'a> {
         }
 
         if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
-            match input::manifests(cluster.loaded) {
-                Some(validated) => results[at] = validated,
+            match input::manifests(cluster.loaded, cluster.input) {
+                Some(mut validated) => {
+                    let is_selected = |name: &str| self.names.contains(&name);
+                    validated
+                        .findings
+                        .retain(|finding| is_selected(MANIFESTS.name) || is_selected(&finding.code));
+                    validated.judge();
+                    results[at] = validated;
+                }
                 // A dump has no manifests, which is worth a line only if the check was requested by name.
                 None if self.options.only.is_empty() => _ = results.remove(at),
                 None => {}
@@ -304,6 +311,10 @@ impl Job for Checks<'_> {
             operators: self.built_in.iter().any(|check| check.name == "operator-health"),
             writes,
         }
+    }
+
+    fn takes_several_environments(&self) -> bool {
+        true
     }
 
     fn checks(&self) -> Option<&[&str]> {

@@ -83,7 +83,7 @@ impl Follower<'_> {
 
     /// Returns `None` if the files have no such namespace. `all` keeps them for the next call.
     fn read_files(&self, namespace: &str, all: &mut Option<View>) -> Result<Option<View>, Failure> {
-        if !self.input.manifests.iter().all(|path| path.is_file() || path.is_dir()) {
+        if self.input.has_pipe() {
             return Err(Failure::unchecked("a pipe can be read only once, so leave out --namespace"));
         }
 

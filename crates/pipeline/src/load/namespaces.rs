@@ -108,12 +108,16 @@ fn view_like<'a>(
 pub(crate) fn merge(mut results: impl Iterator<Item = Vec<CheckResult>>, all: &View) -> Vec<CheckResult> {
     let mut merged = results.next().unwrap_or_default();
     for others in results {
-        merged.iter_mut().zip(others).for_each(|(result, other)| absorb(result, other, all));
+        merged
+            .iter_mut()
+            .zip(others)
+            .for_each(|(result, other)| absorb(result, other, &|resource| all.count(resource)));
     }
     merged
 }
 
-fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
+/// Merges two results of one check. Both may count the same objects, so `count_max` limits the sum for each resource.
+pub(crate) fn absorb(result: &mut CheckResult, other: CheckResult, count_max: &dyn Fn(&str) -> usize) {
     let known: BTreeMap<String, usize> =
         result.findings.iter().enumerate().map(|(at, finding)| (finding.identity.clone(), at)).collect_map();
     for finding in other.findings {
@@ -131,7 +135,7 @@ fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
     }
     for read in other.looked_at {
         match result.looked_at.iter_mut().find(|known| known.resource == read.resource) {
-            Some(known) => known.count = (known.count + read.count).min(all.count(read.resource.as_str())),
+            Some(known) => known.count = (known.count + read.count).min(count_max(&read.resource)),
             None => result.looked_at.push(read),
         }
     }
@@ -151,7 +155,7 @@ fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
     result.judge();
 }
 
-fn append_new<T: PartialEq>(list: &mut Vec<T>, mut more: Vec<T>) {
+pub(crate) fn append_new<T: PartialEq>(list: &mut Vec<T>, mut more: Vec<T>) {
     more.retain(|item| !list.contains(item));
     list.append(&mut more);
 }

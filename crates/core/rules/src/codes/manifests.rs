@@ -18,4 +18,17 @@ report::define_codes! {
             "Test the result with `seaworthy check -f FILE` or `kubectl apply --dry-run=server -f FILE`.",
         ],
     }
+
+    MANIFEST_DUPLICATE {
+        outcome: Fail,
+        meaning: "an object is defined twice, or a manifest has the same key twice",
+        example: "Deployment shop/web: duplicate key \"env\": only its last value is used",
+        causes: &[
+            "A manifest was copied, and the copy kept the name.",
+            "A merge or a template added a key that the map already had.",
+            "Two applications of one cluster install the same object.",
+        ],
+        why: "only one of the definitions takes effect, and Kustomize refuses a directory that has both",
+        advice: &["Merge the two definitions, or rename one of them."],
+    }
 }

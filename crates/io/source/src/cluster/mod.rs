@@ -314,6 +314,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         now_from,
         objects: count,
         manifests: Vec::new(),
+        caveats: crate::Caveats::default(),
         problems,
         notes,
         record: None,

@@ -5,6 +5,7 @@ use flate2::read::{DeflateDecoder, MultiGzDecoder};
 use rawzip::{CompressionMethod, ZipArchive};
 use std::cell::Cell;
 use std::io::{self, Read};
+use std::path::Path;
 use std::rc::Rc;
 
 /// The nesting limit for archives. A `.tar.gz` counts as two levels.
@@ -182,4 +183,21 @@ impl Read for FailingReader {
     fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
         Err(io::Error::new(io::ErrorKind::Unsupported, self.0))
     }
+}
+
+/// Returns whether a file is a gzipped tar of one directory that has a `Chart.yaml`.
+pub fn is_packaged_chart(path: &Path) -> bool {
+    // Helm writes that file first, and a large dump must not be unpacked twice.
+    const SEARCHED_BYTES_MAX: u64 = 4 << 20;
+
+    if !path.is_file() || path.extension().is_none_or(|ending| ending != "tgz" && ending != "gz") {
+        return false;
+    }
+    let Ok(file) = std::fs::File::open(path) else { return false };
+    let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(file).take(SEARCHED_BYTES_MAX));
+    let Ok(entries) = archive.entries() else { return false };
+
+    entries.map_while(Result::ok).any(|entry| {
+        entry.path().is_ok_and(|name| name.ends_with("Chart.yaml") && name.components().count() == 2)
+    })
 }

@@ -10,16 +10,17 @@ mod names;
 mod reader;
 mod split;
 mod text;
-mod unrendered;
 mod walk;
 mod xz;
 mod yaml;
 
 use crate::gather::{gather, objects};
 use crate::{Loaded, Objects, Options, Origin, Progress, SourceError};
+pub use archive::is_packaged_chart;
 pub(crate) use logs::DumpLogs;
-use names::names;
-use reader::{read_all, read_one};
+pub(crate) use names::{listed, names};
+pub(crate) use reader::read_all;
+use reader::read_one;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -50,7 +51,7 @@ pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceErr
 /// A file may contain single objects, Lists, several documents or arrays. A file that is named explicitly is
 /// always read. In directories and archives, only these are read: `.json`, `.yaml` and `.yml` files, archives
 /// (detected by content), and files without a known extension that start like a manifest. Hidden files and
-/// directories are skipped, and symbolic links are followed.
+/// directories are skipped, and symbolic links are followed. Nothing is rendered: see [`Environment`](crate::Environment).
 ///
 /// # Errors
 /// If a path does not exist, no path contains anything, or a limit is exceeded. Problems with part of the

@@ -1,13 +1,13 @@
 //! Display names of paths, and of files in directories and archives.
 
-use super::unrendered::KUSTOMIZATIONS;
 use super::{STDIN, STREAM, split, text};
+use crate::repository::KUSTOMIZATIONS;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// Splits a comma-separated list of paths, as kubectl's `--filename` does. A comma may also be part of a file
 /// name.
-pub(super) fn listed(path: &Path) -> Vec<PathBuf> {
+pub(crate) fn listed(path: &Path) -> Vec<PathBuf> {
     match path.to_str().filter(|text| text.contains(',') && !path.exists()) {
         Some(text) => text.split(',').filter(|path| !path.is_empty()).map(PathBuf::from).collect(),
         None => vec![path.to_owned()],
@@ -15,7 +15,7 @@ pub(super) fn listed(path: &Path) -> Vec<PathBuf> {
 }
 
 /// Joins the display names of several paths.
-pub(super) fn names(paths: &[PathBuf]) -> String {
+pub(crate) fn names(paths: &[PathBuf]) -> String {
     paths.iter().map(|path| display_name(path)).collect::<Vec<_>>().join(", ")
 }
 

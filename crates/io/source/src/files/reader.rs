@@ -4,7 +4,6 @@ use super::archive::{self, ExpansionCounter, FileFormat};
 use super::logs::{self, DumpLogs};
 use super::names::{InputName, display_name, listed, names};
 use super::text;
-use super::unrendered::Unrendered;
 use super::{FILE_BYTES_MAX, FILES_MAX, ProgressCallback, STDIN, STREAM, TOTAL_BYTES_MAX};
 use super::{foreign_formats, json, split, walk, yaml};
 use crate::gather::{Batch, Document, ExportPeriod, Note};
@@ -16,7 +15,7 @@ use object::Value;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-pub(super) fn read_all(
+pub(crate) fn read_all(
     paths: &[PathBuf],
     progress: ProgressCallback<'_>,
     with_logs: bool,
@@ -49,7 +48,6 @@ pub(super) fn read_one(stream: impl Read, with_logs: bool) -> Result<Batch, Sour
 #[derive(Default)]
 struct FileReader<'a> {
     batch: Batch,
-    unrendered: Unrendered,
     progress: ProgressCallback<'a>,
     /// The total size of the manifests so far.
     bytes: u64,
@@ -274,12 +272,7 @@ impl FileReader<'_> {
         let DecodedText { text, damaged_line } = text::decode(bytes);
         self.batch.logs.iter_mut().for_each(|logs| logs.scan(&text));
 
-        let problems = self.batch.problems.len();
         self.documents(named, &text, damaged_line);
-        self.unrendered.see(&named.name, &text);
-        if self.batch.problems.len() > problems {
-            self.unrendered.see_broken(&named.name, &text);
-        }
     }
 
     fn documents(&mut self, named: &InputName, text: &str, damaged_line: Option<usize>) {
@@ -354,8 +347,7 @@ impl FileReader<'_> {
         }
     }
 
-    fn finish(mut self, paths: &[PathBuf]) -> Result<Batch, SourceError> {
-        self.unrendered.settle(&mut self.batch, paths);
+    fn finish(self, paths: &[PathBuf]) -> Result<Batch, SourceError> {
         if self.batch.holds_nothing() {
             return Err(SourceError::Empty { path: names(paths).into(), skipped: self.batch.skipped });
         }

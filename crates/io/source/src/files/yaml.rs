@@ -48,6 +48,10 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
                     None => {
                         let item_lines = item_lines(text, lines_before, &document.value);
                         file.add(Document { item_lines, ..Document::whole(document.value, line) });
+
+                        for duplicate in document.duplicate_keys {
+                            file.add_duplicate_key(duplicate.key, duplicate.line + lines_before);
+                        }
                     }
                 }
             }

@@ -5,9 +5,9 @@ use super::notes::{Note, Notes};
 use super::{ExportPeriod, is_stored, kindless, named};
 use crate::error::skipped_note;
 use crate::files::DumpLogs;
-use crate::{LoadProblem, Record};
+use crate::{Caveats, Duplicate, DuplicateKind, LoadProblem, Record};
 use object::{ObjectExt, Value};
-use std::collections::BTreeSet;
+use report::ObjectRef;
 use view::inherit_kind;
 
 /// The nesting limit for Lists.
@@ -34,6 +34,7 @@ pub(crate) struct Batch {
     pub records: Vec<(String, Record)>,
     /// The logs of containers, if they were requested.
     pub logs: Option<DumpLogs>,
+    pub caveats: Caveats,
 }
 
 #[derive(Clone, Debug)]
@@ -58,7 +59,7 @@ pub(crate) struct ParsedObject {
 pub(crate) struct Location {
     /// The index of the file.
     pub file: usize,
-    /// The document, from 1.
+    /// The document, from 1. It is 0 for a rendered object, which has no line either.
     pub document: usize,
     /// The line on which the document begins, from 1.
     pub line: usize,
@@ -83,7 +84,6 @@ pub(crate) struct CompleteList {
 /// A kind of which some objects could not be read.
 #[derive(Clone, Debug)]
 pub(crate) struct UnreadableKind {
-    pub file: usize,
     pub api_version: String,
     pub kind: String,
     pub reason: String,
@@ -143,24 +143,6 @@ impl Batch {
     /// Drops the objects that a copy holds only for Velero.
     pub(crate) fn drop_placeholders(&mut self) {
         self.objects.retain(|given| given.object.annotation(crate::PLACEHOLDER_ANNOTATION).is_none());
-    }
-
-    /// Drops everything that was read from some files, except objects that were exported from a cluster.
-    pub(crate) fn forget(&mut self, is_dropped: impl Fn(&str) -> bool) {
-        let mut dropped: Vec<bool> = self.files.iter().map(|file| is_dropped(&file.name)).collect();
-        for given in self.objects.iter().filter(|given| is_stored(&given.object)) {
-            dropped[given.place.file] = false;
-        }
-        self.objects.retain(|given| !dropped[given.place.file]);
-        self.lists.retain(|list| !dropped[list.file]);
-        self.broken.retain(|lost| !dropped[lost.file]);
-        let files = self.files.iter().zip(&dropped).filter(|(_, dropped)| **dropped);
-        let names: BTreeSet<&str> = files.map(|(file, _)| file.name.as_str()).collect();
-        self.problems.retain(|problem| !names.contains(problem.file.as_str()));
-        self.notes.forget(|file| names.contains(file));
-        if self.objects.is_empty() {
-            self.skipped = 0;
-        }
     }
 
     /// Returns how many files were read.
@@ -242,6 +224,24 @@ impl File<'_> {
         self.open(document.head, document.items, &document.item_lines, place, LIST_DEPTH_MAX);
     }
 
+    /// Records a duplicate key in the document that was added last, if the key is in a manifest.
+    pub(crate) fn add_duplicate_key(&mut self, key: String, line: usize) {
+        let of_file = self.batch.objects[self.before.objects..].iter().rev();
+        let mut of_document = of_file.take_while(|given| given.place.document == self.documents);
+        let around = of_document.find(|given| given.place.item_line.is_none_or(|start| start <= line));
+        let Some(given) = around.filter(|given| !is_stored(&given.object) && !given.object.name().is_empty())
+        else {
+            return;
+        };
+
+        self.batch.caveats.duplicates.push(Duplicate {
+            object: ObjectRef::of(&given.object),
+            kind: DuplicateKind::Key(key),
+            file: self.batch.files[self.number].name.clone(),
+            line: Some(line),
+        });
+    }
+
     /// Adds the part of a document before a syntax error. A truncated List does not count as complete.
     pub(crate) fn add_broken(&mut self, mut document: Document, fault: SyntaxError) {
         let items = document.items.unwrap_or_default();
@@ -279,13 +279,12 @@ impl File<'_> {
             line: Some(fault.line),
             column: Some(fault.column).filter(|column| *column > 0),
             message: fault.message,
-            is_helm_chart: false,
         };
         for (api_version, kind) in kinds.iter().filter(|(_, kind)| !kind.is_empty() && kind != "List") {
             let reason = format!("some objects could not be parsed: {problem}");
             let api_version = api_version.clone();
             let kind = kind.strip_suffix("List").unwrap_or(kind).to_owned();
-            self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
+            self.batch.broken.push(UnreadableKind { api_version, kind, reason });
         }
         self.batch.problems.push(problem);
     }
@@ -360,7 +359,7 @@ impl File<'_> {
                 format!("the tool that wrote {file} could not list them: {}", collection_errors(&object));
             let api_version = resource.api_version();
             let kind = resource.kind.to_string();
-            self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
+            self.batch.broken.push(UnreadableKind { api_version, kind, reason });
             return;
         }
         if kindless::complete(&mut object, file) {
@@ -371,6 +370,12 @@ impl File<'_> {
         }
         if self.is_discovered && object.kind().is_empty() && object.api_version().is_empty() {
             return self.note(Note::MissingKind { object: object.full_name() });
+        }
+
+        let installs_objects = matches!(object.kind(), "Kustomization" | "HelmRelease")
+            && object.api_version().contains(".toolkit.fluxcd.io/");
+        if installs_objects && !is_stored(&object) {
+            self.note(Note::UnrenderedFlux);
         }
         self.batch.objects.push(ParsedObject { object, place });
     }
@@ -405,17 +410,20 @@ impl Location {
     pub(crate) fn problem(&self, files: &[FileName], message: String) -> LoadProblem {
         LoadProblem {
             file: files[self.file].name.clone(),
-            document: Some(self.document),
+            document: Some(self.document).filter(|document| *document > 0),
             item: self.item,
-            line: Some(self.line),
+            line: Some(self.line).filter(|line| *line > 0),
             column: None,
             message,
-            is_helm_chart: false,
         }
     }
 
     /// Formats the location.
     pub(crate) fn text(&self, files: &[FileName]) -> String {
+        if self.document == 0 {
+            return files[self.file].name.clone();
+        }
+
         let item = self.item.map(|item| format!(", item {item}")).unwrap_or_default();
         format!("{}:{} (document {}{item})", files[self.file].name, self.line, self.document)
     }

@@ -105,8 +105,13 @@ impl Kinds {
 
     /// Returns whether a kind is known to be namespaced.
     pub(super) fn is_namespaced(&self, group: &str, kind: &str) -> bool {
+        self.has_namespaces(group, kind).unwrap_or(false)
+    }
+
+    /// Returns whether a kind is namespaced, or `None` for a custom kind without a CRD.
+    pub(super) fn has_namespaces(&self, group: &str, kind: &str) -> Option<bool> {
         let key = (group.into(), kind.into());
-        self.defined.get(&key).or_else(|| SCOPES.get(&key)).copied().unwrap_or(false)
+        self.defined.get(&key).or_else(|| SCOPES.get(&key)).copied()
     }
 
     /// Returns the resource of an object that has a kind.

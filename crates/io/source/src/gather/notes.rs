@@ -12,7 +12,7 @@ const SEPARATE_MAX: usize = 2;
 pub(crate) enum Note {
     InvalidUtf8 { line: usize },
     SkippedLines { count: usize, first: usize, kubectl_message: Option<String> },
-    UnrenderedFlux { command: String },
+    UnrenderedFlux,
     InferredKind { object: String },
     MissingKind { object: String },
     NoObjects,
@@ -51,8 +51,8 @@ impl Note {
             Self::InvalidUtf8 { line } => {
                 format!("{file}: invalid UTF-8 was replaced with \u{fffd}, first on line {line}")
             }
-            Self::UnrenderedFlux { command } => format!(
-                "{file}: the objects that Flux installs were not checked; render them first: {command}"
+            Self::UnrenderedFlux => format!(
+                "{file}: the objects that Flux installs were not checked; pass the directory of the repository"
             ),
             Self::SkippedLines { count, first, kubectl_message } => {
                 let lines = match count {
@@ -85,14 +85,6 @@ impl Notes {
             Some(group) => group.push(entry),
             None => self.groups.push(vec![entry]),
         }
-    }
-
-    /// Drops the notes about some files.
-    pub(super) fn forget(&mut self, is_dropped: impl Fn(&str) -> bool) {
-        self.groups.retain_mut(|group| {
-            group.retain(|(file, _)| !is_dropped(file));
-            !group.is_empty()
-        });
     }
 
     pub(super) fn sentences(&self) -> Vec<String> {

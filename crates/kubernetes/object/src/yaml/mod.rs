@@ -79,6 +79,15 @@ pub struct Document {
     pub line: usize,
     /// The number of nodes, with aliases expanded.
     pub nodes: usize,
+    pub duplicate_keys: Vec<DuplicateKey>,
+}
+
+/// A key that is written more than once in one map. A key that overrides a merged one does not count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DuplicateKey {
+    pub key: String,
+    /// The line of the later occurrence, 1-based.
+    pub line: usize,
 }
 
 /// Parses all documents with the default limits, skipping empty ones.

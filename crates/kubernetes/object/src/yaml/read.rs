@@ -2,10 +2,10 @@
 
 use super::positions::{Position, Positions};
 use super::scalar::{self, ScalarError};
-use super::{Document, Limits, YamlError, YamlErrorKind};
+use super::{Document, DuplicateKey, Limits, YamlError, YamlErrorKind};
 use crate::{Key, List, Map, Value};
 use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, ScanError, Span, StrInput, Tag};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The prefix of YAML's core tags, such as `!!str`.
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
@@ -23,7 +23,15 @@ pub(super) fn documents(
     options.block_nesting_limit = limits.depth_max + 1;
     options.flow_nesting_limit = limits.depth_max + 1;
     let parser = Parser::new_from_str_with_options(text, options);
-    let mut reader = Reader { parser, limits, nodes: 0, anchors: BTreeMap::new(), positions };
+    let mut reader = Reader {
+        parser,
+        limits,
+        nodes: 0,
+        anchors: BTreeMap::new(),
+        positions,
+        open_keys: Vec::new(),
+        duplicate_keys: Vec::new(),
+    };
     let mut documents = Vec::new();
     while let Some((event, _)) = reader.next()? {
         match event {
@@ -37,7 +45,13 @@ pub(super) fn documents(
                 let value = reader.node(event, span, limits.depth_max)?;
                 reader.anchors.clear();
                 if !value.is_null() {
-                    documents.push(Document { value, line, nodes: reader.nodes - nodes_before });
+                    let duplicate_keys = std::mem::take(&mut reader.duplicate_keys);
+                    documents.push(Document {
+                        value,
+                        line,
+                        nodes: reader.nodes - nodes_before,
+                        duplicate_keys,
+                    });
                 } else if let Some(positions) = &mut reader.positions {
                     positions.pop();
                 }
@@ -57,6 +71,9 @@ struct Reader<'a, 'p> {
     /// The anchored trees of the document with their numbers of nodes.
     anchors: BTreeMap<usize, (Value, usize)>,
     positions: Option<&'p mut Vec<Positions>>,
+    /// The keys of the maps that have not ended yet, with their lines.
+    open_keys: Vec<(Key, usize)>,
+    duplicate_keys: Vec<DuplicateKey>,
 }
 
 /// A map key, or the merge key `<<`.
@@ -148,10 +165,11 @@ impl<'a> Reader<'a, '_> {
     fn map(&mut self, span: Span, depth: usize) -> Result<Value, YamlError> {
         let depth = Self::deeper(depth, &span)?;
         let mut pairs = Vec::new();
+        let first_key = self.open_keys.len();
         loop {
             let (event, span) = self.expect()?;
             if matches!(event, Event::MappingEnd) {
-                return Ok(Value::Map(Map::from_pairs(pairs)));
+                return Ok(Value::Map(self.close_map(pairs, first_key)));
             }
             let at = mark(&span);
             let key = self.key(event, span, depth)?;
@@ -162,10 +180,31 @@ impl<'a> Reader<'a, '_> {
             let value = self.node(event, span, depth)?;
             self.leave();
             match key {
-                MapKey::Plain(key) => pairs.push((key, value)),
+                MapKey::Plain(key) => {
+                    self.open_keys.push((key.clone(), at.line));
+                    pairs.push((key, value));
+                }
                 MapKey::Merge => merge(&value, &span, &mut pairs)?,
             }
         }
+    }
+
+    /// Builds the map whose keys start at `first_key` in `open_keys`, and records its duplicates.
+    fn close_map(&mut self, pairs: Vec<(Key, Value)>, first_key: usize) -> Map {
+        let count = pairs.len();
+        let map = Map::from_pairs(pairs);
+
+        if map.len() < count {
+            let mut seen = BTreeSet::new();
+            for (key, line) in &self.open_keys[first_key..] {
+                if !seen.insert(key.as_str()) {
+                    self.duplicate_keys.push(DuplicateKey { key: key.as_str().to_owned(), line: *line });
+                }
+            }
+        }
+
+        self.open_keys.truncate(first_key);
+        map
     }
 
     /// Returns the positions of the current document.

@@ -103,8 +103,14 @@ pub(super) struct Poller<'a> {
 impl Poller<'_> {
     pub(super) fn poll(&self, checks: Option<&Checks<'_>>) -> Result<(Draft, State), Failure> {
         let job = Poll { checks, job_errors: &self.job_errors, state: OnceLock::new() };
-        let (draft, _) =
-            self.pipeline.examine(&job, None, &self.waivers, self.baseline.as_ref(), self.frontend)?;
+        let (draft, _) = self.pipeline.examine(
+            &job,
+            &self.pipeline.options.input,
+            None,
+            &self.waivers,
+            self.baseline.as_ref(),
+            self.frontend,
+        )?;
 
         let state = job.state.into_inner().ok_or_else(|| Failure::unchecked("no objects could be read"))?;
         Ok((draft, state))

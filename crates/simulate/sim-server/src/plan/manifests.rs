@@ -3,8 +3,8 @@
 
 use apiserver::{ANSWER_ANNOTATION, RestoreError, Server, StorageLocator};
 use object::{ObjectExt, Text, Time, Value, value};
-use schema::{KubernetesVersion, split_api_version};
-use source::PlacedObject;
+use schema::{KubernetesVersion, Schema, split_api_version};
+use source::{Caveats, PlacedObject};
 use std::collections::{BTreeMap, BTreeSet};
 use url::{Host, Url};
 use view::{newest_time, shift_times};
@@ -14,6 +14,10 @@ const KINDS_NAMED_MAX: usize = 8;
 /// The suffix of the metrics API groups, which are always served by aggregated servers.
 const METRICS: &str = "metrics.k8s.io";
 
+fn namespaces_of<'a>(objects: impl IntoIterator<Item = &'a Value>) -> BTreeSet<String> {
+    objects.into_iter().map(ObjectExt::namespace).filter(|name| !name.is_empty()).map(str::to_owned).collect()
+}
+
 /// The classified manifests.
 #[derive(Clone, Default)]
 pub struct Manifests {
@@ -21,6 +25,8 @@ pub struct Manifests {
     pub restored: Vec<Value>,
     /// The objects to create through the API.
     pub to_create: Vec<PlacedObject>,
+    /// One sentence for each unit of a repository that is left out.
+    pub unrendered: Vec<String>,
     /// The number of skipped objects by kind.
     skipped: BTreeMap<String, usize>,
 }
@@ -58,9 +64,33 @@ impl Manifests {
                 }
             }
         }
-        manifests.add_namespaces();
+        manifests.add_namespaces(namespaces_of(&manifests.restored));
         manifests.stub_external_webhooks();
         manifests
+    }
+
+    /// Lets a repository start without the namespaces and CRDs that its real cluster gets from elsewhere.
+    pub(super) fn assume_prerequisites(&mut self, version: KubernetesVersion, caveats: &Caveats) {
+        let given = std::mem::take(&mut self.to_create);
+        let objects = self.restored.iter().chain(given.iter().map(|given| &given.object));
+        let locator = StorageLocator::of(Schema::for_version(version), objects);
+
+        for one in &given {
+            let object = &one.object;
+            let (group, _) = split_api_version(object.api_version());
+
+            if source::is_custom_group(group) && locator.place(object).is_none() {
+                *self.skipped.entry(format!("{} ({})", object.kind(), object.api_version())).or_default() +=
+                    1;
+            } else {
+                self.to_create.push(one.clone());
+            }
+        }
+        self.add_namespaces(namespaces_of(given.iter().map(|given| &given.object)));
+
+        for gap in &caveats.unrendered {
+            self.unrendered.push(format!("cannot render {}: {}", gap.subject, gap.reason));
+        }
     }
 
     /// Stubs out the webhooks outside the copied cluster, which would mistake the copy for the original.
@@ -92,15 +122,14 @@ impl Manifests {
         }
     }
 
-    /// Adds the namespaces of objects that were exported without them.
-    fn add_namespaces(&mut self) {
+    /// Adds those of the `used` namespaces that are not among the objects.
+    fn add_namespaces(&mut self, used: BTreeSet<String>) {
         let created = self.to_create.iter().map(|given| &given.object);
         let is_namespace = |object: &&Value| object.kind() == "Namespace";
         let given = self.restored.iter().chain(created).filter(is_namespace).map(ObjectExt::name);
         let given: BTreeSet<&str> = given.chain(controlplane::SYSTEM_NAMESPACES.iter().copied()).collect();
-        let used = self.restored.iter().map(ObjectExt::namespace).filter(|name| !name.is_empty());
         let missing: BTreeSet<String> =
-            used.filter(|name| !given.contains(name)).map(str::to_owned).collect();
+            used.into_iter().filter(|name| !given.contains(name.as_str())).collect();
         let make = |name: String| PlacedObject {
             place: format!("namespace {name}"),
             object: value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),

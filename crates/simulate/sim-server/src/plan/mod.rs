@@ -17,7 +17,7 @@ use object::{ObjectExt, Time, Value};
 use scenario::{ScenarioError, ScenarioFile, Settings};
 use schema::{ClusterVersion, KubernetesVersion, Schema};
 use sim::{Limits, LinkConfig};
-use source::{LoadProblem, Objects, SourceError};
+use source::{Environment, LoadProblem, Objects, RepositoryOptions, SourceError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -40,6 +40,7 @@ pub struct ClusterSpec {
     pub scenario: Option<ScenarioFile>,
     /// Files and directories with manifests or exported objects.
     pub manifests: Vec<PathBuf>,
+    pub repository: RepositoryOptions,
     /// A `--token-auth-file`. Without one, an admin token is generated.
     pub token_file: Option<PathBuf>,
     pub state_directory: Option<PathBuf>,
@@ -74,6 +75,8 @@ pub enum PlanError {
     /// Some manifests are invalid: the first problem, and the number of further ones.
     #[error("{first}")]
     Manifests { first: Box<LoadProblem>, more: usize },
+    #[error("cannot render {unit}: {reason}")]
+    Unrendered { unit: String, reason: String },
     #[error("{}: {source}", path.display())]
     TokenFile { path: PathBuf, source: TokenFileError },
     #[error("{} is a file, but --state requires a directory", .0.display())]
@@ -125,7 +128,9 @@ impl ClusterPlan {
         let of_scenario = scenario.as_ref().map(|file| file.resolve(&Settings::default())).transpose()?;
         let version = spec.version.or(of_scenario.map(|scenario| scenario.version));
 
-        let Objects { objects: given, record, .. } = read_manifests(&spec.manifests)?;
+        let environment = Environment::one(&spec.manifests, &spec.repository, None)?;
+        let Objects { objects: given, record, caveats, .. } =
+            if spec.manifests.is_empty() { Objects::default() } else { read_manifests(&environment)? };
         let table = spec.token_file.as_ref().map(|path| {
             read_tokens(path).map_err(|source| PlanError::TokenFile { path: path.clone(), source })
         });
@@ -162,6 +167,10 @@ impl ClusterPlan {
             version.or(runs.map(ClusterVersion::nearest_supported)).unwrap_or(KubernetesVersion::V1_36);
 
         let mut manifests = Manifests::of(version, given);
+        if environment.is_rendered() {
+            manifests.assume_prerequisites(version, &caveats);
+        }
+
         let exported_at = manifests.moment().filter(|_| !spec.without.stand_ins);
         let stand_ins =
             exported_at.map(|now| Arc::new(StandIns::learn_for_clients(&mut manifests.restored, now)));
@@ -355,11 +364,12 @@ fn node_count(spec: &ClusterSpec, own: usize) -> Result<Option<usize>, PlanError
 }
 
 /// Reads all manifests, and fails if any is invalid.
-fn read_manifests(paths: &[PathBuf]) -> Result<Objects, PlanError> {
-    if paths.is_empty() {
-        return Ok(Objects::default());
+fn read_manifests(environment: &Environment) -> Result<Objects, PlanError> {
+    let mut given = environment.objects()?;
+    if let Some(gap) = given.caveats.unrendered.first().filter(|_| given.objects.is_empty()) {
+        return Err(PlanError::Unrendered { unit: gap.subject.clone(), reason: gap.reason.clone() });
     }
-    let mut given = source::read_objects(paths, None)?;
+
     match given.problems.len().checked_sub(1) {
         None => Ok(given),
         Some(more) => Err(PlanError::Manifests { first: Box::new(given.problems.swap_remove(0)), more }),

@@ -1,0 +1,102 @@
+//! Reports what the loader has noticed in manifests: duplicates, placeholders, and units that it could not render.
+
+use crate::failure::Failure;
+use report::{CheckResult, Draft, Evidence, Finding, Gap, GapKind, Outcome, abbreviate, plural};
+use rules::codes::{MANIFEST_DUPLICATE, MANIFEST_INVALID};
+use rules::manifests::CHECK;
+use source::{Caveats, Duplicate, DuplicateKind};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+/// How many units or reasons a report names outside its coverage.
+const NAMED_MAX: usize = 3;
+
+pub(crate) fn duplicate_finding(duplicate: &Duplicate) -> Finding {
+    let Duplicate { object, kind, file, line } = duplicate;
+    let (outcome, title) = match kind {
+        DuplicateKind::Key(key) => {
+            (Outcome::Warn, format!("duplicate key {key:?}: only its last value is used"))
+        }
+        DuplicateKind::Object { other_file } => {
+            (Outcome::Fail, format!("duplicate object: {other_file} has a different one with the same name"))
+        }
+        DuplicateKind::AcrossUnits { other_unit } => (
+            Outcome::Warn,
+            format!("duplicate object: {other_unit} applies a different one with the same name"),
+        ),
+    };
+
+    let rule = CHECK.rule(MANIFEST_DUPLICATE.as_str()).expect("a rule of the check");
+    let place = line.map_or_else(|| file.clone(), |line| format!("{file}:{line}"));
+    let mut finding = Finding::new(MANIFEST_DUPLICATE, outcome, object.clone(), title)
+        .about([object.to_string().as_str(), duplicate.key().unwrap_or_default()])
+        .because(rule.why)
+        .evidence(Evidence::new("", place.as_str()))
+        .remedy(format!("merge the two definitions, or rename the one in {place}"));
+
+    finding.stages = CHECK.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
+    finding.location = line.and_then(|line| source::location(Path::new(file), line));
+    finding
+}
+
+/// Returns one finding for each object and key.
+pub(crate) fn duplicate_findings(caveats: &Caveats) -> Vec<Finding> {
+    let mut identities = BTreeSet::new();
+    let findings = caveats.duplicates.iter().map(duplicate_finding);
+    findings.filter(|finding| identities.insert(finding.identity.clone())).collect()
+}
+
+/// Adds the duplicates in `namespaces` to the validation of manifests. A rejection that a placeholder may cause becomes a gap.
+pub(crate) fn complete_validation(
+    mut result: CheckResult,
+    caveats: &Caveats,
+    namespaces: &[&str],
+) -> CheckResult {
+    for finding in std::mem::take(&mut result.findings) {
+        if finding.code == MANIFEST_INVALID && caveats.with_placeholders.contains(&finding.object) {
+            let reason = format!("with a placeholder for an unknown value, {}", finding.title);
+            result.gaps.push(Gap::new(GapKind::NotVerified, finding.object.to_string(), reason));
+        } else {
+            result.findings.push(finding);
+        }
+    }
+
+    let mut duplicates = duplicate_findings(caveats);
+    duplicates.retain(|finding| {
+        let namespace = finding.object.namespace.as_str();
+        namespaces.is_empty() || namespace.is_empty() || namespaces.contains(&namespace)
+    });
+    if !duplicates.is_empty() {
+        result.skipped = None;
+    }
+    result.with_findings(duplicates)
+}
+
+/// Makes a report say which units it lacks. That is an error if it has no objects at all.
+pub(crate) fn record_unrendered(unrendered: &[Gap], draft: &mut Draft) {
+    if unrendered.is_empty() {
+        return;
+    }
+    draft.is_partial = true;
+    draft.omission = Some(format!("{} could not be rendered", plural(unrendered.len(), "unit")));
+
+    let sentences = describe_unrendered(unrendered);
+    if draft.source.objects == Some(0) {
+        draft.problems.extend(sentences.into_iter().map(|sentence| Failure::unchecked(sentence).problem()));
+    } else {
+        draft.notes.extend(sentences);
+    }
+}
+
+/// Returns one sentence for each reason.
+pub(crate) fn describe_unrendered(unrendered: &[Gap]) -> Vec<String> {
+    let mut by_reason: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for gap in unrendered {
+        by_reason.entry(&gap.reason).or_default().insert(&gap.subject);
+    }
+
+    let sentences = by_reason
+        .into_iter()
+        .map(|(reason, units)| format!("cannot render {}: {reason}", abbreviate(units, NAMED_MAX)));
+    sentences.collect()
+}
