@@ -29,6 +29,7 @@ mod real_cluster;
 mod real_control_plane;
 mod real_run;
 mod real_upgrade;
+mod repository_units;
 mod scheduler;
 mod servers;
 mod tools;

@@ -4,3 +4,4 @@ mod archives;
 mod cluster;
 mod files;
 mod origins;
+mod repository;
