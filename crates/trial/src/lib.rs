@@ -48,8 +48,9 @@ pub use fixes::{Destination, FixSearch, KUSTOMIZATION, NEEDS_DECISION, PatchFile
 pub use losses::{LossSelection, test_losses};
 pub use manifests::validate_manifests;
 pub use new_manifests::{
-    AddOnRehearsal, Change, HelmRelease, InstalledRelease, KINDS_WITH_DATA, TestedChange, has_risks,
-    installed_releases, is_installed, rehearse_add_on, report_new_risks, try_change, try_manifests,
+    AddOnRehearsal, Change, ChangeUnit, HelmRelease, InstalledRelease, KINDS_WITH_DATA, TestedChange, Tool,
+    has_risks, installed_releases, is_installed, rehearse_add_on, report_new_risks, try_change,
+    try_manifests,
 };
 pub use resilience::{reproduce_stalled_watch, test_resilience};
 pub use upgrade::{UpgradeTest, merge_repeats};

@@ -109,7 +109,8 @@ impl Change {
         };
 
         let release = release.map(|name| HelmRelease { name, crds });
-        Ok(trial::Change { manifests, namespace, release, today: host::clock::now() })
+        let unit = trial::ChangeUnit { release, ..trial::ChangeUnit::new(manifests, &namespace) };
+        Ok(trial::Change::of(unit, host::clock::now()))
     }
 
     /// Returns the target namespace and the name of the release. What the command line omits is taken from the one installed
@@ -163,8 +164,10 @@ impl Cluster<'_> {
 
 /// Hides the values of Secrets, which a simulation must not get.
 pub(crate) fn masked(mut change: trial::Change) -> trial::Change {
-    let crds = change.release.iter_mut().flat_map(|release| release.crds.iter_mut().flatten());
-    change.manifests.iter_mut().chain(crds).for_each(source::redact::mask);
+    for object in change.objects_mut() {
+        source::repository::replace_encrypted(object);
+        source::redact::mask(object);
+    }
     change
 }
 

@@ -1,11 +1,13 @@
 //! Applies a plan to a copy of the cluster, in one run for each phase.
 
+use super::hooks::{self, Deletion, Phase};
 use super::plan::Plan;
 use super::requests::{self, CRD, Item};
 use super::results::{Doubt, Results};
-use super::{hooks, rollouts};
+use super::retries::{Retries, Retry};
+use super::{Tool, rollouts};
 use apiserver::Request;
-use object::ObjectExt;
+use object::{ObjectExt, OrderBy};
 use rehearse::WorkloadTimes;
 use report::ObjectRef;
 use rules::harm::{Observer, Outage};
@@ -45,6 +47,12 @@ pub(super) struct Simulation<'a> {
     completed: BTreeSet<ObjectRef>,
     unplaced: BTreeMap<ObjectRef, String>,
     stuck_hook: Option<(ObjectRef, &'static str)>,
+    replaced: BTreeSet<ObjectRef>,
+    rejections: Vec<Failure<'a>>,
+    /// What earlier attempts have shown.
+    retries: Retries,
+    /// The units that prune nothing, because an earlier attempt could not apply all their objects.
+    failing_units: BTreeSet<usize>,
 }
 
 /// The copy before the change, after it, and after the same time without it.
@@ -58,6 +66,8 @@ pub(super) struct Comparison {
     pub(super) outages: Vec<Outage>,
     /// The objects that were sent or deleted. A failure can end the change early.
     pub(super) reached: BTreeSet<ObjectRef>,
+    /// The objects that were deleted and created again.
+    pub(super) replaced: BTreeSet<ObjectRef>,
     /// The workloads of whose pods it is unknown whether they would get a node, with the reason.
     pub(super) unplaced: BTreeMap<ObjectRef, String>,
     /// The hook that did not complete in its run, and its phase.
@@ -70,9 +80,16 @@ impl<'a> Simulation<'a> {
         times: &'a WorkloadTimes<'a>,
         seed: u64,
     ) -> Result<Self, SimulationError> {
-        let state = simulation::initial_state(plan.cluster, seed)?
-            .prepared_for(&plan.manifests())
-            .with_start_times(times.shortest_starts());
+        let mut state = simulation::initial_state(plan.cluster, seed)?;
+
+        // A copy starts its workloads only if it has a Deployment.
+        if state.stored().count("pods") == 0
+            && plan.previous.iter().any(|old| view::Workload::of(old).is_some())
+        {
+            state = simulation::run_idle(&state, OBSERVE, seed)?;
+        }
+
+        let state = state.prepared_for(&plan.manifests()).with_start_times(times.shortest_starts());
         let mut simulation = Self::resume(plan, times, state, seed);
 
         // A copy stores no custom resources, but an update is validated against the old object.
@@ -108,24 +125,27 @@ impl<'a> Simulation<'a> {
             completed: BTreeSet::new(),
             unplaced: BTreeMap::new(),
             stuck_hook: None,
+            replaced: BTreeSet::new(),
+            rejections: Vec::new(),
+            retries: Retries::default(),
+            failing_units: BTreeSet::new(),
         }
     }
 
-    /// Runs the phases until one fails.
+    /// Applies the plan, and starts again as long as a rejection shows that a tool would have acted differently.
     pub(super) fn apply(&mut self, results: &mut Results) -> Result<(), SimulationError> {
-        let plan = self.plan;
-        let [pre, post] = plan.phases();
+        loop {
+            let mut attempt = self.clone();
+            let mut found = results.clone();
+            attempt.run_phases(&mut found)?;
 
-        plan.first.iter().for_each(|item| self.update(item, results));
-        self.pending.push((Step::new("wait for CRDs", Action::Sleep(ESTABLISH)), None));
-
-        if self.run_hooks(pre, results)? && self.apply_objects(results)? {
-            self.run_hooks(post, results)?;
+            if !self.learn_from(&attempt.rejections)? {
+                *self = attempt;
+                *results = found;
+                break;
+            }
         }
-        if !self.pending.is_empty() {
-            let failures = self.run(ESTABLISH)?;
-            reject(&failures, results);
-        }
+        self.retries.report(self.plan, results);
 
         results.seen.started.append(&mut self.completed);
         if self.has_missed_commits {
@@ -153,29 +173,120 @@ impl<'a> Simulation<'a> {
             changed: self.state,
             unchanged: control,
             reached: self.reached,
+            replaced: self.replaced,
             unplaced: self.unplaced,
             stuck_hook: self.stuck_hook,
         })
     }
 
-    /// Applies the ordinary objects and waits for their rollouts. Returns whether Helm would go on to the hooks.
-    fn apply_objects(&mut self, results: &mut Results) -> Result<bool, SimulationError> {
+    /// Returns whether the rejections of an attempt call for another one.
+    fn learn_from(&mut self, rejections: &[Failure<'a>]) -> Result<bool, SimulationError> {
         let plan = self.plan;
-        plan.objects.iter().for_each(|item| self.update(item, results));
+        let of_base = self.clone().try_base(rejections)?;
 
-        // Helm prunes only if it could apply everything, which only the run shows.
-        let without_pruning = self.clone();
-        let prunes = results.rejected().next().is_none() && plan.pruned().next().is_some();
-        for item in plan.pruned().filter(|_| prunes) {
-            self.reached.insert(item.name());
-            self.pending.push((delete(item), None));
+        let mut is_repeated = false;
+        for Failure { item, message, .. } in rejections {
+            let old = of_base.iter().find(|old| old.item.name() == item.name());
+            is_repeated |= self.retries.add(plan, item, message, old.map(|old| old.message.as_str()));
+        }
+        if is_repeated {
+            return Ok(true);
         }
 
-        let mut failures = self.run(OBSERVE)?;
-        if prunes && !failures.is_empty() {
-            *self = without_pruning;
-            failures = self.run(OBSERVE)?;
+        for Failure { item, .. } in rejections {
+            let owner = plan.owner(&item.name());
+            let unit = &plan.units[owner];
+            let prunes =
+                plan.pruned().any(|it| plan.owner(&it.name()) == owner && !unit.prunes_first(&it.object));
+
+            if prunes && hooks::events(unit.tool, &item.object).is_none() {
+                is_repeated |= self.failing_units.insert(owner);
+            }
         }
+        Ok(is_repeated)
+    }
+
+    /// Sends the manifests that the base has for rejected objects, and returns their rejections.
+    fn try_base(mut self, rejections: &[Failure<'a>]) -> Result<Vec<Failure<'a>>, SimulationError> {
+        let plan = self.plan;
+        if rejections.iter().all(|failure| plan.in_base(&failure.item.object).is_none()) {
+            return Ok(Vec::new());
+        }
+
+        let ignored = &mut Results::default();
+        let namespaces: BTreeSet<&str> = rejections.iter().map(|it| it.item.object.namespace()).collect();
+        for name in namespaces.into_iter().filter(|name| !name.is_empty()) {
+            let item = Item::namespace(name);
+            self.pending.push((send(&item, requests::create(&item.resource, &item.object)), None));
+        }
+
+        for &Failure { item, .. } in rejections {
+            let Some(old) = plan.in_base(&item.object) else { continue };
+            let old = item.with_object(old.clone());
+            self.add_steps(&old, item, ignored);
+        }
+        self.run(ESTABLISH)
+    }
+
+    /// Runs the phases of each unit until one of them fails.
+    fn run_phases(&mut self, results: &mut Results) -> Result<(), SimulationError> {
+        let plan = self.plan;
+        plan.first.iter().for_each(|item| self.update(item, results));
+        self.pending.push((Step::new("wait for CRDs", Action::Sleep(ESTABLISH)), None));
+
+        // A hook may need the objects of another unit.
+        let mut units: Vec<usize> = (0..plan.units.len()).collect();
+        units.order_by_key(|owner| plan.hooks.iter().any(|hook| plan.owner(&hook.name()) == *owner));
+
+        let mut applied = Vec::new();
+        for owner in units {
+            if self.run_hooks(owner, Phase::Before, results)? {
+                self.apply_objects(owner, results);
+                if self.run_hooks(owner, Phase::During, results)? {
+                    applied.push(owner);
+                }
+            }
+        }
+        if !applied.is_empty() || plan.objects.iter().any(|item| self.reached.contains(&item.name())) {
+            self.wait_for_rollouts(results)?;
+        }
+
+        for owner in applied {
+            let has_failed = results.rejected().any(|name| plan.owner(name) == owner);
+            if !has_failed
+                && self.run_hooks(owner, Phase::After, results)?
+                && plan.units[owner].tool == Tool::ArgoCd
+            {
+                self.delete_finished(plan.hooks.iter().filter(|hook| plan.owner(&hook.name()) == owner));
+            }
+        }
+        if !self.pending.is_empty() {
+            let failures = self.run(ESTABLISH)?;
+            reject(&failures, results);
+        }
+        Ok(())
+    }
+
+    /// Adds the steps that apply the ordinary objects of a unit, and prune those that it no longer has.
+    fn apply_objects(&mut self, owner: usize, results: &mut Results) {
+        let plan = self.plan;
+        let is_own = |item: &&Item| plan.owner(&item.name()) == owner;
+        let has_failed =
+            self.failing_units.contains(&owner) || results.rejected().any(|it| plan.owner(it) == owner);
+
+        let pruned = plan.pruned().filter(is_own).filter(|_| !has_failed);
+        let (early, late): (Vec<&Item>, Vec<&Item>) =
+            pruned.partition(|item| plan.units[owner].prunes_first(&item.object));
+        self.reached.extend(early.iter().chain(&late).map(|item| item.name()));
+
+        self.pending.extend(early.into_iter().map(|item| (delete(item), None)));
+        plan.objects.iter().filter(is_own).for_each(|item| self.update(item, results));
+        self.pending.extend(late.into_iter().map(|item| (delete(item), None)));
+    }
+
+    fn wait_for_rollouts(&mut self, results: &mut Results) -> Result<(), SimulationError> {
+        let plan = self.plan;
+        let failures = self.run(OBSERVE)?;
         reject(&failures, results);
 
         for extensions in 0.. {
@@ -196,14 +307,22 @@ impl<'a> Simulation<'a> {
             }
             self.run(OBSERVE)?;
         }
-        Ok(results.rejected().next().is_none())
+        Ok(())
     }
 
-    /// Runs the hooks of a phase. Returns whether all of them succeed.
-    fn run_hooks(&mut self, phase: &'static str, results: &mut Results) -> Result<bool, SimulationError> {
+    /// Runs the hooks of a unit in one phase. Returns whether all of them succeed.
+    fn run_hooks(
+        &mut self,
+        owner: usize,
+        phase: Phase,
+        results: &mut Results,
+    ) -> Result<bool, SimulationError> {
         let plan = self.plan;
-        let all: Vec<&'a Item> =
-            plan.hooks.iter().filter(|item| hooks::runs_in(&item.object, phase)).collect();
+        let unit = &plan.units[owner];
+
+        let mut all: Vec<&'a Item> =
+            plan.hooks.iter().filter(|hook| plan.owner(&hook.name()) == owner).collect();
+        all.retain(|hook| phase.runs(unit, &hook.object) && !self.retries.has(hook, Retry::Skip));
         if all.is_empty() {
             return Ok(true);
         }
@@ -217,16 +336,13 @@ impl<'a> Simulation<'a> {
         }
 
         for &hook in &all {
-            if hooks::is_deleted(&hook.object, hooks::BEFORE_CREATION) {
-                self.pending.extend([(delete(hook), None), (wait(hook, Condition::Gone), None)]);
-            }
-
             // The Job must still be there when the wait looks at it.
             let mut object = hook.object.clone();
             object.remove(&["spec", "ttlSecondsAfterFinished"]);
-            self.pending.push((send(hook, requests::create(&hook.resource, &object)), Some(hook)));
+
+            self.add_steps(&hook.with_object(object), hook, results);
             self.pending
-                .extend(hooks::completion(&object).map(|condition| (wait(hook, condition), Some(hook))));
+                .extend(hooks::completion(&hook.object).map(|condition| (wait(hook, condition), Some(hook))));
             self.reached.insert(hook.name());
         }
 
@@ -234,12 +350,20 @@ impl<'a> Simulation<'a> {
         let (of_hooks, others): (Vec<_>, Vec<_>) = self.run(ESTABLISH)?.into_iter().partition(is_hook);
         reject(&others, results);
 
-        // Later failures may follow from the first, at which Helm stops.
-        let is_real =
-            |failure: &&Failure<'_>| !failure.is_wait || !self.unplaced.contains_key(&failure.item.name());
-        if let Some(failure) = of_hooks.iter().find(is_real) {
+        // Later failures may follow from the first, at which the tool stops.
+        for failure in &of_hooks {
+            let name = failure.item.name();
+            if failure.is_wait && self.unplaced.contains_key(&name) {
+                continue;
+            }
+            if failure.is_wait && self.lacks_nodes(&name) {
+                results.doubt(Doubt::NotSimulated, name, "the input has no Nodes");
+                self.pending.push((delete(failure.item), None));
+                continue;
+            }
+
             if failure.is_wait {
-                self.stuck_hook = Some((failure.item.name(), phase));
+                self.stuck_hook.get_or_insert((name, phase.name(unit)));
             } else {
                 reject(std::slice::from_ref(failure), results);
             }
@@ -250,17 +374,69 @@ impl<'a> Simulation<'a> {
             return Ok(false);
         }
 
-        let finished = all.iter().rev().filter(|hook| hooks::is_deleted(&hook.object, hooks::SUCCEEDED));
-        self.pending.extend(finished.map(|hook| (delete(hook), None)));
+        // Argo CD keeps its hooks until the whole sync has succeeded.
+        if unit.tool != Tool::ArgoCd {
+            self.delete_finished(all.into_iter().rev());
+        }
         Ok(true)
     }
 
-    /// Adds the step that creates or updates an object.
-    fn update(&mut self, item: &'a Item, results: &mut Results) {
-        let request = requests::apply(self.plan, item, item.stored_in(&self.state), results);
+    fn delete_finished(&mut self, finished: impl Iterator<Item = &'a Item>) {
+        for hook in finished {
+            if hooks::is_deleted(self.plan.unit_of(&hook.name()).tool, &hook.object, Deletion::OnSuccess) {
+                self.pending.push((delete(hook), None));
+            }
+        }
+    }
 
-        self.reached.insert(item.name());
-        self.pending.push((send(item, request), Some(item)));
+    /// Returns whether a pod of a workload does not fit on the nodes that stand in for unknown ones.
+    fn lacks_nodes(&self, workload: &ObjectRef) -> bool {
+        let view = self.state.view();
+        let mut pods = view.list_in("pods", &workload.namespace);
+
+        self.state.made_nodes() > 0
+            && pods.any(|pod| pod.node_name().is_empty() && rules::workload_of(&view, pod) == *workload)
+    }
+
+    /// Creates or updates an ordinary object.
+    fn update(&mut self, item: &'a Item, results: &mut Results) {
+        if !self.retries.has(item, Retry::Skip) {
+            self.reached.insert(item.name());
+            self.add_steps(item, item, results);
+        }
+    }
+
+    /// Adds the steps with which its tool applies a manifest. A rejection counts for `planned`, of which it is a revision.
+    fn add_steps(&mut self, item: &Item, planned: &'a Item, results: &mut Results) {
+        let plan = self.plan;
+        let object = &item.object;
+        let unit = plan.unit_of(&item.name());
+        let stored = item.stored_in(&self.state);
+
+        let is_hook = hooks::events(unit.tool, object).is_some() && object.kind() != CRD;
+        let is_forced =
+            stored.is_some() && (unit.always_replaces(object) || self.retries.has(item, Retry::Replace));
+        if is_forced && !is_hook {
+            self.replaced.insert(item.name());
+        }
+
+        // An input of manifests still has the hooks that were deleted when they had finished.
+        let is_gone = |live: &object::Value| {
+            !apiserver::was_stored(live)
+                && (hooks::is_deleted(unit.tool, live, Deletion::OnSuccess)
+                    || !live["spec"]["ttlSecondsAfterFinished"].is_null())
+        };
+        let is_deleted = is_forced
+            || is_hook && hooks::is_deleted(unit.tool, object, Deletion::BeforeCreation)
+            || is_hook && item.find(plan.cluster).is_some_and(is_gone);
+        if is_deleted {
+            self.pending.extend([(delete(item), None), (wait(item, Condition::Gone), None)]);
+        }
+
+        // Without server-side apply, Helm only ever creates a hook.
+        let is_created = is_deleted || is_hook && unit.tool.is_helm();
+        let request = requests::apply(plan, item, stored.filter(|_| !is_created), &self.retries, results);
+        self.pending.push((send(item, request), Some(planned)));
     }
 
     /// Runs the pending steps, and then waits for `rest`.
@@ -296,9 +472,12 @@ impl<'a> Simulation<'a> {
 
         let failures = run.steps.into_iter().zip(items).zip(waits).filter_map(|((step, item), is_wait)| {
             let message = step.failure.or_else(|| step.at.is_none().then(|| "timed out".to_owned()))?;
-            Some(Failure { item: item?, message, is_wait })
+            Some(Failure { item: item?, message: requests::without_patch(&message).to_owned(), is_wait })
         });
-        Ok(failures.collect())
+        let failures: Vec<Failure<'a>> = failures.collect();
+
+        self.rejections.extend(failures.iter().filter(|failure| !failure.is_wait).cloned());
+        Ok(failures)
     }
 
     /// This follows every run, because the pods of a hook may be deleted in the next.
@@ -318,6 +497,7 @@ impl<'a> Simulation<'a> {
 }
 
 /// A step that failed.
+#[derive(Clone)]
 struct Failure<'a> {
     item: &'a Item,
     message: String,

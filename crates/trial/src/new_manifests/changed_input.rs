@@ -71,7 +71,9 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
         }
     }
 
-    update_release(&mut snapshot, plan, &indexes);
+    for owner in 0..plan.units.len() {
+        update_release(&mut snapshot, plan, owner, &indexes);
+    }
 
     // A run derives its UIDs from the seed and the time, so the next one would repeat those of the new pods.
     let later = input.clone().at(input.now() + Duration::from_secs(1)).up_to(input.latest());
@@ -142,9 +144,10 @@ fn add_dependents<'a>(touched: &mut BTreeSet<Key<'a>>, views: [&'a View; 2]) {
 }
 
 /// Gives the Helm release its new manifests, so that the API versions of the old ones no longer count.
-fn update_release(snapshot: &mut Snapshot, plan: &Plan<'_>, indexes: &Indexes) {
-    let Some(release) = &plan.release else { return };
-    let manifests = plan.objects.iter().map(|item| item.object.clone());
+fn update_release(snapshot: &mut Snapshot, plan: &Plan<'_>, owner: usize, indexes: &Indexes) {
+    let Some(release) = &plan.units[owner].release else { return };
+    let manifests =
+        plan.objects.iter().filter(|item| plan.owner(&item.name()) == owner).map(|item| item.object.clone());
     let manifests: Value = manifests.filter(|manifest| manifest.kind() != "Secret").collect();
 
     let resource = plan.cluster.resource_of("", "Secret");

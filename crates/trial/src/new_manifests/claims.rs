@@ -186,7 +186,7 @@ impl Evidence<'_> {
             edit.new.is_null() || edit.new["spec"]["suspend"].bool() && !edit.old["spec"]["suspend"].bool();
 
         let proof = match unproven {
-            _ if edit.is_hook => Ok(Proof::Applied("Helm waited for the hook")),
+            _ if edit.is_hook => Ok(Proof::Applied("the hook has completed")),
             _ if self.seen.started.contains(name) => Ok(Proof::Applied("a pod of its new template started")),
             Some(Unproven::NotRun) if edit.new.is_null() => Ok(Proof::Stopped),
             Some(Unproven::NotRun) if old["spec"] == new["spec"] => {

@@ -47,12 +47,12 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
 
         if !lost.is_empty() {
             let title = format!(
-                "would be deleted with {}, because the release no longer has it",
+                "would be deleted with {}, because the manifests no longer have it",
                 plural(lost.len(), "existing object")
             );
             let finding = Finding::new(codes::ARRIVAL_BREAKS_RESOURCES, Outcome::Fail, item.name(), title)
                 .because("deleting a CRD deletes all of its custom resources")
-                .remedy("annotate the CRD with helm.sh/resource-policy=keep before the upgrade");
+                .remedy(plan.pruning(&item.name()).how_to_keep);
             results.findings.push(finding.affecting(lost));
         }
     }

@@ -1,11 +1,11 @@
 //! What a change does to a cluster: the objects that it creates, changes and deletes, the restarts and the downtime.
 
 use super::apply::Comparison;
+use super::limitations;
 use super::plan::Plan;
 use super::requests::{Item, essence};
 use super::results::{CausedOutage, Doubt, Results};
 use super::rollouts::Rollout;
-use super::{helm, limitations};
 use crate::codes;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use rehearse::{Downtime, DurationRange, WorkloadTimes};
@@ -23,6 +23,8 @@ const DOWNTIME: &str = "longest downtime, at most";
 pub(super) enum Effect {
     Rejected,
     Pruned,
+    /// It is deleted and created again.
+    Replaced,
     Changed,
     Created,
     /// A Secret exists, and its values are never compared.
@@ -38,6 +40,7 @@ impl Effect {
         match self {
             Self::Rejected => "rejected",
             Self::Pruned => "pruned",
+            Self::Replaced => "replaced",
             Self::Changed => "changed",
             Self::Created => "created",
             Self::Applied => "applied",
@@ -119,10 +122,12 @@ pub(super) fn describe(
             text;
     }
 
-    for (effect, name) in
-        [(Effect::Created, "objects created"), (Effect::Changed, "objects changed"), (Effect::Pruned, PRUNED)]
-    {
-        let count = rows.values().filter(|row| row.effect == effect).count();
+    for (effects, name) in [
+        (&[Effect::Created][..], "objects created"),
+        (&[Effect::Changed, Effect::Replaced][..], "objects changed"),
+        (&[Effect::Pruned][..], PRUNED),
+    ] {
+        let count = rows.values().filter(|row| effects.contains(&row.effect)).count();
         chapter.figures.push(Figure::new(name, count as f64, ""));
     }
     chapter.figures.push(Figure::new(RESTARTS, restarts as f64, ""));
@@ -139,6 +144,7 @@ pub(super) fn effect_of(item: &Item, comparison: &Comparison) -> Effect {
             Effect::Unchanged
         }
         (None, _) => Effect::Created,
+        _ if comparison.replaced.contains(&item.name()) => Effect::Replaced,
         (Some(_), _) if kind == "Secret" => Effect::Applied,
         (Some(old), new) => {
             // Controllers also write to an object without the change.
@@ -162,11 +168,7 @@ fn of_objects(plan: &Plan<'_>, comparison: &Comparison, results: &Results) -> BT
         (name, effect)
     });
 
-    let kept = plan
-        .leftovers
-        .iter()
-        .filter(|item| helm::is_kept(&item.object))
-        .map(|item| (item.name(), Effect::Kept));
+    let kept = plan.kept.iter().map(|item| (item.name(), Effect::Kept));
     let rejected = results.rejected().map(|name| (name.clone(), Effect::Rejected));
     planned.chain(kept).chain(rejected).map(|(name, effect)| (name, Row::new(effect))).collect_map()
 }
@@ -217,8 +219,9 @@ fn add_pods(
         let name = item.name();
         let is_stuck = Rollout::of(item, &comparison.after).is_some_and(|rollout| !rollout.is_complete);
 
-        if let Some(row) =
-            rows.get_mut(&name).filter(|row| matches!(row.effect, Effect::Created | Effect::Changed))
+        if let Some(row) = rows
+            .get_mut(&name)
+            .filter(|row| matches!(row.effect, Effect::Created | Effect::Changed | Effect::Replaced))
         {
             if comparison.unplaced.contains_key(&name) {
                 row.pods = "not verified".to_owned();

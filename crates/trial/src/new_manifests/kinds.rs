@@ -1,5 +1,6 @@
 //! Resolves the kind of each manifest, as kubectl does with API discovery.
 
+use super::Change;
 use super::requests::{CRD, CRDS};
 use object::{ObjectExt, Value};
 use schema::{Resource, Schema, split_api_version};
@@ -24,8 +25,12 @@ pub(super) struct Kinds<'a> {
 }
 
 impl<'a> Kinds<'a> {
-    pub(super) fn new(cluster: &'a View, schema: &'static Schema, manifests: &[Value]) -> Self {
-        let new = manifests.iter().filter(|object| object.kind() == CRD);
+    pub(super) fn new<'m>(
+        cluster: &'a View,
+        schema: &'static Schema,
+        manifests: impl IntoIterator<Item = &'m Value>,
+    ) -> Self {
+        let new = manifests.into_iter().filter(|object| object.kind() == CRD);
         let is_older =
             rules::cluster_version(cluster).is_some_and(|runs| runs.minor < schema.version().minor().into());
         Self {
@@ -36,19 +41,46 @@ impl<'a> Kinds<'a> {
         }
     }
 
-    /// Gives a manifest the namespace that kubectl would, and a name if the API server would generate one.
-    pub(super) fn complete(&self, object: &mut Value, namespace: &str, position: usize) {
-        match self.resource(object).map(|resource| resource.namespaced) {
-            Ok(true) if object.namespace().is_empty() => object.set(&["metadata", "namespace"], namespace),
-            Ok(false) => drop(object.remove(&["metadata", "namespace"])),
-            _ => {}
-        }
+    /// Gives manifests the namespace that kubectl would, and a name if the API server would generate one.
+    ///
+    /// With `guesses_scope`, an unknown kind is namespaced unless it is called `Cluster...`. This keeps apart the objects of
+    /// different units that have one name.
+    pub(super) fn completed<'m>(
+        &self,
+        manifests: impl Iterator<Item = &'m Value>,
+        namespace: &str,
+        guesses_scope: bool,
+    ) -> Vec<Value> {
+        let mut objects: Vec<Value> = manifests.cloned().collect();
 
-        if let Some(prefix) = object["metadata"]["generateName"].as_str().filter(|_| object.name().is_empty())
-        {
-            let name = format!("{prefix:.58}{position:05}");
-            object.set(&["metadata", "name"], name);
+        for (position, object) in objects.iter_mut().enumerate() {
+            let seems_namespaced =
+                guesses_scope && object.kind().strip_prefix("Cluster").is_none_or(str::is_empty);
+            let is_namespaced = self.resource(object).ok().map(|resource| resource.namespaced);
+
+            if is_namespaced == Some(false) {
+                object.remove(&["metadata", "namespace"]);
+            } else if is_namespaced.unwrap_or(seems_namespaced) && object.namespace().is_empty() {
+                object.set(&["metadata", "namespace"], namespace);
+            }
+
+            if let Some(prefix) =
+                object["metadata"]["generateName"].as_str().filter(|_| object.name().is_empty())
+            {
+                let name = format!("{prefix:.58}{position:05}");
+                object.set(&["metadata", "name"], name);
+            }
         }
+        objects
+    }
+
+    /// Returns the completed manifests of the unchanged units.
+    pub(super) fn context_of(&self, change: &Change) -> Vec<Value> {
+        change
+            .context
+            .iter()
+            .flat_map(|unit| self.completed(unit.with_crds(), &unit.namespace, true))
+            .collect()
     }
 
     pub(super) fn resource(&self, object: &Value) -> Result<Resource, Disposition> {

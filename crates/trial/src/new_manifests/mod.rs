@@ -1,9 +1,10 @@
-//! Chapter 5: a change. It is applied to a copy of the cluster as kubectl or Helm would, and the result is compared with a
+//! Chapter 5: a change. It is applied to a copy of the cluster as its tools would, and the result is compared with a
 //! control run without it.
 
 mod add_on;
 mod apply;
 mod calls;
+mod change;
 mod changed_input;
 mod claims;
 mod crds;
@@ -12,6 +13,7 @@ mod effects;
 mod findings;
 mod helm;
 mod hooks;
+mod installed;
 mod kinds;
 mod later_effects;
 mod limitations;
@@ -19,16 +21,20 @@ mod merge;
 mod new_pods;
 mod plan;
 mod previous;
+mod pruning;
 mod reactions;
 mod removals;
 mod requests;
 mod results;
+mod retries;
 mod risks;
 mod rollback;
 mod rollouts;
 mod templates;
+mod units;
 
 pub use add_on::{AddOnRehearsal, rehearse_add_on};
+pub use change::{Change, ChangeUnit, Tool};
 pub use helm::{HelmRelease, InstalledRelease, installed_releases, is_installed};
 pub use risks::{has_risks, report_new_risks};
 pub use rollback::KINDS_WITH_DATA;
@@ -47,23 +53,10 @@ use view::View;
 
 const TITLE: &str = "Your change";
 
-/// Manifests, and how they are applied.
-#[derive(Clone, Debug)]
-pub struct Change {
-    /// The values of Secrets must be masked.
-    pub manifests: Vec<Value>,
-    /// The namespace of the release, and of the objects that name none.
-    pub namespace: String,
-    /// The Helm release, if the manifests are all of it.
-    pub release: Option<HelmRelease>,
-    /// The time at which the certificates in the manifests must be valid. It may be long after that of a dump.
-    pub today: Time,
-}
-
 /// Like [`try_change`], for manifests that are no whole Helm release.
 pub fn try_manifests(view: &View, new_manifests: &[Value], parameters: &Parameters, seed: u64) -> Chapter {
-    let namespace = view.namespace().unwrap_or("default").to_owned();
-    let change = Change { manifests: new_manifests.to_vec(), namespace, release: None, today: view.latest() };
+    let unit = ChangeUnit::new(new_manifests.to_vec(), view.namespace().unwrap_or("default"));
+    let change = Change::of(unit, view.latest());
 
     try_change(view, &change, parameters, seed).chapter
 }
@@ -102,9 +95,12 @@ fn test(
     chapter.prose.extend(version_of(view).1);
 
     let not_tried = results.unverified_count();
-    let tried = plan.given.saturating_sub(not_tried);
+    let tried = plan.given.len().saturating_sub(not_tried);
     chapter.examined = Examined::count(tried, "object");
-    if tried == 0 && plan.is_empty() {
+
+    // A commit may well change only what cannot be tested, which its gaps say.
+    let has_failed = results.findings.iter().any(|finding| finding.outcome == report::Outcome::Fail);
+    if tried == 0 && plan.is_empty() && !has_failed && !plan.has_base() && !plan.units.is_empty() {
         chapter
             .errors
             .push(format!("none of the manifests could be tested ({})", plural(not_tried, "object")));

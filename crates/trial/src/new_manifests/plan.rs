@@ -1,14 +1,16 @@
 //! What the user's tool would do with each manifest, and in which order.
 
 use super::helm::{self, Release};
+use super::hooks::{self, Phase};
 use super::kinds::{Disposition, Kinds, rank};
-use super::requests::{CRD, CRDS, Item};
+use super::limitations::is_custom_version;
+use super::requests::{CRD, CRDS, Item, Key};
 use super::results::{Doubt, Results};
-use super::{Change, hooks};
+use super::units::Unit;
+use super::{Change, Tool, retries};
 use crate::codes;
-use object::{GroupVersionResource, ObjectExt, OrderBy, Value, value};
-use report::{Finding, Gap, GapKind, ObjectRef, Outcome, plural};
-use scenario::simulation::abbreviate;
+use object::{CollectMap, ObjectExt, OrderBy, Value};
+use report::{Finding, ObjectRef, Outcome, plural};
 use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -18,12 +20,18 @@ const CRDS_ON_INSTALL: &str = "Helm applies the directory crds/ only when it ins
 pub(super) struct Plan<'a> {
     pub(super) cluster: &'a View,
     pub(super) schema: &'static Schema,
-    /// The number of manifests.
-    pub(super) given: usize,
-    /// The release that the user has named.
-    pub(super) release: Option<Release<'a>>,
-    pub(super) is_helm: bool,
-    pub(super) is_upgrade: bool,
+    pub(super) units: Vec<Unit<'a>>,
+    /// All manifests with their namespaces, including those that are not sent.
+    pub(super) given: Vec<Value>,
+    /// The manifests of the same units in the base.
+    pub(super) previous: Vec<Value>,
+    /// The manifests of the unchanged units.
+    pub(super) context: Vec<Value>,
+    /// The position in `units` for each manifest and each deleted object.
+    pub(super) owners: BTreeMap<Key, usize>,
+    /// The positions in `previous`.
+    previous_at: BTreeMap<Key, usize>,
+    unchanged: BTreeSet<Key>,
     /// Whether the objects are earlier revisions, which replace the current ones entirely.
     pub(super) is_rollback: bool,
     /// The Namespaces and CRDs that come before everything else.
@@ -31,8 +39,9 @@ pub(super) struct Plan<'a> {
     /// In the order in which they run within a phase.
     pub(super) hooks: Vec<Item>,
     pub(super) objects: Vec<Item>,
-    /// The objects that the release no longer has, including those that Helm keeps.
-    pub(super) leftovers: Vec<Item>,
+    pub(super) deleted: Vec<Item>,
+    /// The objects that stay although the manifests no longer have them.
+    pub(super) kept: Vec<Item>,
 }
 
 impl<'a> Plan<'a> {
@@ -43,46 +52,54 @@ impl<'a> Plan<'a> {
         change: &'a Change,
         results: &mut Results,
     ) -> Self {
-        let chart_crds = change.release.as_ref().and_then(|release| release.crds.as_deref());
-        let mut manifests = [chart_crds.unwrap_or_default(), &change.manifests[..]].concat();
-        let kinds = Kinds::new(cluster, schema, &manifests);
-        for (at, manifest) in manifests.iter_mut().enumerate() {
-            kinds.complete(manifest, &change.namespace, at);
+        results.findings.extend_from_slice(&change.findings);
+        results.gaps.extend_from_slice(&change.gaps);
+
+        let kinds = Kinds::new(cluster, schema, change.all_manifests());
+        let units: Vec<Unit<'a>> = change.units.iter().map(|unit| Unit::new(unit, cluster, &kinds)).collect();
+
+        let mut plan = Self::empty(cluster, schema, units.clone());
+        plan.context = kinds.context_of(change);
+        for (at, unit) in units.iter().enumerate() {
+            plan.given.extend_from_slice(&unit.manifests);
+            plan.previous.extend_from_slice(&unit.previous);
+            plan.owners.extend(unit.manifests.iter().map(|manifest| (Key::of(manifest), at)));
         }
+        plan.previous_at = plan.previous.iter().enumerate().map(|(at, old)| (Key::of(old), at)).collect_map();
+        plan.unchanged =
+            plan.given.iter().filter(|new| plan.in_base(new) == Some(*new)).map(Key::of).collect();
 
-        let release = change.release.as_ref().map(|it| Release::find(cluster, &change.namespace, &it.name));
-        let is_helm = release.is_some() || manifests.iter().any(helm::is_from_chart);
-        let likely = release.or_else(|| likely_release(cluster, &kinds, &manifests).filter(|_| is_helm));
-        let is_upgrade = match release {
-            Some(release) => release.is_installed(),
-            None => likely.is_some() || existing(cluster, &kinds, &manifests).next().is_some(),
-        };
+        for (at, unit) in units.iter().enumerate() {
+            plan.distribute(at, unit, results);
+        }
+        plan.add_namespaces(results);
+        plan.first.order_by_key(|item| item.object.kind() != "Namespace");
+        plan.prune(results);
+        plan
+    }
 
-        let mut plan = Self {
+    pub(super) fn empty(cluster: &'a View, schema: &'static Schema, units: Vec<Unit<'a>>) -> Self {
+        Self {
             cluster,
             schema,
-            given: manifests.len(),
-            release,
-            is_helm,
-            is_upgrade,
+            units,
+            given: Vec::new(),
+            previous: Vec::new(),
+            context: Vec::new(),
+            owners: BTreeMap::new(),
+            previous_at: BTreeMap::new(),
+            unchanged: BTreeSet::new(),
             is_rollback: false,
             first: Vec::new(),
             hooks: Vec::new(),
             objects: Vec::new(),
-            leftovers: Vec::new(),
-        };
-        plan.distribute(&manifests, chart_crds.map(<[_]>::len), results);
-        plan.add_namespaces(results);
-        plan.sort();
-
-        if let Some(likely) = likely.filter(|_| is_upgrade) {
-            plan.prune(&likely, &manifests, results);
+            deleted: Vec::new(),
+            kept: Vec::new(),
         }
-        plan
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.sent().next().is_none() && self.leftovers.is_empty()
+        self.sent().next().is_none() && self.deleted.is_empty() && self.kept.is_empty()
     }
 
     /// Returns the objects that are created or updated.
@@ -95,47 +112,77 @@ impl<'a> Plan<'a> {
     }
 
     pub(super) fn pruned(&self) -> impl Iterator<Item = &Item> {
-        self.leftovers.iter().filter(|item| !helm::is_kept(&item.object))
+        self.deleted.iter()
     }
 
-    /// Returns the names of the hook phases before and after the ordinary objects.
-    pub(super) fn phases(&self) -> [&'static str; 2] {
-        if self.is_upgrade { ["pre-upgrade", "post-upgrade"] } else { ["pre-install", "post-install"] }
+    /// Returns the position of the unit that applies or deletes an object. The first unit creates the missing namespaces.
+    pub(super) fn owner(&self, object: &ObjectRef) -> usize {
+        let key = Key::new(&object.api_version, &object.kind, &object.namespace, &object.name);
+        self.owners.get(&key).copied().unwrap_or_default()
     }
 
-    /// The first `chart_crds` manifests are from `crds/`, if that is known.
-    fn distribute(&mut self, manifests: &[Value], chart_crds: Option<usize>, results: &mut Results) {
-        let is_in_crds = |at: usize, manifest: &Value| match (chart_crds, &self.release) {
+    pub(super) fn unit_of(&self, object: &ObjectRef) -> &Unit<'a> {
+        &self.units[self.owner(object)]
+    }
+
+    pub(super) fn has_base(&self) -> bool {
+        self.units.iter().any(|unit| unit.source.previous.is_some())
+    }
+
+    /// Returns the manifest of an object in the base.
+    pub(super) fn in_base(&self, object: &Value) -> Option<&Value> {
+        self.previous.get(*self.previous_at.get(&Key::of(object))?)
+    }
+
+    /// Returns whether the base has the same manifest for an object.
+    pub(super) fn is_unchanged(&self, object: &Value) -> bool {
+        self.unchanged.contains(&Key::of(object))
+    }
+
+    fn distribute(&mut self, position: usize, unit: &Unit<'_>, results: &mut Results) {
+        let cluster = self.cluster;
+        let chart_crds = unit.source.crds().map(<[_]>::len);
+        let is_in_crds = |at: usize, manifest: &Value| match (chart_crds, &unit.release) {
             (Some(count), _) => at < count,
             // Helm does not mark these as its own.
             (None, Some(release)) => {
-                let live = self.cluster.get(CRDS, "", manifest.name());
+                let live = cluster.get(CRDS, "", manifest.name());
                 manifest.kind() == CRD && live.is_some_and(|live| release.conflict(live).is_some())
             }
             (None, None) => false,
         };
-        let in_crds: Vec<bool> = manifests.iter().enumerate().map(|(at, it)| is_in_crds(at, it)).collect();
 
         // Helm resolves all kinds before it applies a template, so a CRD among the templates comes too late.
         let early = match chart_crds {
-            Some(count) if !self.is_upgrade => &manifests[..count],
+            Some(count) if !unit.is_upgrade => &unit.manifests[..count],
             Some(_) => &[],
-            None => manifests,
+            None => &unit.manifests[..],
         };
-        let early_kinds = Kinds::new(self.cluster, self.schema, early);
-        let all_kinds = Kinds::new(self.cluster, self.schema, manifests);
+        let of_others =
+            self.given.iter().filter(|it| it.kind() == CRD && self.owners[&Key::of(it)] != position);
+        let early_kinds = Kinds::new(cluster, self.schema, early.iter().chain(of_others));
+        let all_kinds = Kinds::new(cluster, self.schema, &self.given);
 
-        for (manifest, is_in_crds) in manifests.iter().zip(in_crds) {
+        let first_hook = self.hooks.len();
+        let first_object = self.objects.len();
+        for (at, manifest) in unit.manifests.iter().enumerate() {
             let name = ObjectRef::of(manifest);
-            let events = manifest.annotation(helm::HOOK).filter(|_| !is_in_crds);
+            let is_in_crds = is_in_crds(at, manifest);
+
+            // Several units may have the same object, such as their Namespace, and the last one wins.
+            if self.owner(&name) != position {
+                continue;
+            }
+
+            let events = hooks::events(unit.tool, manifest).filter(|_| !is_in_crds);
             if let Some(events) = events
-                && !self.phases().iter().any(|phase| hooks::runs_in(manifest, phase))
+                && !Phase::ALL.iter().any(|phase| phase.runs(unit, manifest))
             {
-                results.doubt(
-                    Doubt::NotApplied,
-                    name,
-                    format!("Helm creates this object only for the hook {events}"),
-                );
+                let reason = match unit.tool {
+                    Tool::ArgoCd => format!("Argo CD does not apply the hook {events} in a successful sync"),
+                    _ => format!("Helm creates this object only for the hook {events}"),
+                };
+                results.doubt(Doubt::NotApplied, name, reason);
                 continue;
             }
 
@@ -147,88 +194,121 @@ impl<'a> Plan<'a> {
                     results.reject(name, message, remedy);
                     continue;
                 }
-                Err(Disposition::Unserved { message, remedy }) => {
-                    results.reject(name, message, remedy);
-                    continue;
-                }
-                Err(Disposition::NotTried(reason)) => {
-                    results.doubt(Doubt::NotSimulated, name, reason);
+                Err(disposition) => {
+                    self.report_unsent(manifest, disposition, results);
                     continue;
                 }
             };
 
             let item = Item { resource, object: manifest.clone() };
-            let live = item.find(self.cluster);
-            if is_in_crds && (self.is_upgrade || live.is_some()) {
+            let live = item.find(cluster);
+            if let Some(reason) = unit.reason_to_skip(manifest, live) {
+                results.doubt(Doubt::NotApplied, name, reason);
+            } else if is_in_crds && (unit.is_upgrade || live.is_some()) {
                 let reason =
-                    if self.is_upgrade { CRDS_ON_INSTALL } else { "Helm does not replace a CRD from crds/" };
+                    if unit.is_upgrade { CRDS_ON_INSTALL } else { "Helm does not replace a CRD from crds/" };
                 results.doubt(Doubt::NotApplied, name, reason);
             } else if is_in_crds {
                 self.first.push(item);
             } else if events.is_some() {
                 self.hooks.push(item);
             } else {
-                self.add_ordinary(item, chart_crds.is_none(), results);
+                self.add_ordinary(unit, item, results);
             }
+        }
+
+        self.hooks[first_hook..].order_by_key(|item| hooks::order(unit.tool, &item.object));
+
+        let schema = self.schema;
+        let objects = &mut self.objects[first_object..];
+        match unit.tool {
+            _ if unit.release.is_some() => objects.order_by_key(|item| helm::install_order(&item.object)),
+            Tool::ArgoCd => {
+                objects.order_by_key(|item| {
+                    (hooks::weight(unit.tool, &item.object), rank(&item.object, schema))
+                });
+            }
+            _ => objects.order_by_key(|item| rank(&item.object, schema)),
         }
     }
 
-    fn add_ordinary(&mut self, mut item: Item, are_crds_first: bool, results: &mut Results) {
-        if let Some(release) = &self.release {
-            if let Some(message) = item.find(self.cluster).and_then(|live| release.conflict(live)) {
+    /// Reports a manifest whose kind the simulated API server does not serve.
+    fn report_unsent(&self, manifest: &Value, disposition: Disposition, results: &mut Results) {
+        let name = ObjectRef::of(manifest);
+        let old = self.in_base(manifest).filter(|old| old.api_version() == manifest.api_version());
+
+        match disposition {
+            Disposition::Unserved { message, remedy } => {
+                let kinds = Kinds::new(self.cluster, self.schema, &self.previous);
+                if old.is_some_and(|old| kinds.resource(old).is_err()) {
+                    retries::report_existing(self, manifest, &message, results);
+                } else {
+                    results.reject(name, message, remedy);
+                }
+            }
+            Disposition::NotTried(_) if self.is_unchanged(manifest) => {}
+            Disposition::NotTried(reason) => match self.invalid_metadata(manifest) {
+                Some(message) => results.reject(name, message, "correct the manifest"),
+                None => results.doubt(Doubt::NotSimulated, name, reason),
+            },
+        }
+    }
+
+    /// Returns what is newly wrong with the metadata of a custom resource, whose rules are the same for every CRD.
+    fn invalid_metadata(&self, manifest: &Value) -> Option<String> {
+        let has_unknown_values = self.unit_of(&ObjectRef::of(manifest)).source.has_unknown_values;
+        if !is_custom_version(manifest.api_version())
+            || has_unknown_values.is_some_and(|has| has(&manifest["metadata"]))
+        {
+            return None;
+        }
+
+        let rejection = |object: &Value| {
+            crate::manifests::rejections(self.cluster, std::slice::from_ref(object)).pop().flatten()
+        };
+        let message = rejection(manifest)?;
+        let of_base = self.in_base(manifest).and_then(rejection);
+
+        of_base.is_none_or(|old| !retries::adds_no_problem(&message, &old)).then_some(message)
+    }
+
+    fn add_ordinary(&mut self, unit: &Unit<'_>, mut item: Item, results: &mut Results) {
+        if let Some(release) = &unit.release {
+            let live = item.find(self.cluster);
+            if let Some(message) = live.and_then(|live| release.conflict(live)) {
                 let remedy = "rename or delete the object, or adopt it with helm upgrade --take-ownership";
                 return results.reject(item.name(), message, remedy);
             }
-            release.mark(&mut item.object);
+
+            // A manifest that stands for an installed object lacks the marks, so they would count as a change.
+            if live.is_none_or(apiserver::was_stored) {
+                release.mark(&mut item.object);
+            }
         }
 
+        // Another unit may wait for the CRDs among the templates of a chart.
+        let are_crds_first = unit.source.crds().is_none() || self.units.len() > 1;
         let kind = item.object.kind();
         let is_first = kind == "Namespace" || kind == CRD && are_crds_first;
         if is_first { self.first.push(item) } else { self.objects.push(item) }
     }
 
-    fn sort(&mut self) {
-        self.first.order_by_key(|item| item.object.kind() != "Namespace");
-        self.hooks.order_by_key(|item| hooks::order(&item.object));
-
-        if self.release.is_some() {
-            self.objects.order_by_key(|item| helm::install_order(&item.object));
-        } else {
-            self.objects.order_by_key(|item| rank(&item.object, self.schema));
-        }
-    }
-
-    /// Only the user knows whether the manifests are a whole release, so nothing is pruned on a guess.
-    fn prune(&mut self, release: &Release<'_>, manifests: &[Value], results: &mut Results) {
-        let leftovers = release.leftovers(manifests);
-        let subject = format!("the pruning of release {}", release.name);
-
-        if self.release.is_none() && !leftovers.is_empty() {
-            let names = abbreviate(leftovers.iter().map(Item::name));
-            let reason =
-                format!("pass --release if the manifests are the whole release, which also has {names}");
-            results.gaps.push(Gap::new(GapKind::NotSimulated, subject, reason));
-        } else if self.release.is_some() {
-            self.leftovers = leftovers;
-            if !release.has_manifests() {
-                let reason = "its Secret is not in the input, so its objects were found by their annotations";
-                let subject = format!("the manifests of release {}", release.name);
-
-                // Helm annotates every object of a release, so none is missed.
-                results.gaps.push(Gap::new(GapKind::NotInInput, subject, reason).affecting_no_claim());
-            }
-        }
-    }
-
     /// Says how the manifests are applied, unless it is as with kubectl: `tested as an upgrade of release shop/cart`.
     pub(super) fn manner(&self) -> Option<String> {
-        let action = if self.is_upgrade { "an upgrade" } else { "an installation" };
-        match &self.release {
-            Some(Release { namespace, name, .. }) => {
+        let [unit] = &self.units[..] else { return None };
+        let action = match unit.is_upgrade {
+            true if unit.manifests.is_empty() && self.has_base() => "the removal",
+            true => "an upgrade",
+            false => "an installation",
+        };
+
+        match (&unit.release, unit.tool) {
+            (Some(Release { namespace, name, .. }), _) => {
                 Some(format!("tested as {action} of release {namespace}/{name}"))
             }
-            None if self.hooks.is_empty() => None,
-            None => Some(format!("tested with the hooks of {action}")),
+            (None, Tool::Flux | Tool::ArgoCd) => Some(format!("applied as {} would", unit.tool.name())),
+            (None, _) if self.hooks.is_empty() => None,
+            (None, _) => Some(format!("tested with the hooks of {action}")),
         }
     }
 
@@ -249,41 +329,23 @@ impl<'a> Plan<'a> {
 
         let mut created = Vec::new();
         for (name, users) in users.into_iter().filter(|(name, _)| !existing.contains(name)) {
-            let object = value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
-            if view.readable("namespaces").is_ok() {
-                results.findings.push(missing_namespace(&object, users, self.is_helm));
+            let namespace = Item::namespace(name);
+            if view.readable("namespaces").is_ok()
+                && !self.units.iter().any(|unit| unit.creates_namespace(name))
+            {
+                let mut contents = self.sent().filter(|item| item.object.namespace() == name);
+                let is_chart = contents.any(|item| self.unit_of(&item.name()).tool.is_helm());
+
+                let mut finding = missing_namespace(&namespace.object, users, is_chart);
+                if self.previous.iter().any(|old| old.namespace() == name) {
+                    finding.outcome = Outcome::Warn;
+                }
+                results.findings.push(finding);
             }
-            created.push(Item { resource: GroupVersionResource::new("", "v1", "namespaces"), object });
+            created.push(namespace);
         }
         self.first.extend(created);
     }
-}
-
-/// Returns the objects of the cluster that the manifests replace. Namespaces and CRDs often exist before a release.
-fn existing<'a>(
-    cluster: &'a View,
-    kinds: &Kinds<'_>,
-    manifests: &[Value],
-) -> impl Iterator<Item = &'a Value> {
-    let ordinary = manifests.iter().filter(|manifest| !matches!(manifest.kind(), "Namespace" | CRD));
-    ordinary.filter_map(move |manifest| {
-        cluster.get(&kinds.resource(manifest).ok()?.group_resource(), manifest.namespace(), manifest.name())
-    })
-}
-
-/// Returns the installed release from whose chart the manifests seem to be.
-fn likely_release<'a>(cluster: &'a View, kinds: &Kinds<'_>, manifests: &[Value]) -> Option<Release<'a>> {
-    let annotated = existing(cluster, kinds, manifests).find_map(|live| Release::of(cluster, live));
-
-    annotated.or_else(|| {
-        let labeled = helm::installed_releases(cluster).find(|release| {
-            manifests.iter().any(|manifest| {
-                manifest.namespace() == release.namespace
-                    && manifest.label("app.kubernetes.io/instance") == Some(release.name)
-            })
-        })?;
-        Some(Release::find(cluster, labeled.namespace, labeled.name))
-    })
 }
 
 /// `helm install --create-namespace` creates a namespace that a rendered chart does not contain, so a chart gets a warning.

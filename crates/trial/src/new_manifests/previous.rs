@@ -2,6 +2,7 @@
 
 use super::helm::{self, Release};
 use super::plan::Plan;
+use super::units::Unit;
 use object::{ObjectExt, Value, json, value};
 use view::PodTemplate;
 
@@ -23,22 +24,23 @@ pub(super) struct Previous {
     pub(super) assumption: Option<&'static str>,
 }
 
-pub(super) fn find(plan: &Plan<'_>, live: &Value) -> Previous {
+pub(super) fn find(plan: &Plan<'_>, unit: &Unit<'_>, live: &Value) -> Previous {
     // The input may itself be manifests.
     let own = || (plan.is_rollback || !apiserver::was_stored(live)).then(|| live.clone());
     let of_release = |release: Option<Release<'_>>| release?.manifest_of(live).cloned();
     let annotated =
-        || json::parse(live.annotation(LAST_APPLIED)?.as_bytes()).ok().filter(|_| plan.release.is_none());
+        || json::parse(live.annotation(LAST_APPLIED)?.as_bytes()).ok().filter(|_| unit.release.is_none());
 
     let known = own()
-        .or_else(|| of_release(plan.release))
+        .or_else(|| of_release(unit.release))
         .or_else(annotated)
-        .or_else(|| of_release(Release::of(plan.cluster, live)).filter(|_| plan.is_helm))
-        .or_else(|| from_managed_fields(live));
+        .or_else(|| of_release(Release::of(plan.cluster, live)).filter(|_| unit.tool.is_helm()))
+        .or_else(|| from_managed_fields(live))
+        .or_else(|| plan.in_base(live).cloned());
 
     let (manifest, assumption) = match known {
         Some(manifest) => (manifest, None),
-        None if plan.is_helm || live.kind() == "Secret" => (
+        None if unit.tool.is_helm() || live.kind() == "Secret" => (
             usual_fields(live),
             Some("it is unknown, so the new manifest replaces the pod template, the selector and the data"),
         ),

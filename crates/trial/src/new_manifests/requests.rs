@@ -2,7 +2,9 @@
 
 use super::plan::Plan;
 use super::results::{Doubt, Results};
-use super::{merge, previous};
+use super::retries::{Retries, Retry};
+use super::units::{controller_of, is_applied_by};
+use super::{Tool, limitations, merge, previous};
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value};
 use report::claims::Assumption;
@@ -15,6 +17,33 @@ use view::View;
 pub(super) const CRDS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 pub(super) const CRD: &str = "CustomResourceDefinition";
 
+/// The labels and annotations that Flux and Argo CD add to each manifest.
+const TRACKING: [[&str; 2]; 6] = [
+    ["annotations", "argocd.argoproj.io/tracking-id"],
+    ["labels", "argocd.argoproj.io/instance"],
+    ["labels", "helm.toolkit.fluxcd.io/name"],
+    ["labels", "helm.toolkit.fluxcd.io/namespace"],
+    ["labels", "kustomize.toolkit.fluxcd.io/name"],
+    ["labels", "kustomize.toolkit.fluxcd.io/namespace"],
+];
+
+/// Identifies an object in any API version.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key(ObjectRef);
+
+impl Key {
+    pub(super) fn new(api_version: &str, kind: &str, namespace: &str, name: &str) -> Self {
+        // Built-in kinds have moved between groups.
+        let group =
+            if limitations::is_custom_version(api_version) { split_api_version(api_version).0 } else { "" };
+        Self(ObjectRef::new(group, kind, namespace, name))
+    }
+
+    pub(super) fn of(object: &Value) -> Self {
+        Self::new(object.api_version(), object.kind(), object.namespace(), object.name())
+    }
+}
+
 /// An object with its resource.
 pub(super) struct Item {
     pub(super) resource: GroupVersionResource,
@@ -22,6 +51,17 @@ pub(super) struct Item {
 }
 
 impl Item {
+    pub(super) fn namespace(name: &str) -> Self {
+        let object = object::value!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+        Self { resource: GroupVersionResource::new("", "v1", "namespaces"), object }
+    }
+
+    /// Returns the item with another revision of its object, which may have another API version.
+    pub(super) fn with_object(&self, object: Value) -> Self {
+        let (group, version) = split_api_version(object.api_version());
+        Self { resource: GroupVersionResource::new(group, version, &self.resource.resource), object }
+    }
+
     pub(super) fn name(&self) -> ObjectRef {
         ObjectRef::of(&self.object)
     }
@@ -75,34 +115,76 @@ pub(super) fn create(resource: &GroupVersionResource, object: &Value) -> Request
 }
 
 /// Returns the request that creates an object, or merges it into the `stored` one.
-pub(super) fn apply(plan: &Plan<'_>, item: &Item, stored: Option<&Value>, results: &mut Results) -> Request {
+pub(super) fn apply(
+    plan: &Plan<'_>,
+    item: &Item,
+    stored: Option<&Value>,
+    retries: &Retries,
+    results: &mut Results,
+) -> Request {
+    let manager = plan.unit_of(&item.name()).server_side_manager(&item.object);
+    let manager = manager.filter(|_| !plan.is_rollback && !retries.has(item, Retry::ClientSide));
+    let request = strict_request(plan, item, stored, manager, results);
+
+    if retries.has(item, Retry::Lenient) {
+        request.with(|options| options.field_validation = "Warn".into())
+    } else {
+        request
+    }
+}
+
+/// `manager` is the field manager of a server-side apply.
+fn strict_request(
+    plan: &Plan<'_>,
+    item: &Item,
+    stored: Option<&Value>,
+    manager: Option<&'static str>,
+    results: &mut Results,
+) -> Request {
     let Item { resource, object } = item;
-    let mut manifest = without_server_fields(object);
+    let unit = plan.unit_of(&item.name());
+    let built_in = plan.schema.type_for_kind(&resource.group, &resource.version, object.kind());
+    let ty = built_in.filter(|_| object.kind() != CRD);
     let patch = |patch_type, body| {
         strict(Request::patch(resource, object.namespace(), object.name(), patch_type, body))
     };
+
+    let mut manifest = without_server_fields(object);
+    let live = item.find(plan.cluster);
+    if let Some((stored, live)) = stored.zip(live) {
+        keep_tracking(&mut manifest, live);
+        keep_stand_ins(&mut manifest, stored, live);
+
+        if object.kind() == "Secret" && stored["immutable"].bool() {
+            keep_values(&mut manifest, stored);
+            results.doubt(
+                Doubt::NotSimulated,
+                item.name(),
+                "it is immutable, and its values are never compared",
+            );
+        }
+    }
+
+    // Server-side apply removes only the fields that its manager is known to own. Without that record a merge takes its
+    // place, unless the server would reject the manifest before it merges anything.
+    if let Some(manager) = manager
+        && (stored.is_none_or(|stored| is_applied_by(stored, manager))
+            || ty.is_some_and(|ty| !patch::apply::Type::from(ty).validate(&manifest, false).is_empty()))
+    {
+        return patch(PatchType::Apply, manifest).with(|options| {
+            options.field_manager = manager.into();
+            options.force = Some(!unit.tool.is_helm());
+        });
+    }
 
     // The API server creates these when it starts.
     let is_system = object.kind() == "Namespace" && controlplane::SYSTEM_NAMESPACES.contains(&object.name());
     let Some(stored) = stored else {
         return if is_system { patch(PatchType::Merge, manifest) } else { create(resource, object) };
     };
-    let Some(live) = item.find(plan.cluster) else { return patch(PatchType::Merge, manifest) };
+    let Some(live) = live else { return patch(PatchType::Merge, manifest) };
 
-    if object.kind() == "Secret" && stored["immutable"].bool() {
-        keep_values(&mut manifest, stored);
-        results.doubt(Doubt::NotSimulated, item.name(), "it is immutable, and its values are never compared");
-    }
-
-    // Helm 4 installs with server-side apply, and keeps to it in upgrades.
-    let mut managers = stored["metadata"]["managedFields"].items().iter();
-    if plan.release.is_some()
-        && managers.any(|entry| entry["manager"] == "helm" && entry["operation"] == "Apply")
-    {
-        return patch(PatchType::Apply, manifest).with(|options| options.field_manager = "helm".into());
-    }
-
-    let previous = previous::find(plan, live);
+    let previous = previous::find(plan, unit, live);
     if let Some(reason) = previous.assumption {
         // The claim has this as an assumption, and that of a Secret already assumes all its data.
         let subject = format!("the previous manifest of {}", item.name());
@@ -122,11 +204,90 @@ pub(super) fn apply(plan: &Plan<'_>, item: &Item, stored: Option<&Value>, result
         }
     }
 
-    let built_in = plan.schema.type_for_kind(&resource.group, &resource.version, object.kind());
-    let ty = built_in.filter(|_| object.kind() != CRD);
-    let body =
+    let mut body =
         merge::without_unused_directives(&merge::three_way(&previous.manifest, &manifest, ty), stored, ty);
+
+    // Server-side apply keeps the default of `rollingUpdate`, which no manager owns, when the strategy changes.
+    if manager.is_some() {
+        body.remove(&["spec", "strategy", "$retainKeys"]);
+    }
+
+    // Client-side apply records the new manifest, and Flux removes the record.
+    if unit.release.is_none() && stored.annotation(previous::LAST_APPLIED).is_some() {
+        let record = if manager.is_some() { Value::Null } else { essence(&manifest).to_string().into() };
+        body.set(&["metadata", "annotations", previous::LAST_APPLIED], record);
+    }
     patch(if ty.is_some() { PatchType::StrategicMerge } else { PatchType::Merge }, body)
+}
+
+fn keep_tracking(manifest: &mut Value, live: &Value) {
+    let instance =
+        (controller_of(live) == Some(Tool::ArgoCd)).then_some(["labels", "app.kubernetes.io/instance"]);
+
+    for [map, key] in TRACKING.into_iter().chain(instance) {
+        let path = ["metadata", map, key];
+        if manifest.at(&path).is_null() && !live.at(&path).is_null() {
+            manifest.set(&path, live.at(&path));
+        }
+    }
+}
+
+/// A copy calls a stand-in by URL instead of a webhook whose pods it lacks. That stays so unless the webhook moves.
+fn keep_stand_ins(manifest: &mut Value, stored: &Value, live: &Value) {
+    let conversion = ["spec", "conversion", "webhook"];
+    if manifest.kind() == CRD && !manifest.at(&conversion).is_null() {
+        keep_stand_in(manifest.slot(&conversion), stored.at(&conversion), live.at(&conversion));
+    }
+
+    if manifest["webhooks"].as_list().is_some() {
+        for webhook in manifest.slot(&["webhooks"]).items_mut().unwrap_or_default() {
+            let same = [stored, live]
+                .map(|it| it["webhooks"].items().iter().find(|of| of["name"] == webhook["name"]));
+            if let [Some(stored), Some(live)] = same {
+                keep_stand_in(webhook, stored, live);
+            }
+        }
+    }
+}
+
+fn keep_stand_in(webhook: &mut Value, stored: &Value, live: &Value) {
+    let [new, stored, live] = [&*webhook, stored, live].map(|it| it["clientConfig"].clone());
+    if stored["url"] == live["url"] {
+        return;
+    }
+
+    let port = |config: &Value| {
+        if config["service"]["port"].is_null() { 443 } else { config["service"]["port"].int() }
+    };
+    let is_same = new["url"] == live["url"]
+        && port(&new) == port(&live)
+        && ["namespace", "name", "path"]
+            .iter()
+            .all(|field| new["service"][*field] == live["service"][*field]);
+
+    if !is_same {
+        webhook.set(&["clientConfig", "url"], &new["url"]);
+    } else if new["caBundle"].is_null() || new["caBundle"] == live["caBundle"] {
+        webhook.set(&["clientConfig"], stored);
+    } else {
+        webhook.set(&["clientConfig"], stored.with(&["caBundle"], &new["caBundle"]));
+    }
+}
+
+/// Removes the whole patched object, which the API server quotes before it says why it cannot decode it.
+pub(super) fn without_patch(message: &str) -> &str {
+    let Some((_, quoted)) = message.split_once("is invalid: patch: Invalid value: \"") else {
+        return message;
+    };
+
+    let mut is_escaped = false;
+    for (at, letter) in quoted.char_indices() {
+        if letter == '"' && !is_escaped {
+            return quoted[at..].strip_prefix("\": ").unwrap_or(message);
+        }
+        is_escaped = letter == '\\' && !is_escaped;
+    }
+    message
 }
 
 /// Returns what to do about a message of the API server.
@@ -147,7 +308,7 @@ fn strict(request: Request) -> Request {
     request.with(|options| options.field_validation = "Strict".into())
 }
 
-fn without_server_fields(object: &Value) -> Value {
+pub(super) fn without_server_fields(object: &Value) -> Value {
     let mut object = object.clone();
     for field in ["uid", "resourceVersion", "creationTimestamp", "managedFields", "generation"] {
         object.remove(&["metadata", field]);

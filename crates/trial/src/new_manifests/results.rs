@@ -9,7 +9,7 @@ use scenario::simulation::abbreviate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Results {
     pub(super) findings: Vec<Finding>,
     /// The objects that are rejected, by the message and the remedy.
@@ -26,7 +26,7 @@ pub(super) struct Results {
 }
 
 /// What the claims need to know besides the findings and the gaps.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Observations {
     pub(super) rejected: BTreeSet<ObjectRef>,
     pub(super) outages: Vec<CausedOutage>,
@@ -38,6 +38,7 @@ pub(super) struct Observations {
 }
 
 /// An outage of a Service or workload that is due to the change.
+#[derive(Clone)]
 pub(super) struct CausedOutage {
     pub(super) object: ObjectRef,
     /// The workload whose pods ended.

@@ -2,10 +2,11 @@
 
 use super::apply::{Comparison, Simulation};
 use super::plan::Plan;
-use super::requests::{CRD, Item, essence};
+use super::requests::{CRD, essence};
 use super::results::{Observations, Results};
+use super::units::Unit;
 use super::{TestedChange, claims, helm};
-use object::{GroupVersionResource, ObjectExt, Time, Value};
+use object::{ObjectExt, Time};
 use rehearse::WorkloadTimes;
 use report::{Chapter, Finding, ObjectRef, Outcome};
 use rules::Parameters;
@@ -65,16 +66,11 @@ pub(super) fn test(
 
 /// Returns the plan that undoes a change, and the created objects that it keeps.
 fn plan<'a>(forward: &Plan<'a>, changed: &'a Comparison) -> (Plan<'a>, Vec<ObjectRef>) {
-    let mut plan = Plan {
-        cluster: &changed.after,
-        release: None,
-        is_rollback: true,
-        first: Vec::new(),
-        hooks: Vec::new(),
-        objects: Vec::new(),
-        leftovers: Vec::new(),
-        ..*forward
-    };
+    let units = forward.units.iter().map(|unit| Unit { release: None, ..unit.clone() });
+    let mut plan = Plan::empty(&changed.after, forward.schema, units.collect());
+    plan.owners = forward.owners.clone();
+    plan.is_rollback = true;
+
     let mut kept = Vec::new();
 
     let items = forward.first.iter().chain(&forward.objects).chain(forward.pruned());
@@ -83,29 +79,23 @@ fn plan<'a>(forward: &Plan<'a>, changed: &'a Comparison) -> (Plan<'a>, Vec<Objec
 
         match (item.find(&changed.before), item.find(&changed.after)) {
             (Some(old), new) if new.map(essence) != Some(essence(old)) => {
-                let restored = with_object(item, essence(old));
+                let restored = item.with_object(essence(old));
                 if old.kind() == CRD { plan.first.push(restored) } else { plan.objects.push(restored) }
             }
             (None, Some(new)) => {
                 // Helm deletes whatever its templates have created, but nothing from crds/.
-                let is_kept = match forward.release {
+                let is_kept = match forward.unit_of(&item.name()).release {
                     Some(_) => is_first || helm::is_kept(new),
                     None => KINDS_WITH_DATA.contains(&new.kind()),
                 };
                 if is_kept {
                     kept.push(item.name())
                 } else {
-                    plan.leftovers.push(with_object(item, new.clone()))
+                    plan.deleted.push(item.with_object(new.clone()))
                 }
             }
             _ => {}
         }
     }
     (plan, kept)
-}
-
-/// Returns an item with another revision of its object, which may have another API version.
-fn with_object(item: &Item, object: Value) -> Item {
-    let (group, version) = schema::split_api_version(object.api_version());
-    Item { resource: GroupVersionResource::new(group, version, &item.resource.resource), object }
 }

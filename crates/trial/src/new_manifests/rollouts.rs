@@ -3,7 +3,7 @@
 use super::apply::Comparison;
 use super::plan::Plan;
 use super::requests::Item;
-use super::results::Results;
+use super::results::{Doubt, Results};
 use crate::codes;
 use object::{ObjectExt, Selector, Value};
 use rehearse::WorkloadTimes;
@@ -90,15 +90,30 @@ pub(super) fn judge(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
         }
 
         let spec = |view| item.find(view).map(|workload| &workload["spec"]);
-        let is_existing = spec(&comparison.before) == spec(&comparison.after)
-            && Rollout::of(item, &comparison.control).is_some_and(|control| !control.is_complete);
-        let (outcome, title) = match is_existing {
-            true if !plan.is_helm => continue,
-            true => (
+        let is_same = spec(&comparison.before) == spec(&comparison.after);
+        let was_stuck = Rollout::of(item, &comparison.control).is_some_and(|control| !control.is_complete);
+
+        // Manifests do not show the nodes, volumes and operators that such a workload may have in its cluster.
+        if was_stuck && item.find(plan.cluster).is_some_and(|old| !apiserver::was_stored(old)) {
+            if !is_same {
+                results.doubt(
+                    Doubt::NotSimulated,
+                    name,
+                    "its pods do not become Ready without the change either",
+                );
+            }
+            continue;
+        }
+
+        let (outcome, title) = if !is_same || !was_stuck {
+            (Outcome::Fail, format!("would have {}", rollout.describe()))
+        } else if plan.unit_of(&name).tool.is_helm() {
+            (
                 Outcome::Warn,
                 format!("has {} even without the change, so helm --wait would time out", rollout.describe()),
-            ),
-            false => (Outcome::Fail, format!("would have {}", rollout.describe())),
+            )
+        } else {
+            continue;
         };
 
         let mut finding = Finding::new(codes::ARRIVAL_NOT_READY, outcome, name.clone(), title)

@@ -99,7 +99,7 @@ fn an_unprotected_drain_reports_what_the_loss_of_its_node_takes_down() {
 fn scaling_away_a_majority_is_no_outage_but_is_not_verified() {
     let view = start(ledger(), Vec::new()).view();
     let manifests = vec![workload("StatefulSet", "ledger", 1, Value::map())];
-    let change = trial::Change { manifests, namespace: "shop".to_owned(), release: None, today: view.now() };
+    let change = trial::Change::of(trial::ChangeUnit::new(manifests, "shop"), view.now());
 
     let chapter = trial::try_change(&view, &change, &rules::Parameters::default(), 1).chapter;
 

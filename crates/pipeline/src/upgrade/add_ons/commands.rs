@@ -53,7 +53,7 @@ fn local(path: &str) -> String {
 }
 
 /// Returns the commands with which a person applies manifests.
-pub(super) fn apply_by_hand(fields: &AddOnChange, change: &trial::Change) -> String {
+pub(super) fn apply_by_hand(fields: &AddOnChange, change: &trial::ChangeUnit) -> String {
     // kubectl rejects the flag if an object names another namespace.
     let fits = change.manifests.iter().all(|it| ["", change.namespace.as_str()].contains(&it.namespace()));
     let namespace =

@@ -98,13 +98,14 @@ impl LiveUpgrade {
             }
 
             let rendered = change.render(view, &pipeline.options.input, frontend)?;
+            let rendered: Vec<_> = rendered.manifests().cloned().collect();
             let command = match &helm {
                 Some(helm) => {
                     back_up_release(helm, view, &live.tools, &mut live.backup)?;
-                    live.deleted.extend(pruned(helm, view, &rendered.manifests));
+                    live.deleted.extend(pruned(helm, view, &rendered));
                     helm.upgrade(step.change.as_ref().expect("the step has `with`"))
                 }
-                None => manifests.upgrade(&rendered.manifests, &mut live.backup)?,
+                None => manifests.upgrade(&rendered, &mut live.backup)?,
             };
             step.run.get_or_insert(command);
         }

@@ -40,9 +40,11 @@ impl AddOns {
         for (count, (at, change)) in self.in_plan(plan).into_iter().enumerate() {
             let fields = plan.steps[at].change.as_ref().expect("the step has `with`");
             let rendered = change.render(&view, &cluster.target_input(), cluster.frontend)?;
-            add_commands(&mut with_commands, at, fields, &rendered);
+            if let Some(unit) = rendered.units.first() {
+                add_commands(&mut with_commands, at, fields, unit);
+            }
 
-            let name = match &rendered.release {
+            let name = match rendered.units.first().and_then(|unit| unit.release.as_ref()) {
                 Some(release) => release.name.clone(),
                 None => fields.name(),
             };
@@ -117,7 +119,7 @@ impl SimulatedAddOns {
 }
 
 /// Gives a step the commands that perform it by hand, unless it has its own.
-fn add_commands(plan: &mut Plan, at: usize, fields: &AddOnChange, change: &trial::Change) {
+fn add_commands(plan: &mut Plan, at: usize, fields: &AddOnChange, change: &trial::ChangeUnit) {
     let timeout = plan.drain_timeout;
     let step = &mut plan.steps[at];
     if step.run.is_some() {

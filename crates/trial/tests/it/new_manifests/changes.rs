@@ -6,7 +6,7 @@ mod later_effects;
 use super::{CLUSTER, last_line, objects};
 use object::{ObjectExt, Time, Value, value, yaml};
 use report::{Chapter, Outcome};
-use trial::{Change, HelmRelease, try_change};
+use trial::{Change, ChangeUnit, HelmRelease, try_change};
 use view::View;
 
 const CRD: &str = "
@@ -87,7 +87,7 @@ fn release(crds: Option<Vec<Value>>) -> Option<HelmRelease> {
 fn check(existing: &[Value], manifests: &[Value], release: Option<HelmRelease>) -> Chapter {
     let today = Time::parse("2026-02-01T12:00:00Z").unwrap();
     let view = View::from_objects([&objects(CLUSTER)[..], existing].concat(), today);
-    let change = Change { manifests: manifests.to_vec(), namespace: "shop".to_owned(), release, today };
+    let change = Change::of(ChangeUnit { release, ..ChangeUnit::new(manifests.to_vec(), "shop") }, today);
 
     try_change(&view, &change, &rules::Parameters::default(), 1).chapter
 }

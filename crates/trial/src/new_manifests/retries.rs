@@ -1,0 +1,122 @@
+//! The rejections that do not fail a change, because the tool gets past them or the base has them too. The simulation is then
+//! repeated with another request for the object.
+
+use super::KINDS_WITH_DATA;
+use super::plan::Plan;
+use super::requests::Item;
+use super::results::{Doubt, Results};
+use object::{ObjectExt, Value};
+use report::{Finding, ObjectRef, Outcome};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What precedes the list of unknown fields in a message of the API server.
+const UNKNOWN_FIELDS: &str = "strict decoding error: ";
+/// What it says if a server-side apply does not fit the schema.
+const UNTYPED: &str = "failed to create typed patch object";
+const INVALID: &str = " is invalid: ";
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Retry {
+    /// Server-side apply stops at a problem of the base, which may hide a new one.
+    ClientSide,
+    /// The API server drops unknown fields.
+    Lenient,
+    /// The object is deleted and created again.
+    Replace,
+    Skip,
+}
+
+#[derive(Clone)]
+struct Cause {
+    message: String,
+    is_in_base: bool,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Retries(BTreeMap<ObjectRef, BTreeMap<Retry, Cause>>);
+
+impl Retries {
+    pub(super) fn has(&self, item: &Item, retry: Retry) -> bool {
+        self.0.get(&item.name()).is_some_and(|retries| retries.contains_key(&retry))
+    }
+
+    /// Returns whether a rejected object gets another attempt. `of_base` is why its manifest in the base is rejected.
+    pub(super) fn add(&mut self, plan: &Plan<'_>, item: &Item, message: &str, of_base: Option<&str>) -> bool {
+        let object = &item.object;
+        let unit = plan.unit_of(&item.name());
+
+        let is_in_base = of_base.is_some_and(|old| adds_no_problem(message, old));
+        let has_unknown_values = unit.source.has_unknown_values.is_some_and(|has| has(object));
+        let can_replace = unit.forces(object)
+            && item.find(plan.cluster).is_some()
+            && !KINDS_WITH_DATA.contains(&object.kind())
+            && !self.has(item, Retry::Replace);
+
+        let retry = if message.contains(UNKNOWN_FIELDS) {
+            (is_in_base || unit.is_lenient(object)).then_some(Retry::Lenient)
+        } else if message.contains(UNTYPED) && (is_in_base || has_unknown_values) {
+            Some(Retry::ClientSide)
+        } else if is_in_base {
+            Some(Retry::Skip)
+        } else if message.contains(INVALID) && can_replace {
+            Some(Retry::Replace)
+        } else {
+            has_unknown_values.then_some(Retry::Skip)
+        };
+
+        let cause = Cause { message: message.to_owned(), is_in_base };
+        retry.is_some_and(|retry| self.0.entry(item.name()).or_default().insert(retry, cause).is_none())
+    }
+
+    pub(super) fn report(&self, plan: &Plan<'_>, results: &mut Results) {
+        for item in plan.sent() {
+            let name = item.name();
+            let Some(retries) = self.0.get(&name).filter(|_| !results.seen.rejected.contains(&name)) else {
+                continue;
+            };
+            let last = retries.iter().rfind(|(retry, _)| **retry != Retry::Replace);
+            let Some((retry, Cause { message, is_in_base })) = last else { continue };
+
+            let unit = plan.unit_of(&name);
+            if *retry == Retry::Lenient && unit.is_lenient(&item.object) {
+                results
+                    .findings
+                    .extend((!is_in_base).then(|| dropped_fields(name, unit.tool.name(), message)));
+            } else if *is_in_base {
+                report_existing(plan, &item.object, message, results);
+            } else {
+                let reason = format!("it has a placeholder for an unknown value, and is rejected: {message}");
+                results.doubt(Doubt::NotSimulated, name, reason);
+            }
+        }
+    }
+}
+
+/// Records that a manifest is rejected in the base too. That leaves the change undecided if it edits the manifest.
+pub(super) fn report_existing(plan: &Plan<'_>, manifest: &Value, message: &str, results: &mut Results) {
+    let doubt = if plan.is_unchanged(manifest) { Doubt::NotApplied } else { Doubt::NotSimulated };
+    results.doubt(doubt, ObjectRef::of(manifest), format!("it is rejected in the base too: {message}"));
+}
+
+/// Returns whether an earlier message of the API server lists all problems of a new one.
+pub(super) fn adds_no_problem(new: &str, old: &str) -> bool {
+    problems(new).is_subset(&problems(old))
+}
+
+fn problems(message: &str) -> BTreeSet<&str> {
+    let parts = message.split_once(UNKNOWN_FIELDS).or(message.split_once(INVALID));
+    let list = parts.map_or(message, |(_, list)| list);
+
+    list.split(", ").map(|problem| problem.trim_matches(['[', ']'])).collect()
+}
+
+fn dropped_fields(object: ObjectRef, tool: &str, message: &str) -> Finding {
+    let fields = message.split_once(UNKNOWN_FIELDS).map_or(message, |(_, fields)| fields);
+    let title = format!("{tool} would apply it, but the API server would ignore the {fields}");
+
+    Finding::new(rules::codes::MANIFEST_INVALID, Outcome::Warn, object, title)
+        .because(
+            "without strict field validation, the API server drops unknown fields, so they have no effect",
+        )
+        .remedy("correct the name or the indentation of the field, or remove it")
+}
