@@ -77,8 +77,8 @@ fn checksum(text: &str) -> String {
 
 /// Returns whether a written file is as it was written, or `None` for any other file.
 fn is_unedited(path: &Path) -> Option<bool> {
-    let is_yaml = path.extension().is_some_and(|extension| extension == "yaml");
-    fs::symlink_metadata(path).ok().filter(|about| about.is_file() && is_yaml)?;
+    let is_patch = path.extension().is_some_and(|extension| extension == "yaml" || extension == "diff");
+    fs::symlink_metadata(path).ok().filter(|about| about.is_file() && is_patch)?;
 
     let text = files::read(path, FILE_BYTES_MAX).ok()?;
     let (_, marked) = text.split_once(MARKER)?;

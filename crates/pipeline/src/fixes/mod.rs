@@ -1,6 +1,7 @@
 //! `trial --fixes`: repeats the trial on patched copies, and writes the patches that pass.
 
 mod directory;
+mod source_diffs;
 
 pub use directory::FixDirectory;
 
@@ -118,8 +119,11 @@ pub(crate) fn add(
         destination: Some(&destination),
         seed,
     };
-    let (fixes, patch_files) = search.run();
+    let (mut fixes, mut patch_files) = search.run();
     bar.finish_and_clear();
+
+    let diffs = source_diffs::of(&mut fixes, &patch_files, &cluster.loaded.origins, &directory.path);
+    patch_files.extend(diffs);
 
     // The trial itself is still worth reporting.
     match directory.write(&patch_files) {

@@ -58,6 +58,12 @@ impl Edit {
         ObjectRef::of(&self.object)
     }
 
+    /// Returns the object whose owner decides about the edit. A new PDB belongs with its workload.
+    pub(super) fn owned(&self) -> ObjectRef {
+        let workload = self.affects.first().filter(|_| self.operations == [Operation::Create]);
+        workload.cloned().unwrap_or_else(|| self.target())
+    }
+
     /// Returns the object that is edited, and those that are affected.
     pub(super) fn objects(&self) -> impl Iterator<Item = ObjectRef> {
         self.affects.iter().cloned().chain([self.target()])

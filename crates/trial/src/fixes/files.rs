@@ -27,6 +27,21 @@ pub struct PatchFile {
     /// The path below the directory.
     pub path: String,
     pub text: String,
+    /// Set in the files of the patches, which are in the order of the report.
+    pub change: Option<ObjectChange>,
+}
+
+/// What a patch does to its object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ObjectChange {
+    /// The operations of a JSON patch.
+    Patch(Vec<Value>),
+    /// Creates an object that belongs with a workload.
+    Create {
+        object: Value,
+        workload: ObjectRef,
+    },
+    Delete,
 }
 
 impl Destination {
@@ -96,7 +111,16 @@ pub(super) fn of_patch(patch: &Patch, described: &report::Patch) -> PatchFile {
         }),
     };
 
-    PatchFile { path: relative_path(patch), text: comment(&lines) + &yaml::to_string(&body) }
+    let change = match &patch.body {
+        Body::Json { operations, .. } => ObjectChange::Patch(operations.clone()),
+        Body::Create => ObjectChange::Create { object: object.clone(), workload: patch.edits[0].owned() },
+        Body::Delete => ObjectChange::Delete,
+    };
+    PatchFile {
+        path: relative_path(patch),
+        text: comment(&lines) + &yaml::to_string(&body),
+        change: Some(change),
+    }
 }
 
 /// Returns a Kustomize component for the patches that keep the intent, and one for the others if there are any.
@@ -109,12 +133,13 @@ pub(super) fn components(patches: &[Patch], input: &View) -> Vec<PatchFile> {
     let mut files = vec![PatchFile {
         path: KUSTOMIZATION.to_owned(),
         text: comment(&[about]) + &component(&safe, input),
+        change: None,
     }];
 
     if !deciding.is_empty() {
         let about = "Each of these patches needs a decision. Its file says why.".to_owned();
         let path = format!("{NEEDS_DECISION}/{KUSTOMIZATION}");
-        files.push(PatchFile { path, text: comment(&[about]) + &component(&deciding, input) });
+        files.push(PatchFile { path, text: comment(&[about]) + &component(&deciding, input), change: None });
     }
     files
 }

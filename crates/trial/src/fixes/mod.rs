@@ -9,9 +9,9 @@ mod problem;
 mod propose;
 mod prove;
 
-pub use files::{Destination, KUSTOMIZATION, NEEDS_DECISION, PatchFile};
+pub use files::{Destination, KUSTOMIZATION, NEEDS_DECISION, ObjectChange, PatchFile};
 
-use edit::{Body, Patch, find};
+use edit::{Patch, find};
 use object::{OrderBy, Value};
 use problem::{Key, Problem, findings_of, is_open};
 use propose::Proposer;
@@ -148,10 +148,7 @@ impl FixSearch<'_> {
         let others =
             users().flat_map(Candidate::edits).map(edit::Edit::target).filter(|other| *other != object);
 
-        // A new PDB belongs with the manifest of its workload.
-        let owned = if patch.body == Body::Create { patch.edits[0].affects.first() } else { Some(&object) };
-        let managed_by = owned
-            .and_then(|owned| find(self.view, owned))
+        let managed_by = find(self.view, &patch.edits[0].owned())
             .and_then(view::managed_by::deployer)
             .map(|it| it.to_string());
 

@@ -7,7 +7,7 @@ mod services;
 mod state;
 mod webhooks;
 
-use super::edit::{Edit, Operation, find};
+use super::edit::{Edit, find};
 use super::problem::Problem;
 use crate::codes;
 use object::{ObjectExt, Selector, Value};
@@ -118,9 +118,8 @@ impl<'a> Proposer<'a> {
             return Some(format!("the patch of {target} would contain a secret"));
         }
 
-        // A new PDB belongs to the owner of its workload.
-        let owned = if edit.operations == [Operation::Create] { edit.affects.first()? } else { &target };
-        let object = find(self.input, owned)?;
+        let owned = edit.owned();
+        let object = find(self.input, &owned)?;
         if let Some(operator) = view::managed_by::operator(object) {
             return Some(format!("{operator} manages {owned} and would revert a patch"));
         }

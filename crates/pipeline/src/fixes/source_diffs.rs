@@ -1,0 +1,46 @@
+//! The patches of `--fixes` as diffs of the user's manifests.
+
+use report::Fixes;
+use source::{Origins, SourceEdits};
+use std::path::Path;
+use trial::{NEEDS_DECISION, ObjectChange, PatchFile};
+
+const FILE_NAME: &str = "source.diff";
+
+/// Returns a diff for the patches that keep the intent and one for the others, and names them in the report.
+pub(super) fn of(
+    fixes: &mut Fixes,
+    patch_files: &[PatchFile],
+    origins: &Origins,
+    directory: &Path,
+) -> Vec<PatchFile> {
+    let mut edits = SourceEdits::new(origins);
+    let mut diffs: Vec<PatchFile> = Vec::new();
+
+    for needs_decision in [false, true] {
+        let path =
+            if needs_decision { format!("{NEEDS_DECISION}/{FILE_NAME}") } else { FILE_NAME.to_owned() };
+
+        let changes = patch_files.iter().filter_map(|file| file.change.as_ref());
+        for (patch, change) in fixes.patches.iter_mut().zip(changes) {
+            if patch.needs_decision.is_some() != needs_decision {
+                continue;
+            }
+
+            let edited = match change {
+                ObjectChange::Patch(operations) => edits.patch(&patch.object, operations),
+                ObjectChange::Create { object, workload } => edits.create(object, workload),
+                ObjectChange::Delete => edits.delete(&patch.object),
+            };
+            patch.source_diff = edited.map(|()| directory.join(&path).to_string_lossy().into_owned());
+        }
+
+        let diff = edits.take_diff();
+        if !diff.is_empty() {
+            let order = if diffs.is_empty() { String::new() } else { format!(", after ../{FILE_NAME}") };
+            let text = format!("# Use git apply in the directory in which Seaworthy ran{order}.\n{diff}");
+            diffs.push(PatchFile { path, text, change: None });
+        }
+    }
+    diffs
+}
