@@ -132,7 +132,7 @@ impl Output {
     }
 
     /// For a command whose `-o` takes formats, files and one directory. Without a file, it writes `default_folder`.
-    pub(crate) fn to_any(format: Option<Format>, values: &[PathBuf], default_folder: &Path) -> Self {
+    pub(crate) fn to_any(format: Option<Format>, values: &[PathBuf], default_folder: Option<&Path>) -> Self {
         let stdout = values
             .iter()
             .find_map(|value| Format::named(value))
@@ -143,7 +143,7 @@ impl Output {
         let files: Vec<_> = files.map(|path| (path.clone(), Format::of_file(path))).collect();
 
         let folder = values.iter().find(|value| is_folder(value)).cloned();
-        let folder = folder.or_else(|| files.is_empty().then(|| default_folder.to_owned()));
+        let folder = folder.or_else(|| default_folder.filter(|_| files.is_empty()).map(Path::to_owned));
         Self { stdout, files, folder, ..Self::terminal() }
     }
 

@@ -12,7 +12,7 @@ const MAIN_COMMANDS: [(&str, &str); 3] = [
     ("check", "objects context manifests namespace logs probe active wait only baseline output verbose rbac"),
     (
         "trial",
-        "current_cluster context manifests to with fixes runbook require_go logs baseline output verbose rbac",
+        "current_cluster context manifests to with base fixes runbook require_go logs output verbose rbac",
     ),
     ("rehearse", "context to with plan_only run plan live start_at back_from controllers output verbose"),
 ];
@@ -28,6 +28,7 @@ const MAIN_FLAGS: &[(&str, &str)] = &[
     ("runbook", "Write the runbook to a .html or .md file"),
     ("controllers", "Use real or simulated (model) controllers"),
     ("with", "Test these manifests or this chart"),
+    ("base", "Test the working tree against a Git revision"),
     ("only", "Run only these checks"),
     ("baseline", "Count only what is new since this report"),
     ("logs", "Also read the logs of containers"),

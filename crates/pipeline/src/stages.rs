@@ -134,6 +134,11 @@ pub trait Job: Sync {
 
     fn needs(&self, config: &Config) -> Needs;
 
+    /// Returns the objects that take the place of the user's source.
+    fn own_input(&self) -> Option<&Loaded> {
+        None
+    }
+
     /// Runs once before any cluster is read.
     fn prepare(&self) -> Result<(), Failure> {
         Ok(())

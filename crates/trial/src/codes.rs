@@ -78,6 +78,17 @@ report::define_codes! {
         ],
     }
 
+    ARRIVAL_NOT_RENDERED {
+        outcome: Fail,
+        meaning: "a change breaks the files from which manifests are rendered",
+        example: "Kustomization flux-system/apps: cannot be rendered: apps/kustomization.yaml: apps/cart.yaml does not exist",
+        causes: &[
+            "A file is no longer valid YAML, or a kustomization lists a file that was renamed or deleted.",
+            "A template of a Helm chart has an error, or the chart rejects its values.",
+        ],
+        advice: &["Correct the file that the message names. `kubectl kustomize DIR` or `helm template DIR` shows the whole error."],
+    }
+
     ARRIVAL_REFUSED {
         outcome: Fail,
         meaning: "the API server would reject an object in the new manifests",

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 type Case = fn(&mut Bench);
 
-pub(crate) const CASES: [(&str, Case); 20] = [
+pub(crate) const CASES: [(&str, Case); 21] = [
     ("trial-2k-plain", |bench| drop(bench.compare(TRIAL, Shape::Plain, 2_000, 200))),
     ("trial-2k-realistic", |bench| drop(bench.compare(TRIAL, Shape::Realistic, 2_000, 200))),
     ("trial-20k-plain", |bench| bench.growth(TRIAL, Shape::Plain, 20_000)),
@@ -18,6 +18,7 @@ pub(crate) const CASES: [(&str, Case); 20] = [
     ("trial-small-realistic", |bench| bench.growth(TRIAL, Shape::SmallRealistic, 5_000)),
     ("calls", |bench| bench.calls()),
     ("lookups", |bench| bench.lookups()),
+    ("repository", crate::repository::changes),
     ("rolling-update", |bench| bench.rollout(100)),
     ("load", |bench| bench.load(&inputs::load("update", 400, 1_000))),
     ("load-get", |bench| bench.load(&inputs::load("get", 100, 10_000))),

@@ -12,6 +12,7 @@ mod inputs;
 mod peers;
 #[path = "../cluster/realistic/mod.rs"]
 mod realistic;
+mod repository;
 mod small;
 mod table;
 

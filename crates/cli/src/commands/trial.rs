@@ -11,6 +11,7 @@ use crate::output::{Format, Output, OutputArgs, parse_runbook_path};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use pipeline::change::Change;
+use pipeline::change::base::Base;
 use pipeline::check::Checks;
 use pipeline::failure::Failure;
 use pipeline::fixes::FixDirectory;
@@ -37,12 +38,41 @@ const DEMO_FLAGS: [&str; 11] = [
     "without",
 ];
 
+/// The further flags that `--base` accepts without a cluster.
+const BASE_FLAGS: [&str; 22] = [
+    "at",
+    "base",
+    "config-file",
+    "controllers",
+    "download",
+    "environment",
+    "exit-zero",
+    "from",
+    "namespace",
+    "notify-logs",
+    "notify-on",
+    "param",
+    "push",
+    "release",
+    "require-go",
+    "rules",
+    "set",
+    "severity",
+    "slack",
+    "values",
+    "webhook",
+    "with",
+];
+
 const DEFAULT_DIRECTORY: &str = "seaworthy-report";
 
 const TRIAL_EXAMPLES: &str = "\
 Examples:
   # Check a live cluster, and simulate failures and the next upgrade
   seaworthy trial --current-cluster
+
+  # Test a pull request, with no cluster
+  seaworthy trial --base origin/main
 
   # Write a runbook, compare with an earlier run, and post to Slack
   seaworthy trial --context prod --to 1.36 --runbook runbook.html \\
@@ -86,7 +116,7 @@ Examples:
 ///
 /// Without --controllers, the real Kubernetes controllers are used only if they are already built.
 ///
-/// If you select no cluster, this command runs `seaworthy demo`.
+/// If you select neither a cluster nor --base, this command runs `seaworthy demo`.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{TRIAL_EXAMPLES}\n\n{EXIT_CODES}"))]
 #[command(mut_arg("seeds", |seeds| seeds.conflicts_with("seed")))]
@@ -100,6 +130,15 @@ pub(crate) struct TrialArgs {
 
     #[command(flatten)]
     upgrade: UpgradeArgs,
+
+    /// Test what the working tree changes since this Git revision. No cluster is needed
+    ///
+    /// The manifests, overlays and charts of both versions are rendered, and those that differ are applied to a simulation of
+    /// the revision, or to a copy of the cluster if you select one. --with limits the test to part of the repository. Node
+    /// failures and the upgrade are simulated only with --to or --plan, and report files are written only with -o.
+    #[arg(long, value_name = "REV", group = "change", help_heading = "Change")]
+    #[arg(conflicts_with_all = ["fixes", "plan_only", "list", "without", "runbook"])]
+    base: Option<String>,
 
     #[command(flatten)]
     change: ChangeArgs,
@@ -162,8 +201,8 @@ impl RunArgs {
         OutputArgs { format: self.format, output: self.output.clone() }
     }
 
-    fn output(&self, runbooks: &[PathBuf]) -> Output {
-        Output::to_any(self.format, &self.output, Path::new(DEFAULT_DIRECTORY))
+    fn output(&self, runbooks: &[PathBuf], default_directory: Option<&str>) -> Output {
+        Output::to_any(self.format, &self.output, default_directory.map(Path::new))
             .with_runbooks(runbooks)
             .summarized()
     }
@@ -174,13 +213,15 @@ impl TrialArgs {
         if self.health.list || self.upgrade.plan_only {
             return self.run.without_directory().output();
         }
-        self.run.output(&self.upgrade.runbook)
+
+        // The test of a checkout leaves no files in it.
+        self.run.output(&self.upgrade.runbook, self.base.is_none().then_some(DEFAULT_DIRECTORY))
     }
 }
 
 impl DemoArgs {
     pub(crate) fn output(&self) -> Output {
-        self.run.output(&self.runbook)
+        self.run.output(&self.runbook, Some(DEFAULT_DIRECTORY))
     }
 }
 
@@ -191,9 +232,18 @@ pub(crate) fn run(
 ) -> Result<CommandOutput, Failure> {
     let options = Options { require_go: args.upgrade.require_go, ..args.health.options(&args.shared) };
     let RunArgs { seed, without, .. } = &args.run;
+    let change = args.change.options(&args.shared.source);
 
+    if let Some(revision) = args.base.as_deref().filter(|_| args.shared.lacks_source()) {
+        refuse_cluster_flags(matches, &[&DEMO_FLAGS[..], &BASE_FLAGS[..]].concat())?;
+
+        let pipeline = Pipeline::new(options)?;
+        let from = args.upgrade.options()?.from;
+        let report = Base::open(revision, change)?.test(&pipeline, from.as_deref(), *seed, console)?;
+        return Ok(CommandOutput::Report(Box::new(report)));
+    }
     if args.shared.lacks_source() && !args.health.list {
-        refuse_cluster_flags(matches)?;
+        refuse_cluster_flags(matches, &DEMO_FLAGS)?;
 
         // On a slow machine, a line of progress would come before the notice that no cluster was read.
         let console = console.without_progress();
@@ -221,7 +271,7 @@ pub(crate) fn run(
     let upgrade = Upgrade::read(upgrade, &pipeline.config)?;
 
     if args.upgrade.plan_only {
-        let add_ons = AddOns::read(&args.change.options(), &upgrade)?;
+        let add_ons = AddOns::read(&change, &upgrade)?;
         let rehearsal = Rehearsal { upgrade, add_ons, without_secrets: args.health.without_secrets };
         return rehearsal.plan_only(&pipeline, console).map(CommandOutput::Text);
     }
@@ -229,7 +279,8 @@ pub(crate) fn run(
     let trial = Trial {
         checks,
         upgrade,
-        change: Change::read(&args.change.options())?,
+        change: if args.base.is_some() { None } else { Change::read(&change)? },
+        base: args.base.as_deref().map(|revision| Base::open(revision, change)).transpose()?,
         fixes: args.fixes.as_deref().map(FixDirectory::new),
         seed,
     };
@@ -242,13 +293,13 @@ pub(crate) fn demo(args: &DemoArgs, console: &Console) -> Result<CommandOutput, 
     Ok(CommandOutput::Demo { demo: Box::new(demo), preface: "" })
 }
 
-fn refuse_cluster_flags(matches: &ArgMatches) -> Result<(), Failure> {
+fn refuse_cluster_flags(matches: &ArgMatches, accepted: &[&str]) -> Result<(), Failure> {
     let definition = TrialArgs::augment_args(clap::Command::new("trial"));
     let mut given = definition
         .get_arguments()
         .filter(|flag| matches.value_source(flag.get_id().as_str()) == Some(ValueSource::CommandLine));
 
-    let Some(flag) = given.find(|flag| flag.get_long().is_none_or(|name| !DEMO_FLAGS.contains(&name))) else {
+    let Some(flag) = given.find(|flag| flag.get_long().is_none_or(|name| !accepted.contains(&name))) else {
         return Ok(());
     };
 

@@ -30,6 +30,7 @@ mod real_control_plane;
 mod real_run;
 mod real_upgrade;
 mod repository_units;
+mod revisions;
 mod scheduler;
 mod servers;
 mod tools;

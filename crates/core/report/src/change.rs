@@ -1,4 +1,4 @@
-//! The parts of a report that describe a change to a cluster, as tested by `trial --with`.
+//! The parts of a report that describe a change to a cluster, as tested by `trial --with` or `--base`.
 
 use crate::chapter::tally;
 use crate::claims::{Claim, ClaimResult, Claims, Status};
@@ -6,7 +6,7 @@ use crate::decision::Settlement;
 use crate::duration::rounded_up;
 use crate::phrase::abbreviate;
 use crate::{Chapter, Finding, Outcome, Report, Standing, Table, count_of};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The ID of the chapter about the change.
 pub const CHAPTER: &str = "arrive";
@@ -22,28 +22,79 @@ pub const PRUNED: &str = "objects pruned";
 const NAMED_MAX: usize = 2;
 
 impl Report {
-    /// Returns the chapter about the change, if the verdict is about nothing else.
-    pub(crate) fn change(&self) -> Option<&Chapter> {
-        self.chapters.iter().find(|chapter| chapter.id == CHAPTER && self.terms.headline.is_about_change)
+    /// Returns the chapters about the change, if the verdict is about nothing else.
+    pub(crate) fn change(&self) -> Option<&[Chapter]> {
+        among(&self.chapters).filter(|_| self.terms.headline.is_about_change)
     }
 
     /// Returns the chapters that the decision is about.
     pub(crate) fn deciding_chapters(&self) -> &[Chapter] {
-        self.change().map_or(&self.chapters[..], std::slice::from_ref)
+        self.change().unwrap_or(&self.chapters)
     }
 
-    pub(crate) fn changes(&self) -> Option<&Table> {
-        let chapter = self.chapters.iter().find(|chapter| chapter.id == CHAPTER)?;
-        chapter.tables.iter().find(|table| table.title == TABLE)
+    /// Returns the created, changed and deleted objects of all environments.
+    pub(crate) fn changes(&self) -> Option<Table> {
+        let mut all: Option<Table> = None;
+
+        for chapter in among(&self.chapters)? {
+            let Some(mut table) = chapter.tables.iter().find(|table| table.title == TABLE).cloned() else {
+                continue;
+            };
+            if let Some(name) = environment_of(chapter) {
+                table.columns.insert(0, "environment".to_owned());
+                for row in &mut table.rows {
+                    row.insert(0, name.to_owned());
+                }
+            }
+
+            match &mut all {
+                Some(all) => all.rows.extend(table.rows),
+                None => all = Some(table),
+            }
+        }
+        all
     }
 }
 
-fn claims_of(change: &Chapter) -> impl Iterator<Item = &Claim> {
-    change.claims.iter().flat_map(Claims::iter)
+impl Chapter {
+    /// Makes the chapter of a change one of several, whose objects may have the same names.
+    pub fn move_to_environment(&mut self, name: &str) {
+        self.id = format!("{CHAPTER}/{name}");
+        self.title = format!("{} in {name}", self.title);
+
+        let mut identities = BTreeMap::new();
+        for finding in self.all_findings_mut() {
+            let shown = format!("{} in {name}", finding.shown_object());
+            let moved = finding.clone().about(["environment", name, &finding.subject]).shown_as(shown);
+            identities.insert(finding.identity.clone(), moved.identity.clone());
+            *finding = moved;
+        }
+
+        for finding in self.all_findings_mut() {
+            finding.caused_by = finding.caused_by.take().and_then(|cause| identities.get(&cause).cloned());
+        }
+        if let Some(claims) = &mut self.claims {
+            claims.replace_identities(&identities);
+        }
+    }
+}
+
+/// Returns the chapter about the change, or one for each of its environments.
+pub(crate) fn among(chapters: &[Chapter]) -> Option<&[Chapter]> {
+    let is_change = |chapter: &Chapter| chapter.id == CHAPTER || environment_of(chapter).is_some();
+    chapters.split(|chapter| !is_change(chapter)).find(|adjacent| !adjacent.is_empty())
+}
+
+fn environment_of(chapter: &Chapter) -> Option<&str> {
+    chapter.id.strip_prefix(CHAPTER)?.strip_prefix('/')
+}
+
+fn claims_of(change: &[Chapter]) -> impl Iterator<Item = &Claim> {
+    change.iter().flat_map(|chapter| &chapter.claims).flat_map(Claims::iter)
 }
 
 /// Returns the last line for a change in which no failure counts. It is safe only if every claim holds in a whole cluster.
-pub(crate) fn passed(change: &Chapter, settlement: &Settlement, is_partial: bool) -> String {
+pub(crate) fn passed(change: &[Chapter], settlement: &Settlement, is_partial: bool) -> String {
     let downtime = claims_of(change).filter_map(Claim::downtime).max();
     let downtime = downtime.map(|longest| format!("causes up to {} of downtime", rounded_up(longest)));
 
@@ -70,7 +121,7 @@ pub(crate) fn passed(change: &Chapter, settlement: &Settlement, is_partial: bool
         None if !is_observed => format!("The change has no failures{conditions}"),
         None if is_partial
             || !claims_of(change).all(holds)
-            || change.findings.iter().any(Finding::counts) =>
+            || change.iter().flat_map(|chapter| &chapter.findings).any(Finding::counts) =>
         {
             format!("The change has no failures{conditions}; {effects}")
         }
@@ -79,14 +130,16 @@ pub(crate) fn passed(change: &Chapter, settlement: &Settlement, is_partial: bool
     }
 }
 
-fn stopped(change: &Chapter) -> u64 {
+fn stopped(change: &[Chapter]) -> u64 {
     claims_of(change).filter(|claim| claim.result() == Some(ClaimResult::Stopped)).count() as u64
 }
 
 /// Says what ends and what restarts: `it deletes 1 object, 2 pods restart`.
-fn effects(change: &Chapter) -> String {
-    let figure =
-        |name: &str| change.figures.iter().find(|it| it.name == name).map_or(0, |it| it.value as u64);
+fn effects(change: &[Chapter]) -> String {
+    let figure = |name: &str| -> u64 {
+        let figures = change.iter().flat_map(|chapter| &chapter.figures);
+        figures.filter(|it| it.name == name).map(|it| it.value as u64).sum()
+    };
     let mut clauses = Vec::new();
 
     if let count @ 1.. = figure(PRUNED) {
@@ -105,14 +158,16 @@ fn effects(change: &Chapter) -> String {
 }
 
 /// Returns the clause about a change for a last line that is about an upgrade too.
-pub(crate) fn clause(change: &Chapter) -> &'static str {
+pub(crate) fn clause(change: &[Chapter]) -> &'static str {
     let is_broken = |claim: &Claim| {
         claim.status() == Status::Violated && claim.result().is_some_and(ClaimResult::is_lasting)
     };
 
-    if change.outcome == Outcome::Fail || claims_of(change).any(is_broken) {
+    if change.iter().any(|chapter| chapter.outcome == Outcome::Fail) || claims_of(change).any(is_broken) {
         "the change is not safe"
-    } else if !change.errors.is_empty() || claims_of(change).any(|claim| claim.status() == Status::Unknown) {
+    } else if change.iter().any(|chapter| !chapter.errors.is_empty())
+        || claims_of(change).any(|claim| claim.status() == Status::Unknown)
+    {
         "the change could not be verified"
     } else {
         "the change has no failures"

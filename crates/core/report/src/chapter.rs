@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use object::OrderBy;
 use serde::{Deserialize, Serialize};
 
-use crate::claims::{Claims, Status};
+use crate::claims::{Claims, Event, Status};
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
@@ -295,12 +295,17 @@ impl Chapter {
         });
         let others = tally(others);
 
+        // A change that was not simulated has listed no workloads.
+        let is_unlisted =
+            claims.event == Event::Change && claims.iter().next().is_none() && !claims.remarks.is_empty();
+
         let mut clauses = Vec::new();
-        if self.skipped.is_none() || claims.iter().any(|claim| claim.result().is_some()) {
+        if self.skipped.is_none() && !is_unlisted || claims.iter().any(|claim| claim.result().is_some()) {
             clauses.push(claims.summary());
         }
         clauses.extend(self.skipped.clone());
-        clauses.extend((!others.is_empty()).then(|| format!("also {}", others.join(" and "))));
+        let also = if clauses.is_empty() { "" } else { "also " };
+        clauses.extend((!others.is_empty()).then(|| format!("{also}{}", others.join(" and "))));
         clauses.extend((!self.errors.is_empty()).then(|| plural(self.errors.len(), "error")));
         clauses.extend(claims.remarks.iter().cloned());
 

@@ -124,8 +124,8 @@ impl LastLine<'_> {
         (line + &caveat.unwrap_or_default()).replace('\n', " ")
     }
 
-    fn change(&self) -> Option<&Chapter> {
-        self.chapters.iter().find(|chapter| chapter.id == change::CHAPTER)
+    fn change(&self) -> Option<&[Chapter]> {
+        change::among(self.chapters)
     }
 
     /// Counts the objects about which the evidence of a check has settled nothing.
@@ -142,7 +142,7 @@ impl LastLine<'_> {
         let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
 
         let of_change = self.change().filter(|_| self.terms.headline.is_about_change);
-        let of_change = of_change.map(|chapter| change::passed(chapter, self.settlement, is_partial));
+        let of_change = of_change.map(|chapters| change::passed(chapters, self.settlement, is_partial));
         let custom = of_change.as_ref().or(self.terms.headline.passed.as_ref());
         let too_new: BTreeSet<_> = too_new::states(self.chapters).map(|state| &state.object).collect();
         let mut line = match (custom, &warnings) {

@@ -33,7 +33,7 @@ pub struct Tool {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Source {
-    /// `context`, `manifests`, `archive`, `simulation`, `servers` or `devices`.
+    /// `context`, `manifests`, `archive`, `revision`, `simulation`, `servers` or `devices`.
     pub kind: String,
     /// The context's, file's or scenario's name.
     pub name: String,

@@ -1,7 +1,9 @@
 //! The change of `--with`: manifests, a Kustomize directory or a Helm chart.
 
+pub mod base;
 mod chart;
 mod tool;
+mod units;
 mod verdict;
 
 pub(crate) use verdict::conclude;

@@ -33,6 +33,17 @@ impl Pipeline {
         input: &Input,
         frontend: &dyn Frontend,
     ) -> Result<LoadedCluster, Failure> {
+        if let Some(own) = job.own_input() {
+            let loaded = Loaded { view: own.view.recording(), ..own.clone() };
+            let draft = input::draft(job.command(), &loaded, input, &[]);
+            return Ok(LoadedCluster {
+                input: input.clone(),
+                views: vec![loaded.view.clone()],
+                loaded,
+                draft,
+            });
+        }
+
         let mut needs = self.needs(job);
         if needs.all_namespaces && !input.namespaces().is_empty() {
             let whole = self.load(job, &input.in_namespace(None), frontend);

@@ -19,6 +19,8 @@ pub(super) struct Events<'a> {
     pub(super) context: Option<&'a str>,
     pub(super) managers: &'a (dyn Fn(Release) -> Option<RealControllerManager> + Sync),
     pub(super) progress: Progress<'a>,
+    /// Whether to simulate none of them.
+    pub(super) are_skipped: bool,
 }
 
 /// A cluster, its copy, and the upgrade that the user has chosen for it.
@@ -43,7 +45,7 @@ pub(super) struct Simulated {
 
 impl Events<'_> {
     pub(super) fn run(&self, subject: &Subject<'_>) -> Result<Simulated, Failure> {
-        self.run_some(subject, Wanted { losses: true, upgrade: true })
+        self.run_some(subject, Wanted { losses: !self.are_skipped, upgrade: !self.are_skipped })
     }
 
     /// Simulates the events with a change, and reports against the change what the original does not have.
@@ -52,7 +54,9 @@ impl Events<'_> {
         change: &mut TestedChange,
         original: &Subject<'_>,
     ) -> Result<Simulated, Failure> {
-        let Some(view) = &change.changed else { return self.run(original) };
+        let Some(view) = change.changed.as_ref().filter(|_| !self.are_skipped) else {
+            return self.run(original);
+        };
 
         // An autoscaler may have added nodes for the change.
         let plan = original.plan.map(|_| self.upgrade.plan(view, self.config)).transpose()?;
@@ -77,7 +81,7 @@ impl Events<'_> {
     }
 
     fn run_some(&self, subject: &Subject<'_>, wanted: Wanted) -> Result<Simulated, Failure> {
-        let Self { upgrade, config, seed, context, managers, progress } = *self;
+        let Self { upgrade, config, seed, context, managers, progress, .. } = *self;
         let Subject { view, copy, plan } = *subject;
 
         let parameters = &config.parameters;

@@ -3,6 +3,7 @@
 mod events;
 
 use crate::change::Change;
+use crate::change::base::{self, Base};
 use crate::check::Checks;
 use crate::config::Config;
 use crate::failure::Failure;
@@ -22,9 +23,17 @@ pub struct Trial<'a> {
     pub checks: Checks<'a>,
     pub upgrade: Upgrade,
     pub change: Option<Change>,
+    /// Takes the place of `change`.
+    pub base: Option<Base>,
     pub fixes: Option<FixDirectory>,
     /// The seed of the losses and the change, which is the first seed of the upgrade.
     pub seed: u64,
+}
+
+impl Trial<'_> {
+    fn has_change(&self) -> bool {
+        self.change.is_some() || self.base.is_some()
+    }
 }
 
 impl Job for Trial<'_> {
@@ -37,6 +46,7 @@ impl Job for Trial<'_> {
         if let Some(change) = &self.change {
             change.add_needs(&mut needs);
         }
+        needs.all_namespaces |= self.base.is_some();
         needs
     }
 
@@ -56,11 +66,27 @@ impl Job for Trial<'_> {
         let Self { upgrade, change, seed, .. } = self;
         let view = &cluster.loaded.view;
         let config = &cluster.pipeline.config;
-        let real = upgrade.real_control_plane(view, change.is_some())?;
+        let real = upgrade.real_control_plane(view, self.has_change())?;
         let plan = upgrade.is_chosen().then(|| upgrade.plan(view, config)).transpose()?;
 
         let rendered = change.as_ref().map(|it| it.render(view, &cluster.target_input(), cluster.frontend));
-        let change = rendered.transpose()?.map(crate::change::masked);
+        let mut rendered = rendered.transpose()?;
+        let mut origins = change.as_ref().map(|change| change.origins.clone()).unwrap_or_default();
+
+        let mut not_simulated = None;
+        if let Some(revision) = &self.base {
+            match revision.for_cluster(cluster, draft)? {
+                None => not_simulated = Some(revision.unchanged()),
+                Some(changed) if changed.change.units.is_empty() => {
+                    not_simulated = Some(base::without_units(&changed.change))
+                }
+                Some(changed) => {
+                    rendered = Some(changed.change);
+                    origins = changed.origins;
+                }
+            }
+        }
+        let change = rendered.map(crate::change::masked);
 
         sim::quiet_panics();
         memory::warn_if_short(view.snapshot(), upgrade.parallel_runs(), cluster.frontend);
@@ -82,7 +108,8 @@ impl Job for Trial<'_> {
 
         let context = cluster.input.contexts().first().copied();
         let progress = &|stage: &Stage<'_>| show_stage(&bar, stage);
-        let events = Events { upgrade, config, seed: *seed, context, managers, progress };
+        let are_skipped = self.base.is_some() && plan.is_none();
+        let events = Events { upgrade, config, seed: *seed, context, managers, progress, are_skipped };
         let original = Subject { view, copy: &copy, plan: plan.as_ref() };
 
         let simulated = match &change {
@@ -96,11 +123,12 @@ impl Job for Trial<'_> {
 
                 begin(3, "simulating failures and the upgrade");
                 let mut simulated = events.run_with(&mut tested, &original)?;
+                origins.locate(std::slice::from_mut(&mut tested.chapter));
                 simulated.chapters.push(tested.chapter);
                 simulated
             }
         };
-        draft.chapters.extend(simulated.chapters);
+        draft.chapters.extend(simulated.chapters.into_iter().chain(not_simulated));
         draft.runbook = simulated.runbook;
 
         // The order in which the simulations asked for controllers is a matter of chance.
@@ -117,7 +145,7 @@ impl Job for Trial<'_> {
     }
 
     fn finish(&self, cluster: &Cluster<'_>, draft: &mut Draft) {
-        if self.change.is_some() {
+        if self.has_change() {
             crate::change::conclude(cluster, draft, self.upgrade.is_chosen());
         }
     }

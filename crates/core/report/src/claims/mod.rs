@@ -15,7 +15,7 @@ use crate::phrase::plural;
 use crate::{Finding, ObjectRef};
 use object::OrderBy;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// What the workloads are tested against.
@@ -295,6 +295,13 @@ impl Claims {
                 own.result = None;
                 own.evidence.clear();
             }
+        }
+    }
+
+    /// Follows findings that have got new identities.
+    pub(crate) fn replace_identities(&mut self, new: &BTreeMap<String, String>) {
+        for seen in self.items.iter_mut().flat_map(|claim| &mut claim.evidence) {
+            seen.identity = seen.identity.take().and_then(|old| new.get(&old).cloned());
         }
     }
 

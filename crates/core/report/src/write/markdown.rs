@@ -20,8 +20,8 @@ const ERRORS_MAX: usize = 20;
 const CELL_CHARS_MAX: usize = 1_000;
 
 pub fn markdown(report: &Report) -> String {
-    if let Some(chapter) = report.change() {
-        return super::pull_request::markdown(report, chapter);
+    if let Some(chapters) = report.change() {
+        return super::pull_request::markdown(report, chapters);
     }
 
     let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));

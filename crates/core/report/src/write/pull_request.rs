@@ -13,13 +13,15 @@ const CHANGES_END: usize = LENGTH_MAX * 3 / 10;
 const FINDINGS_END: usize = LENGTH_MAX * 7 / 10;
 const GAPS_END: usize = LENGTH_MAX * 8 / 10;
 
-pub(super) fn markdown(report: &Report, change: &Chapter) -> String {
+pub(super) fn markdown(report: &Report, change: &[Chapter]) -> String {
     let mut text = format!("### {}\n\n", plain(&report.verdict.words));
     text +=
         &format!("seaworthy {}: {}\n\n", plain(&report.command), clipped(&source_facts(report).join(", ")));
     text += &decision(report);
-    text += &section(change);
-    text.extend(change.prose.iter().map(|paragraph| format!("- Note: {}\n", clipped(paragraph))));
+    text.extend(change.iter().map(section));
+    let mut notes: Vec<&String> = change.iter().flat_map(|chapter| &chapter.prose).collect();
+    notes.dedup();
+    text.extend(notes.into_iter().map(|paragraph| format!("- Note: {}\n", clipped(paragraph))));
     list_errors(&mut text, report);
     changes(&mut text, report);
 

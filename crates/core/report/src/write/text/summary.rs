@@ -47,7 +47,7 @@ pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> Stri
     page.sections(report.deciding_chapters());
     page.first_errors(report);
     if let Some(table) = report.changes() {
-        page.first_changes(table);
+        page.first_changes(&table);
     }
     page.gap();
 

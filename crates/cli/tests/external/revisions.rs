@@ -1,0 +1,178 @@
+//! `trial --base` on Git repositories.
+
+use crate::external::tools::conda_program;
+use std::process::Command;
+use testkit::{Cli, with_tools};
+
+const PATH: &str = "/usr/bin:/bin";
+const COMMIT: &str = "git add -A && git -c user.name=a -c user.email=a@example.com commit -qm state";
+
+const WEB: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: shop}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - {name: web, image: 'web:1', envFrom: [{secretRef: {name: login}}]}
+";
+const LOGIN: &str = "{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop}, stringData: {password: Sesame4Opens}}";
+
+fn shell(cli: &Cli, script: &str) -> String {
+    let mut shell = Command::new("/bin/sh");
+    let output = shell
+        .args(["-ec", script])
+        .env_clear()
+        .env("PATH", PATH)
+        .current_dir(cli.directory())
+        .output()
+        .unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn repository(files: &[(&str, &str)]) -> Cli {
+    let cli = crate::common::cli().with_env("PATH", PATH);
+    for (name, text) in files {
+        cli.write(name, text);
+    }
+
+    shell(&cli, &format!("git init -q && {COMMIT}"));
+    cli
+}
+
+/// Returns the output on one line, after checking the exit code and the `expected` parts.
+#[track_caller]
+fn trial(cli: &Cli, options: &str, code: i32, expected: &[&str]) -> String {
+    let output = cli.run(format!("trial --base {options}").split(' '));
+    output.exits(code);
+
+    let text = output.transcript().split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        expected.iter().all(|part| text.contains(part)) && !text.contains("Sesame"),
+        "{}",
+        output.transcript()
+    );
+    text
+}
+
+#[test]
+#[ignore = "needs git"]
+fn only_changed_units_are_simulated_and_the_checkout_stays_as_it_is() {
+    let other = WEB.replace("web", "cart");
+    let cli = repository(&[
+        ("web/all.yaml", WEB),
+        ("cart/all.yaml", &other),
+        (".gitattributes", "*.yaml filter=mark"),
+    ]);
+    shell(
+        &cli,
+        "for key in filter.mark.smudge filter.mark.clean core.fsmonitor; do git config $key 'touch ran; cat'; done",
+    );
+    trial(&cli, "HEAD --require-go", 0, &["Decision: Go", "the manifests are the same as in HEAD"]);
+
+    cli.write("web/all.yaml", WEB.replace("web:1", "web:2"));
+    let files = || shell(&cli, "find . -type f -exec cksum {} + | sort");
+    let before = files();
+
+    trial(
+        &cli,
+        "HEAD",
+        0,
+        &["Decision: Undecided", "1 of 1 workload stays up", "Deployment shop/web changed"],
+    );
+    assert_eq!(files(), before);
+    assert!(!cli.directory().join("ran").exists());
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_reference_from_an_unchanged_unit_can_break() {
+    let cli = repository(&[("web/all.yaml", WEB), ("secrets/login.yaml", LOGIN)]);
+
+    cli.write("secrets/login.yaml", LOGIN.replace("password", "phrase"));
+    trial(&cli, "HEAD", 0, &["Secret shop/login"]);
+
+    cli.write("secrets/login.yaml", LOGIN.replace("login", "account"));
+    trial(&cli, "HEAD", 1, &["ARRIVAL_BREAKS_REFERENCE", "web/all.yaml:10"]);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn environments_are_tested_apart_and_a_cluster_runs_only_one() {
+    let cli = repository(&[("prod/web.yaml", WEB), ("staging/web.yaml", WEB), (".cluster.yaml", WEB)]);
+    cli.write("prod/web.yaml", WEB.replace("app: web", "app: site"));
+    cli.write("staging/web.yaml", WEB.replace("web:1", "web:2"));
+
+    let text = trial(&cli, "HEAD", 1, &["FAIL Your change in prod", "Your change in staging", "immutable"]);
+    assert!(!text.contains("FAIL Your change in staging"), "{text}");
+    trial(&cli, "HEAD --environment staging", 0, &["excluded: environment prod"]);
+
+    trial(&cli, "HEAD -f .cluster.yaml", 2, &["several environments: prod, staging"]);
+    trial(&cli, "HEAD -f .cluster.yaml --environment prod", 1, &["immutable", "prod/web.yaml:5"]);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_broken_file_or_a_duplicate_fails_only_the_change_that_adds_it() {
+    let cli = repository(&[("web/all.yaml", WEB), ("secrets/login.yaml", LOGIN)]);
+
+    cli.write("secrets/more.yaml", WEB.replace("web:1", "web:2"));
+    trial(&cli, "HEAD", 1, &["MANIFEST_DUPLICATE"]);
+
+    cli.write("secrets/more.yaml", "apiVersion: v1\nkind: [");
+    trial(&cli, "HEAD", 1, &["ARRIVAL_NOT_RENDERED", "secrets/more.yaml"]);
+
+    shell(&cli, COMMIT);
+    cli.write("secrets/login.yaml", LOGIN.replace("password", "phrase"));
+    trial(&cli, "HEAD", 0, &[]);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn what_was_not_rendered_is_never_safe() {
+    let cli = repository(&[("web/all.yaml", WEB), ("db/main.jsonnet", "{replicas: 3}")]);
+    cli.write("db/main.jsonnet", "{replicas: 0}");
+
+    trial(&cli, "HEAD", 0, &["Decision: Undecided", "is not verified for db/main.jsonnet"]);
+    trial(&cli, "HEAD --with web", 0, &["Decision: Go"]);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn options_that_match_nothing_are_errors() {
+    let cli = repository(&[("web/all.yaml", WEB), ("docs/README", "")]);
+
+    trial(&cli, "nowhere", 2, &["has no commit \"nowhere\""]);
+    trial(&cli, "HEAD --with docs", 2, &["no manifests"]);
+    trial(&cli, "HEAD --environment prod", 2, &["no environment \"prod\""]);
+    trial(&cli, "HEAD --set a=b", 2, &["need a chart"]);
+    trial(&cli, "HEAD --to 1.36", 2, &["--to needs a cluster"]);
+}
+
+#[test]
+#[ignore = "needs git and helm"]
+fn a_chart_has_the_values_of_each_revision_and_is_pruned() {
+    with_tools(|| {
+        let helm = conda_program("helm", "kubernetes-helm")?;
+        let template = WEB.replace("web:1", "web:{{ .Values.tag }}");
+        let cli = repository(&[
+            ("chart/Chart.yaml", "{apiVersion: v2, name: web, version: 1.0.0}"),
+            ("chart/templates/web.yaml", &template),
+            ("chart/templates/login.yaml", LOGIN),
+            ("prod.yaml", "tag: 1"),
+        ]);
+        let cli = cli.with_env("PATH", &format!("{}:{PATH}", helm.parent().unwrap().display()));
+
+        cli.write("prod.yaml", "tag: 2");
+        trial(&cli, "HEAD -n shop --values prod.yaml", 0, &["1 restarted", "upgrade of release shop/web"]);
+
+        shell(&cli, "git checkout -q prod.yaml && rm chart/templates/login.yaml");
+        trial(&cli, "HEAD -n shop --values prod.yaml", 1, &["Secret shop/login"]);
+        Ok(())
+    });
+}
