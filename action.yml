@@ -1,5 +1,5 @@
 name: Seaworthy
-description: Check a Kubernetes cluster, or rehearse its next upgrade, and write reports for CI
+description: Test a pull request, check a Kubernetes cluster or rehearse its next upgrade, and write reports for CI
 branding:
   icon: anchor
   color: blue
@@ -8,6 +8,12 @@ inputs:
   args:
     description: The command and its options. Quotes group words; variables are not expanded.
     default: check
+  base:
+    description: The Git revision against which to test the checkout. With it, the default command is trial.
+    default: ""
+  annotate:
+    description: Whether to annotate the lines of the findings in the repository's files.
+    default: "true"
   kubeconfig:
     description: The contents of a kubeconfig. Leave it empty if an earlier step has configured kubectl.
     default: ""
@@ -40,6 +46,8 @@ runs:
       shell: bash
       env:
         INPUT_ARGS: ${{ inputs.args }}
+        INPUT_BASE: ${{ inputs.base }}
+        INPUT_ANNOTATE: ${{ inputs.annotate }}
         INPUT_KUBECONFIG: ${{ inputs.kubeconfig }}
         INPUT_SLACK_WEBHOOK: ${{ inputs.slack-webhook }}
         INPUT_REPORT_DIRECTORY: ${{ inputs.report-directory }}

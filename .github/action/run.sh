@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs seaworthy with the inputs of action.yml, and adds the report to the job summary.
+# Runs seaworthy with the inputs of action.yml, annotates the findings, and adds the report to the job summary.
 # macOS has bash 3.2, so this script uses nothing newer.
 set -euo pipefail
 
@@ -18,8 +18,28 @@ if [[ -n $INPUT_KUBECONFIG ]]; then
   printf '%s\n' "$INPUT_KUBECONFIG" >"$KUBECONFIG"
 fi
 
+if [[ -n ${INPUT_BASE-} ]]; then
+  if [[ $INPUT_ARGS == check ]]; then
+    args=(trial)
+  fi
+
+  # By default, actions/checkout fetches only one commit. If the base stays missing, seaworthy says so.
+  base=$INPUT_BASE
+  if ! git rev-parse --quiet --verify --end-of-options "$base^{commit}" >/dev/null &&
+    [[ $(git rev-parse --is-shallow-repository) == true && $base != *:* ]] &&
+    git fetch --quiet --no-tags --depth=1 -- origin "${base#origin/}"; then
+    base=$(git rev-parse FETCH_HEAD)
+  fi
+  args+=("--base=$base")
+
+  # With --base, a cluster is used only if a flag names it.
+  if [[ -n $INPUT_KUBECONFIG && " ${args[*]}" != *" --kubeconfig"* ]]; then
+    args+=(--kubeconfig "$KUBECONFIG")
+  fi
+fi
+
 # Without a source, trial would run the demo, and the job would pass without reading a cluster.
-source_option=' (-f|--(manifests|filename|context|kubeconfig|current-cluster))'
+source_option=' (-f|--(manifests|filename|context|kubeconfig|current-cluster|base[ =]))'
 if [[ " ${args[*]-} " == *" trial "* && ! " ${args[*]}" =~ $source_option ]]; then
   args+=(--current-cluster)
 fi
@@ -42,6 +62,9 @@ echo "::stop-commands::$token"
 seaworthy "${args[@]}" 2>&1 || status=$?
 printf '\n::%s::\n' "$token"
 
+if [[ ${INPUT_ANNOTATE-true} == true && -f $INPUT_REPORT_DIRECTORY/report.sarif ]]; then
+  bash "$(dirname "$0")/annotate.sh" "$INPUT_REPORT_DIRECTORY/report.sarif"
+fi
 if [[ -f $INPUT_REPORT_DIRECTORY/report.md ]]; then
   cat -- "$INPUT_REPORT_DIRECTORY/report.md" >>"$GITHUB_STEP_SUMMARY"
 fi

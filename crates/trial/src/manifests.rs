@@ -84,7 +84,12 @@ pub fn validate_manifests<'a>(
             }
             Validation::Rejected(rejection) => {
                 validated += 1;
-                findings.push(validator.rejected(object, location, &rejection));
+                let finding = validator.rejected(object, location, &rejection);
+                findings.push(match rejection {
+                    Rejection::Invalid { message } => finding.at_rejected_field(message),
+                    Rejection::NotServed { .. } => finding.at_field("/apiVersion"),
+                    Rejection::TooLarge => finding,
+                });
             }
         }
     }

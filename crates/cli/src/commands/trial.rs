@@ -147,6 +147,8 @@ pub(crate) struct TrialArgs {
     ///
     /// The patches work with kubectl and Kustomize, and Seaworthy never applies them. Those that change intent, such as more
     /// replicas, go to DIR/needs-decision. The patches of an earlier run are deleted, and other files are kept.
+    ///
+    /// If the input is your manifests, source.diff makes the same changes in those files.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["with", "binaries", "plan_only"], help_heading = "Output")]
     fixes: Option<PathBuf>,
 

@@ -66,6 +66,33 @@ fn the_action_runs_a_trial_but_never_the_demo() {
     assert!(token.len() == 32 && without_cluster.stdout.ends_with(&format!("\n::{token}::\n")));
 }
 
+#[test]
+#[ignore = "needs git"]
+fn the_action_fetches_the_base_and_annotates_the_line_of_a_new_fault() {
+    let config = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: web\ndata:\n  mode: fast\n";
+    let step = action("check", "").with_env("INPUT_BASE", "origin/main");
+    step.write("origin/my apps/a,b.yaml", config);
+
+    let history = "cd origin && git init -q -b main && git config user.name a && git config user.email a@example.com \
+                   && git add . && git commit -qm base && git checkout -qb change && echo '  a%0Ab: c' >> my*/a,b.yaml \
+                   && git commit -qam change && git clone -q --depth 1 \"file://$PWD\" ../checkout";
+    step.run(["-c", history]).exits(0);
+
+    let script = format!("cd checkout && bash '{ROOT}/.github/action/run.sh'");
+    let ran = step.run(["-c", &script]);
+    let annotation = ran.exits(1).lines().last().unwrap();
+    assert!(
+        annotation.starts_with("::error file=my apps/a%2Cb.yaml,line=7,title=ARRIVAL_REFUSED::"),
+        "{}",
+        ran.stdout
+    );
+    assert!(annotation.contains("a%250Ab") && annotation.contains("%0Ahelp: "), "{annotation}");
+    assert!(step.read("checkout/summary.md").contains("my apps/a,b.yaml:7"));
+
+    let quiet = step.run(["-c", &format!("export INPUT_ANNOTATE=false && {script}")]);
+    assert!(!quiet.exits(1).contains("::error"));
+}
+
 /// Returns the environment of the install script on a platform, given as `uname -sm` prints it. The release `v1.2.3` is
 /// a directory, and cargo only prints its arguments.
 fn installer(platform: &str) -> Cli {
@@ -139,7 +166,7 @@ fn the_action_builds_from_source_without_a_release_for_its_platform() {
 fn the_workflows_and_scripts_pass_their_linters() {
     with_tools(|| {
         let shellcheck = conda_program("shellcheck", "shellcheck")?;
-        let scripts = ["install", "run"].map(|name| format!("{ROOT}/.github/action/{name}.sh"));
+        let scripts = ["annotate", "install", "run"].map(|name| format!("{ROOT}/.github/action/{name}.sh"));
         Cli::new(&shellcheck).run(scripts).exits(0);
 
         Cli::new(&shellcheck)
@@ -167,7 +194,7 @@ fn the_workflows_and_scripts_pass_their_linters() {
         let guide = read("docs/guides/ci.md");
         let examples: Vec<&str> =
             guide.split("```").filter_map(|block| block.strip_prefix("yaml\nname:")).collect();
-        assert_eq!(examples.len(), 2);
+        assert_eq!(examples.len(), 3);
 
         let action = regex::Regex::new(r"OWNER/seaworthy@\S+").unwrap();
         for (number, example) in examples.into_iter().enumerate() {

@@ -89,6 +89,7 @@ impl Results {
         for ((message, remedy), objects) in self.rejected {
             let title = format!("would be rejected: {message}");
             let finding = Finding::new(codes::ARRIVAL_REFUSED, Outcome::Fail, objects[0].clone(), title)
+                .at_rejected_field(message)
                 .because("kubectl apply or Helm would fail at this object and leave the change incomplete")
                 .remedy(remedy);
             chapter.findings.push(if objects.len() > 1 { finding.affecting(objects) } else { finding });

@@ -1,6 +1,7 @@
-//! The file and line of the object of a finding.
+//! The file and line of a finding's object and field.
 
-use report::{Chapter, Examined, Finding, ObjectRef, Outcome};
+use report::{Chapter, Evidence, Examined, Finding, ObjectRef, Outcome};
+use source::repository::{Rendered, RenderedObject, Rendering, Unit};
 use source::{Options, Origins, read_objects, read_path, read_stream};
 use testkit::TestDir;
 
@@ -61,4 +62,122 @@ fn a_stream_has_no_file() {
     let loaded = read_stream(DEPLOYMENT.as_bytes(), &Options::default()).unwrap();
     let owned = finding("web-1").owned_by(ObjectRef::new("apps/v1", "Deployment", "default", "web"));
     assert_eq!(lines(&loaded.origins, [owned]), [None]);
+}
+
+const RENDERED: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: prod-web, namespace: shop}
+spec:
+  replicas: 3
+  template:
+    spec:
+      containers:
+      - name: proxy
+        image: proxy:1
+      - name: app
+        image: web:2
+        workingDir: /srv
+        resources: {limits: {cpu: 2}}
+";
+
+fn web() -> Finding {
+    Finding::unregistered(
+        "X",
+        Outcome::Fail,
+        ObjectRef::new("apps/v1", "Deployment", "shop", "prod-web"),
+        "wrong",
+    )
+}
+
+fn in_container(path: &str) -> Finding {
+    web().at_field(format!("/spec/template/spec/containers/{path}"))
+}
+
+/// Returns the origins of a unit that renders some files as [`RENDERED`].
+fn unit(directory: &TestDir, files: &[(&str, &str)], template: Option<&str>) -> Origins {
+    let paths: Vec<_> = files.iter().map(|(name, text)| directory.write(name, text)).collect();
+    let object = object::yaml::parse(RENDERED).unwrap();
+    let objects =
+        vec![RenderedObject { object, file: template.map(Into::into), ..RenderedObject::default() }];
+
+    let unit = Unit {
+        values_files: paths.iter().filter(|path| path.ends_with("values.yaml")).cloned().collect(),
+        inputs: paths.into_iter().collect(),
+        rendering: Rendering::Done(Rendered { objects, ..Rendered::default() }),
+        ..Unit::default()
+    };
+    Origins::of_units(directory.path(), [&unit])
+}
+
+#[track_caller]
+fn assert_shown_at(origins: &Origins, finding: Finding, expected: &str) {
+    let mut chapters = [Chapter::new("check", "Checks", Examined::NOTHING)];
+    chapters[0].findings.push(finding);
+    origins.locate(&mut chapters);
+
+    let shown = chapters[0].findings[0].shown_location().expect("a location").to_string();
+    assert!(shown.ends_with(expected), "{shown} is not {expected}");
+}
+
+#[test]
+fn evidence_leads_to_the_field_and_the_location_stays_at_the_object() {
+    let directory = TestDir::new();
+    let origins = read_objects(&[directory.write("web.yaml", RENDERED)], None).unwrap().origins;
+    let of_pod = |path: &str| finding("web-1").owned_by(web().object).evidence(Evidence::new(path, "wrong"));
+
+    assert_shown_at(&origins, of_pod("/spec/containers/1/image"), "web.yaml:12");
+    assert_shown_at(&origins, of_pod("/spec/containers/1/absent"), "web.yaml:11");
+    assert_shown_at(&origins, of_pod("/status/phase"), "web.yaml:1");
+    assert_eq!(lines(&origins, [in_container("1/image")]), [Some(1)]);
+}
+
+#[test]
+fn a_field_of_an_overlay_leads_to_the_file_that_sets_it() {
+    let base =
+        RENDERED.replace("prod-web", "web").replace("      - name: proxy\n        image: proxy:1\n", "");
+    let base = base.replace("web:2", "web").replace("/srv", "/");
+    let patch = "kind: Deployment\nmetadata: {name: web}\nspec: {template: {spec: {containers: [\n  {name: proxy, image: 'proxy:1'}]}}}";
+    let kustomization = "images: [{name: web, newTag: '2'}]\npatches:\n- patch: |\n    - op: add\n      \
+                         path: /spec/template/spec/containers/1/workingDir\n      value: /srv\n";
+    let other = RENDERED.replace("prod-web", "api");
+
+    let directory = TestDir::new();
+    let files = [
+        ("api.yaml", other.as_str()),
+        ("base.yaml", base.as_str()),
+        ("patch.yaml", patch),
+        ("kustomization.yaml", kustomization),
+    ];
+    let origins = unit(&directory, &files, None);
+
+    assert_shown_at(&origins, web(), "base.yaml:1");
+    assert_shown_at(&origins, in_container("1/resources/limits/cpu"), "base.yaml:12");
+    assert_shown_at(&origins, in_container("0/image"), "patch.yaml:4");
+    assert_shown_at(&origins, in_container("1/image"), "kustomization.yaml:1");
+    assert_shown_at(&origins, in_container("1/workingDir"), "kustomization.yaml:6");
+}
+
+#[test]
+fn a_field_of_a_chart_leads_to_its_value_or_else_to_the_template() {
+    let template = format!("kind: Service\n---\n{RENDERED}")
+        .replace("replicas: 3", "replicas: {{ .Values.count }}")
+        .replace("web:2", "web:{{ .Chart.AppVersion }}")
+        .replace("{limits: {cpu: 2}}", "{{ toJson .Values.resources }}");
+    let defaults = "count: 1\nother: {cpu: 2, workingDir: /srv}\nresources: {limits: {cpu: 2}}\n";
+
+    let directory = TestDir::new();
+    let files = [
+        ("prod/values.yaml", "\ncount: 3\n"),
+        ("web/values.yaml", defaults),
+        ("web/templates/all.yaml", template.as_str()),
+    ];
+    let origins = unit(&directory, &files, Some("web/templates/all.yaml"));
+
+    assert_shown_at(&origins, web(), "all.yaml:3");
+    assert_shown_at(&origins, web().at_field("/spec/replicas"), "prod/values.yaml:2");
+    assert_shown_at(&origins, in_container("1/resources/limits/cpu"), "web/values.yaml:3");
+    assert_shown_at(&origins, in_container("1/image"), "all.yaml:14");
+    assert_shown_at(&origins, in_container("1/workingDir"), "all.yaml:15");
+    assert_shown_at(&origins, finding("release").at_helm_value("/count"), "prod/values.yaml:2");
 }
