@@ -3,6 +3,22 @@
 report::define_codes! {
     family: Trial;
 
+    ARRIVAL_BREAKS_REFERENCE {
+        outcome: Fail,
+        meaning: "a name, key, port or selector would not resolve after a change",
+        example: "Ingress shop/www: refers to Service shop/cart, which the change removes",
+        causes: &[
+            "An object was renamed, removed or moved to another namespace, and another object still refers to it.",
+            "A key, a port or a label changed on only one side of a reference.",
+            "The reference now leads to an object that is created outside the input.",
+            "The reference is optional, is new, or leads to something that an operator may create. This is a warning.",
+        ],
+        advice: &[
+            "Change both sides of the reference together.",
+            "If the target exists in the cluster, test the change against the cluster or a copy of it, or waive the finding.",
+        ],
+    }
+
     ARRIVAL_BREAKS_RESOURCES {
         outcome: Fail,
         meaning: "a CRD in the new manifests would reject custom resources that exist in the cluster",

@@ -35,6 +35,7 @@ mod fixes;
 mod losses;
 mod manifests;
 mod new_manifests;
+mod references;
 mod resilience;
 mod stalled_watch;
 mod upgrade;

@@ -94,6 +94,8 @@ pub fn validate_manifests<'a>(
         }
     }
 
+    findings.extend(crate::references::unmatched_selectors(view));
+
     // A manifest may be in the input twice.
     let mut identities = BTreeSet::new();
     findings.retain(|finding| identities.insert((finding.object.clone(), finding.title.clone())));

@@ -3,16 +3,17 @@
 //! The checks leave most of these open, because an address may be unused. Here, the state before the change tells more.
 
 use super::apply::Comparison;
-use super::limitations::is_custom_version;
-use super::plan::Plan;
+use super::references::References;
 use super::results::Results;
-use object::{CollectMap, ObjectExt};
+use crate::references::Target;
+use object::CollectMap;
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
 use rules::calls::{Call, CallGraph, IGNORE_CALLS, Origin, Server};
 use std::collections::BTreeMap;
 
-pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Results) {
-    let graphs = [&comparison.before, &comparison.after].map(CallGraph::of);
+pub(super) fn check(comparison: &Comparison, references: &References<'_>, results: &mut Results) {
+    let views = references.views(comparison);
+    let graphs = views.each_ref().map(CallGraph::of);
     let [before, after] = graphs.each_ref().map(by_caller);
 
     for (caller, calls) in after {
@@ -24,12 +25,23 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
                 continue;
             }
 
+            let service = call.service().unwrap_or_default();
+            let service = Target::named("Service", &service.namespace, &service.name);
+            if references.head_has(&service) {
+                continue;
+            }
+
+            // A partial input may lack the Services of the server's namespace, and two addresses in one file need not be related.
+            let is_conclusive = views[1].list_in("services", service.namespace).next().is_some()
+                && references.possible_producer(&service).is_none()
+                && !matches!(call.origin, Origin::File { .. });
+
             let replaced = earlier.iter().find(|old| {
                 old.origin == call.origin
                     && matches!(old.server, Server::Service(_))
                     && !has_call_to(calls, old)
             });
-            match replaced.filter(|_| is_conclusive(call, plan, comparison)) {
+            match replaced.filter(|_| is_conclusive) {
                 Some(old) => results.findings.push(redirected(old, call)),
                 None => results.gaps.push(not_verified(call)),
             }
@@ -54,21 +66,6 @@ fn is_reported(call: &Call<'_>, results: &Results) -> bool {
         finding.code == rules::codes::CALL_SERVICE_MISSING
             && objects.iter().all(|it| finding.affected.contains(it))
     })
-}
-
-/// A partial input may lack the Services of the server's namespace, an operator may name one after a new custom
-/// resource, and two addresses in one file need not be related.
-fn is_conclusive(call: &Call<'_>, plan: &Plan<'_>, comparison: &Comparison) -> bool {
-    let ObjectRef { namespace, name, .. } = call.service().unwrap_or_default();
-    let has_services = comparison.after.list_in("services", &namespace).next().is_some();
-    let has_operator = plan.sent().any(|item| {
-        is_custom_version(item.object.api_version())
-            && item.object.namespace() == namespace
-            && name.contains(item.object.name())
-            && item.find(plan.cluster).is_none()
-    });
-
-    has_services && !has_operator && !matches!(call.origin, Origin::File { .. })
 }
 
 fn redirected(old: &Call<'_>, new: &Call<'_>) -> Finding {

@@ -235,12 +235,13 @@ fn add_pods(
 
 /// A simulated container starts without its configuration, but a real one does not.
 fn cannot_start(workload: &ObjectRef, results: &Results) -> bool {
-    results.findings.iter().any(|finding| {
-        let mut objects = finding.affected.iter().chain(&finding.owner).chain([&finding.object]);
-        finding.outcome == Outcome::Fail
-            && limitations::misses_object(finding)
-            && objects.any(|it| it == workload)
-    })
+    results.unstartable.contains(workload)
+        || results.findings.iter().any(|finding| {
+            let mut objects = finding.affected.iter().chain(&finding.owner).chain([&finding.object]);
+            finding.outcome == Outcome::Fail
+                && limitations::misses_object(finding)
+                && objects.any(|it| it == workload)
+        })
 }
 
 /// Returns whether the pods of a workload may be missing only in the simulation.

@@ -5,6 +5,7 @@ use super::plan::Plan;
 use super::results::{Doubt, Results};
 use super::rollouts::WITH_PODS;
 use super::{effects, hooks, limitations};
+use crate::references::Graph;
 use object::{CollectMap, ObjectExt, Time, Value};
 use report::{Chapter, Code, Finding, ObjectRef, Outcome};
 use rules::codes;
@@ -27,6 +28,7 @@ pub(super) fn judge(
 ) {
     let Comparison { after, changed, control, reached, unplaced, .. } = comparison;
     let manifests = plan.manifests();
+    let graph = Graph::of(manifests.iter().chain(&plan.given));
     let known = simulation::findings(control, parameters).into_iter();
     let known: BTreeMap<String, Outcome> =
         known.map(|finding| (finding.identity, finding.outcome)).collect_map();
@@ -73,11 +75,11 @@ pub(super) fn judge(
         }
 
         // What exists in the control run works there without the help of software that does not run.
-        let may_guess = objects.iter().all(|object| rules::harm::object_of(control, object).is_none());
+        let is_new = objects.iter().all(|object| rules::harm::object_of(control, object).is_none());
         let subject = finding.owner.clone().unwrap_or_else(|| finding.object.clone());
 
         if let Some(reason) =
-            limitations::limitation(&finding, &manifests, changed.made_nodes() == 0, may_guess)
+            limitations::limitation(&finding, &manifests, &graph, changed.made_nodes() == 0, is_new)
         {
             let workloads =
                 objects.into_iter().filter(|object| is_failure && WITH_PODS.contains(&object.kind.as_str()));
@@ -87,7 +89,7 @@ pub(super) fn judge(
             continue;
         }
 
-        if let Some(creator) = limitations::possible_creator(&finding, &manifests).filter(|_| may_guess) {
+        if let Some(creator) = limitations::possible_creator(&finding, &graph).filter(|_| is_new) {
             finding.outcome = Outcome::Warn;
             finding
                 .remedy

@@ -189,7 +189,7 @@ pub(super) fn missing_dependency(
             return Some(failure(hook, phase, Some(&cause)).remedy(remedy));
         }
 
-        let is_created = earlier.iter().any(may_create) || limitations::has_creator(&manifests, name);
+        let is_created = earlier.iter().any(may_create) || limitations::has_creator(&plan.given, &object);
         (is_pruned || is_listed && !is_created).then(|| {
             let cause = format!("it needs {object}, which does not exist");
             failure(hook, phase, Some(&cause)).remedy(format!("create {object} first, or correct the name"))

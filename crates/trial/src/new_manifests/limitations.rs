@@ -1,10 +1,10 @@
 //! Findings about new manifests that the simulation cannot confirm, because containers do nothing in it.
 
 use super::requests::CRD;
+use crate::references::{Edge, Graph, Target};
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef};
 use rules::codes;
-use view::PodSpec;
 
 /// Findings about a missing object that a controller or Job may create, such as a certificate.
 const OBJECT_MISSING: [Code; 5] = [
@@ -46,33 +46,33 @@ pub(super) fn is_custom_version(api_version: &str) -> bool {
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
-/// Returns why a finding may not occur in the real cluster. Without `may_guess`, the manifests or the input must show it.
+/// Returns why a finding may not occur in the real cluster. `graph` is that of the manifests, and `is_new` says that the
+/// finding is only about new objects, which have no earlier state to compare with.
 pub(super) fn limitation(
     finding: &Finding,
     manifests: &[Value],
+    graph: &Graph<'_>,
     has_real_nodes: bool,
-    may_guess: bool,
+    is_new: bool,
 ) -> Option<String> {
     let code = Code::parse(&finding.code)?;
     let namespace = finding.object.namespace.as_str();
     let is_custom = |object: &&Value| is_custom_version(object.api_version());
-    let has_operator = may_guess && manifests.iter().any(|object| object.kind() == CRD);
+    let has_operator = is_new && manifests.iter().any(|object| object.kind() == CRD);
 
     let limitation = match code {
         _ if STATUS_MISSING.contains(&code) => NO_CONTROLLER,
         _ if OBJECT_MISSING.contains(&code) => {
-            let name = missing_name(finding)?;
-            let creator = manifests.iter().find(|object| creates(object, name, may_guess))?;
-            return Some(format!("{} is expected to create {name}", ObjectRef::of(creator)));
+            let target = missing_target(finding)?;
+            let named_after = || graph.possible_producers(&target).into_iter().find(|_| is_new);
+            let creator = graph.producer(&target).or_else(named_after)?;
+            return Some(format!("{} is expected to create {}", ObjectRef::of(creator), target.name()?));
         }
-        _ if may_guess
-            && PODS_MISSING.contains(&code)
-            && manifests.iter().filter(is_custom).any(|object| object.namespace() == namespace) =>
-        {
+        _ if is_new && PODS_MISSING.contains(&code) && !graph.operated_in(namespace).is_empty() => {
             "an operator may create the selected pods"
         }
         codes::POLICY_SELECTS_NOTHING | codes::SERVICE_SELECTS_NOTHING
-            if has_operator && selects_unknown_label(finding, manifests) =>
+            if has_operator && !nearly_selects(manifest(finding, manifests)?, graph) =>
         {
             "an operator may create or label the selected pods"
         }
@@ -100,45 +100,9 @@ pub(super) fn limitation(
 }
 
 /// Returns a workload of the manifests that can start without the Secret that a finding misses, and is allowed to create it.
-pub(super) fn possible_creator(finding: &Finding, manifests: &[Value]) -> Option<ObjectRef> {
-    let mut referenced = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
-    let is_secret = OBJECT_MISSING.iter().any(|code| finding.code == *code)
-        && finding.code != codes::CONFIG_MAP_MISSING
-        && !referenced.any(|object| object.kind == "ConfigMap");
-    let secret = missing_name(finding).filter(|_| is_secret)?;
-
-    let applies = |binding: &&Value| {
-        ["", finding.object.namespace.as_str()].contains(&binding.namespace())
-            && manifests.iter().any(|role| grants_secrets(binding, role))
-    };
-    let accounts: Vec<&Value> =
-        manifests.iter().filter(applies).flat_map(|binding| binding["subjects"].items()).collect();
-
-    for workload in manifests {
-        let Some(spec) = PodSpec::of(workload) else { continue };
-        let account = spec.value["serviceAccountName"].as_str().unwrap_or("default");
-        let needs_it = spec
-            .references()
-            .iter()
-            .any(|it| it.is_configuration() && it.name == secret && !it.is_optional());
-
-        if !needs_it && accounts.iter().any(|subject| subject["name"] == account) {
-            return Some(ObjectRef::of(workload));
-        }
-    }
-    None
-}
-
-/// Returns whether a binding refers to a role, and that role may create Secrets.
-fn grants_secrets(binding: &Value, role: &Value) -> bool {
-    let has = |list: &Value, wanted: &str| list.items().iter().any(|item| *item == "*" || *item == wanted);
-
-    binding["roleRef"]["kind"] == role.kind()
-        && binding["roleRef"]["name"] == role.name()
-        && role["rules"]
-            .items()
-            .iter()
-            .any(|rule| has(&rule["verbs"], "create") && has(&rule["resources"], "secrets"))
+pub(super) fn possible_creator(finding: &Finding, graph: &Graph<'_>) -> Option<ObjectRef> {
+    let secret = missing_target(finding).filter(|target| target.kind == "Secret")?;
+    graph.allowed_to_create(&secret).map(ObjectRef::of)
 }
 
 /// Returns whether a finding is about a Secret, ConfigMap or ServiceAccount that does not exist.
@@ -147,8 +111,8 @@ pub(super) fn misses_object(finding: &Finding) -> bool {
 }
 
 /// Returns whether the manifests show that a Secret or ConfigMap is created at run time.
-pub(super) fn has_creator(manifests: &[Value], name: &str) -> bool {
-    manifests.iter().any(|object| creates(object, name, false))
+pub(super) fn has_creator(manifests: &[Value], object: &ObjectRef) -> bool {
+    Graph::of(manifests).producer(&Target::named(&object.kind, &object.namespace, &object.name)).is_some()
 }
 
 /// Returns whether two findings have one cause: a Secret, ConfigMap or ServiceAccount that several workloads need.
@@ -165,55 +129,27 @@ fn manifest<'a>(finding: &Finding, manifests: &'a [Value]) -> Option<&'a Value> 
     })
 }
 
-/// Returns whether a selector has a key that no pod template has. A wrong value of a known key is more likely a mistake.
-fn selects_unknown_label(finding: &Finding, manifests: &[Value]) -> bool {
-    let spec = manifest(finding, manifests).map_or(&Value::Null, |object| &object["spec"]);
-    let is_known =
-        |key: &str| manifests.iter().any(|of| !of["spec"]["template"]["metadata"]["labels"][key].is_null());
-    spec["selector"]
-        .entries()
-        .chain(spec["podSelector"]["matchLabels"].entries())
-        .any(|(key, _)| !is_known(key.as_str()))
+fn nearly_selects(object: &Value, graph: &Graph<'_>) -> bool {
+    Edge::all_of(object).first().is_some_and(|edge| graph.similar(&edge.target, object).is_some())
+}
+
+/// Returns the Secret or ConfigMap that a finding misses.
+fn missing_target(finding: &Finding) -> Option<Target<'_>> {
+    let code = Code::parse(&finding.code).filter(|code| OBJECT_MISSING.contains(code))?;
+
+    Some(match finding.evidence.iter().find_map(|evidence| evidence.object.as_ref()) {
+        Some(object) => Target::named(&object.kind, &object.namespace, &object.name),
+        None => {
+            let kind = if code == codes::CONFIG_MAP_MISSING { "ConfigMap" } else { "Secret" };
+            Target::named(kind, &finding.object.namespace, missing_name(finding)?)
+        }
+    })
 }
 
 /// Returns the name of the object that a finding misses.
 fn missing_name(finding: &Finding) -> Option<&str> {
     let named = finding.evidence.iter().find_map(|evidence| evidence.object.as_ref());
     named.map(|object| object.name.as_str()).or_else(|| Some(finding.evidence.first()?.observed.as_str()))
-}
-
-/// Returns whether a manifest shows that a Secret or ConfigMap is created at run time: a Job has its name as an argument, a
-/// role that can create objects names it, a custom resource names it, or an annotation requests it.
-fn creates(object: &Value, name: &str, may_guess: bool) -> bool {
-    let has_word = |value: &Value| value.str().split(['=', ' ', '\n']).any(|word| word == name);
-    let rules = object["rules"].items();
-    match object.kind() {
-        "Job" => object["spec"]["template"]["spec"]["containers"].items().iter().any(|container| {
-            ["command", "args"].iter().any(|list| container[*list].items().iter().any(has_word))
-        }),
-        "Role" | "ClusterRole" => {
-            let has =
-                |rule: &Value, field: &str, word: &str| rule[field].items().iter().any(|item| *item == word);
-            rules.iter().any(|rule| has(rule, "resourceNames", name))
-                && rules.iter().any(|rule| has(rule, "verbs", "create"))
-        }
-        "Service" => object.annotation("service.beta.openshift.io/serving-cert-secret-name") == Some(name),
-        "Ingress" => {
-            let mut annotations = object["metadata"]["annotations"].entries();
-            annotations.any(|(key, _)| key.as_str().starts_with("cert-manager.io/"))
-                && object["spec"]["tls"].items().iter().any(|tls| tls["secretName"] == name)
-        }
-        _ => {
-            let spec = &object["spec"];
-            // A SealedSecret gives its name to a Secret, but a ServiceMonitor only happens to share it.
-            let passes_name_on = may_guess || object.kind().contains("Secret");
-
-            is_custom_version(object.api_version())
-                && (passes_name_on && object.name() == name
-                    || spec["secretName"] == name
-                    || spec["target"]["name"] == name)
-        }
-    }
 }
 
 /// Returns whether an HPA needs custom or external metrics, or the manifests install a metrics API.

@@ -23,6 +23,7 @@ mod plan;
 mod previous;
 mod pruning;
 mod reactions;
+mod references;
 mod removals;
 mod requests;
 mod results;
@@ -42,6 +43,7 @@ pub use rollback::KINDS_WITH_DATA;
 use apply::{Comparison, Simulation};
 use object::{Time, Value};
 use plan::Plan;
+use references::{References, Revisions};
 use rehearse::{Downtime, WorkloadTimes};
 use report::claims::Event;
 use report::{Chapter, Examined, plural};
@@ -115,6 +117,11 @@ fn test(
         None
     });
 
+    if comparison.is_none() {
+        let revisions = Revisions::of(plan, None, &results);
+        References::of(plan, &revisions).check(&mut results);
+    }
+
     let changed = comparison.as_ref().map(|comparison| changed_input::of(plan, comparison));
     if let Some(changed) = &changed {
         let mut known = rehearse::breaking_changes(view, changed, parameters);
@@ -146,14 +153,19 @@ fn evaluate(
     simulation.apply(results)?;
 
     let comparison = simulation.compare()?;
+    let revisions = Revisions::of(plan, Some(&comparison), results);
+    let references = References::of(plan, &revisions);
+
     findings::judge(plan, &comparison, today, parameters, results, chapter);
-    calls::check(plan, &comparison, results);
+    references.check(results);
+    calls::check(&comparison, &references, results);
     crds::check(plan, &comparison, results);
-    removals::check(plan, &comparison, results);
+    removals::check(plan, &comparison, &references, results);
     new_pods::check_kubelets(plan, &comparison, results);
     rollouts::judge(plan, &comparison, results, chapter);
     new_pods::check_admission(plan, &comparison, seed, results)?;
     new_pods::start_cron_jobs(plan, &comparison, seed, results)?;
     effects::describe(plan, &comparison, times, results, chapter);
+    references::link_outages(&mut results.findings);
     Ok(comparison)
 }

@@ -3,8 +3,11 @@
 use super::apply::Comparison;
 use super::effects::replaced_pods;
 use super::plan::Plan;
+use super::pruning::Pruning;
+use super::references::References;
 use super::results::{Doubt, Results};
 use crate::codes;
+use crate::references::Target;
 use object::{ObjectExt, Selector, Value};
 use rehearse::LossyEviction;
 use report::{Finding, Impact, ObjectRef, Outcome};
@@ -14,18 +17,37 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use view::View;
 
-pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Results) {
+pub(super) fn check(
+    plan: &Plan<'_>,
+    comparison: &Comparison,
+    references: &References<'_>,
+    results: &mut Results,
+) {
     let Comparison { before, after, reached, .. } = comparison;
-    let graphs = LazyCell::new(|| [before, after].map(CallGraph::of));
+    let views = LazyCell::new(|| references.views(comparison));
+    let graphs = LazyCell::new(|| views.each_ref().map(CallGraph::of));
 
     let deleted = plan.pruned().filter(|item| reached.contains(&item.name()));
     for object in deleted.filter_map(|item| item.find(before)) {
+        let pruning = plan.pruning(&ObjectRef::of(object));
+
         match object.kind() {
-            "Service" => results.findings.extend(of_service(object, after, &graphs)),
-            "PersistentVolumeClaim" => report_pruned(object, before, results),
+            "Service" => match references.possible_producer(&Target::named(
+                "Service",
+                object.namespace(),
+                object.name(),
+            )) {
+                Some(producer) => {
+                    let reason =
+                        format!("it is deleted, and {} may create it again", ObjectRef::of(producer));
+                    results.doubt(Doubt::NotSimulated, ObjectRef::of(object), reason);
+                }
+                None => results.findings.extend(of_service(object, &pruning, after, &graphs)),
+            },
+            "PersistentVolumeClaim" => report_pruned(object, &pruning, before, results),
             "Namespace" => {
                 for claim in before.list_in("persistentvolumeclaims", object.name()) {
-                    report_pruned(claim, before, results);
+                    report_pruned(claim, &pruning, before, results);
                 }
             }
             "RoleBinding" | "ClusterRoleBinding" => {
@@ -43,7 +65,12 @@ pub(super) fn check(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
 }
 
 /// `graphs` has the calls before and after the change.
-fn of_service(service: &Value, after: &View, graphs: &[CallGraph<'_>; 2]) -> Option<Finding> {
+fn of_service(
+    service: &Value,
+    pruning: &Pruning,
+    after: &View,
+    graphs: &[CallGraph<'_>; 2],
+) -> Option<Finding> {
     let name = ObjectRef::of(service);
     let [old_calls, new_calls] = graphs.each_ref().map(CallGraph::calls);
 
@@ -70,8 +97,8 @@ fn of_service(service: &Value, after: &View, graphs: &[CallGraph<'_>; 2]) -> Opt
     };
 
     let mut finding = Finding::new(codes::ARRIVAL_DOWNTIME, outcome, name, title)
-        .because("Helm deletes the objects that a release no longer has, and their names then stop resolving")
-        .remedy("keep the Service in the chart until its clients use another");
+        .because(format!("{}, and the name of a deleted Service stops resolving", pruning.reason))
+        .remedy("keep the Service in the manifests until its clients use another");
     finding.impact = Some(if outcome == Outcome::Fail { Impact::Outage } else { Impact::AtRisk });
     Some(finding)
 }
@@ -88,7 +115,7 @@ fn is_retained(volume: &str, before: &View) -> bool {
         .is_some_and(|it| it["spec"]["persistentVolumeReclaimPolicy"] == "Retain")
 }
 
-fn report_pruned(claim: &Value, before: &View, results: &mut Results) {
+fn report_pruned(claim: &Value, pruning: &Pruning, before: &View, results: &mut Results) {
     let Some(name) = claim["spec"]["volumeName"].as_str() else { return };
 
     let (outcome, fate) = if is_retained(name, before) {
@@ -99,8 +126,8 @@ fn report_pruned(claim: &Value, before: &View, results: &mut Results) {
     let title = format!("would be deleted, and PersistentVolume {name} {fate}");
 
     let finding = Finding::new(codes::ARRIVAL_DATA_LOST, outcome, ObjectRef::of(claim), title)
-        .because("Helm deletes the objects that a release no longer has")
-        .remedy("annotate the PVC with helm.sh/resource-policy=keep before the upgrade");
+        .because(pruning.reason)
+        .remedy(pruning.how_to_keep);
 
     results.seen.lost_data.extend((outcome == Outcome::Fail).then(|| finding.identity.clone()));
     results.findings.push(finding);

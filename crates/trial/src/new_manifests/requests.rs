@@ -193,7 +193,7 @@ fn strict_request(
         if object.kind() != "Secret" {
             let assumption =
                 Assumption::new("the change removes no other field from", item.name().to_string());
-            results.seen.assumptions.insert(item.name(), assumption);
+            results.seen.assumptions.insert((item.name(), assumption));
         }
     }
 

@@ -18,6 +18,8 @@ pub(super) struct Results {
     unverified: BTreeMap<(Doubt, String), BTreeSet<ObjectRef>>,
     /// The workloads whose missing pods need no further finding.
     pub(super) explained: BTreeSet<ObjectRef>,
+    /// The workloads whose new pods lack an object that they need to start.
+    pub(super) unstartable: BTreeSet<ObjectRef>,
     /// What the checks say about an object, if that is not reported as a finding.
     pub(super) causes: BTreeMap<ObjectRef, String>,
     pub(super) gaps: Vec<Gap>,
@@ -34,7 +36,7 @@ pub(super) struct Observations {
     pub(super) lost_data: BTreeSet<String>,
     /// The Jobs and CronJobs of which a pod has run.
     pub(super) started: BTreeSet<ObjectRef>,
-    pub(super) assumptions: BTreeMap<ObjectRef, Assumption>,
+    pub(super) assumptions: BTreeSet<(ObjectRef, Assumption)>,
 }
 
 /// An outage of a Service or workload that is due to the change.

@@ -31,4 +31,17 @@ report::define_codes! {
         why: "only one of the definitions takes effect, and Kustomize refuses a directory that has both",
         advice: &["Merge the two definitions, or rename one of them."],
     }
+
+    MANIFEST_SELECTS_NOTHING {
+        outcome: Warn,
+        meaning: "the selector of a manifest matches none of the pod templates or Services beside it",
+        example: "Service shop/cart: the selector app=carts matches no pod template in the input",
+        causes: &[
+            "A label is misspelled, or was changed in only one of the two manifests.",
+            "The manifests have different namespaces.",
+            "The selected objects are created outside the input.",
+        ],
+        why: "an object whose selector matches nothing has no effect, and a Service refuses connections",
+        advice: &["Make the selector match the labels, or add the manifests of the selected objects to the input."],
+    }
 }
