@@ -33,6 +33,19 @@ report::define_codes! {
         ],
     }
 
+    ARRIVAL_CRD_NOT_APPLIED {
+        outcome: Warn,
+        meaning: "a chart has a new or extended CRD that Helm would not apply",
+        example: "CustomResourceDefinition caches.example.com: Helm would not update it, so it would lack the field spec.size",
+        causes: &[
+            "The CRD is in the chart's directory `crds/`, which Helm ignores in an upgrade. The new controller may then fail to start, and the API server drops or rejects the new fields.",
+        ],
+        advice: &[
+            "Apply the CRDs first: `helm show crds CHART | kubectl apply --server-side --force-conflicts -f -`.",
+            "In a HelmRelease of Flux, set `spec.upgrade.crds` to `CreateReplace`.",
+        ],
+    }
+
     ARRIVAL_DATA_LOST {
         outcome: Fail,
         meaning: "a change would delete data",
@@ -79,6 +92,17 @@ report::define_codes! {
         ],
     }
 
+    ARRIVAL_IMAGE_PINNED {
+        outcome: Warn,
+        meaning: "a value keeps an old image, which the new chart starts or probes differently",
+        example: "Release shop/cart: image.tag keeps Deployment cart on the image cart:1.4, but the new chart is for 2.0 and changes its args",
+        causes: &["The values set the image, so it does not follow the chart, whose new command, arguments or probes may need the newer program."],
+        advice: &[
+            "Remove the value, or raise it together with the chart.",
+            "If you need the old image, test the upgrade on staging and then waive the finding.",
+        ],
+    }
+
     ARRIVAL_NOT_READY {
         outcome: Fail,
         meaning: "a workload would not become ready if the new manifests were applied",
@@ -115,12 +139,24 @@ report::define_codes! {
             "The namespace or the CRD of the object does not exist.",
             "An admission policy, Pod Security or a ResourceQuota denies the object, or would deny the next pod of a running workload.",
             "The object exists, but does not belong to the Helm release, or another field manager owns a field that Helm 4 would change.",
+            "Helm refuses the upgrade, because the chart rejects the values or the Kubernetes version, or the release is pending.",
         ],
         advice: &[
             "Correct the field that the message of the API server names.",
             "Create a missing namespace with `kubectl create namespace NAME`, or install the chart with `helm install --create-namespace`.",
             "Install the CRD first, or include it with `helm template --include-crds`.",
         ],
+    }
+
+    ARRIVAL_VALUES_OUTDATED {
+        outcome: Warn,
+        meaning: "values that were written for the installed chart do not fit the new one",
+        example: "Release shop/cart: the new chart ignores these values: retentionDays",
+        causes: &[
+            "The new chart has renamed or removed the value, and renders the same objects with and without it.",
+            "The value is a copy of the old chart's default, which the new chart has changed.",
+        ],
+        advice: &["Compare the output of `helm show values` for both versions, and keep only the values that you need to override."],
     }
 
     LOSS_CAUSES_OUTAGE {

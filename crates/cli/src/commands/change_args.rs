@@ -26,6 +26,12 @@ pub(super) struct ChangeArgs {
     /// Render the chart with this value, as with helm --set. Can be repeated
     #[arg(long, value_name = "KEY=VALUE", requires = "with", help_heading = "Change")]
     set: Vec<String>,
+
+    /// Also send the change to the live cluster as a dry run, so that its admission webhooks judge it
+    ///
+    /// Nothing is stored, but you need the permission to create and patch the objects.
+    #[arg(long, requires = "with", help_heading = "Change")]
+    server_dry_run: bool,
 }
 
 impl ChangeArgs {
@@ -35,6 +41,7 @@ impl ChangeArgs {
             release: self.release.clone(),
             values: self.values.clone(),
             set: self.set.clone(),
+            server_dry_run: self.server_dry_run,
         }
     }
 }

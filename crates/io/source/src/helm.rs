@@ -172,7 +172,7 @@ fn read(stored: &Value) -> Result<Option<Value>, ReleaseError> {
     objects.retain(|object| object.kind() != "Secret");
     Ok(Some(value!({
         "revision": &release["version"], "chart": &release["chart"]["metadata"]["name"],
-        "kubeVersion": &release["chart"]["metadata"]["kubeVersion"], "applyMethod": &release["apply_method"],
+        "kubeVersion": &release["chart"]["metadata"]["kubeVersion"],
         "hasValues": !release["config"].is_empty(), "objects": objects,
     })))
 }

@@ -2,7 +2,7 @@
 
 pub mod base;
 mod chart;
-mod tool;
+mod dry_run;
 mod units;
 mod verdict;
 
@@ -14,6 +14,7 @@ use crate::input::Input;
 use crate::stages::{Cluster, Needs};
 use chart::Chart;
 use object::{ObjectExt, Value};
+use source::render::{self, RenderError};
 use std::path::{Path, PathBuf};
 use trial::HelmRelease;
 use view::View;
@@ -29,6 +30,8 @@ pub struct ChangeOptions {
     pub values: Vec<PathBuf>,
     /// Arguments for `helm --set`.
     pub set: Vec<String>,
+    /// Whether the objects are also sent to the live cluster as dry runs.
+    pub server_dry_run: bool,
 }
 
 /// What to apply to the copy.
@@ -37,12 +40,13 @@ pub struct Change {
     release: Option<String>,
     /// The namespace of a plan's step, which takes the place of `--namespace`.
     namespace: Option<String>,
+    server_dry_run: bool,
 }
 
 enum Content {
     Manifests(Vec<Value>),
     /// It is rendered later, because the result depends on the cluster.
-    Chart(Chart),
+    Chart(Box<Chart>),
 }
 
 impl Change {
@@ -50,7 +54,7 @@ impl Change {
     pub fn read(options: &ChangeOptions) -> Result<Option<Self>, Failure> {
         let content = match &options.paths[..] {
             [] => return Ok(None),
-            [path] if chart::is_chart(path) => Content::Chart(Chart::open(path, options)?),
+            [path] if chart::is_chart(path) => Content::Chart(Box::new(Chart::open(path, options)?)),
             paths if paths.iter().any(|path| chart::is_chart(path)) => {
                 return Err(Failure::usage("a Helm chart must be the only path of --with")
                     .hint("test each chart on its own, or render them with helm template --include-crds"));
@@ -62,7 +66,12 @@ impl Change {
             paths => Content::Manifests(read_manifests(paths)?),
         };
 
-        Ok(Some(Self { content, release: options.release.clone(), namespace: None }))
+        Ok(Some(Self {
+            content,
+            release: options.release.clone(),
+            namespace: None,
+            server_dry_run: options.server_dry_run,
+        }))
     }
 
     pub(crate) fn add_needs(&self, needs: &mut Needs) {
@@ -83,8 +92,11 @@ impl Change {
         }
     }
 
-    /// Sets the namespace of the release, and of the objects that name none.
-    pub(crate) fn in_namespace(self, namespace: Option<String>) -> Self {
+    /// Makes this the step of a plan at an index, with the namespace of the release and of the objects that name none.
+    pub(crate) fn in_step(mut self, at: usize, namespace: Option<String>) -> Self {
+        if let Content::Chart(chart) = &mut self.content {
+            chart.follows_steps = at > 0;
+        }
         Self { namespace, ..self }
     }
 
@@ -101,18 +113,36 @@ impl Change {
     ) -> Result<trial::Change, Failure> {
         let (namespace, release) = self.target(view, input, frontend)?;
 
-        let (manifests, crds) = match (&self.content, &release) {
-            (Content::Chart(chart), Some(name)) => {
-                let rendered = chart.render(view, &namespace, name)?;
-                (rendered.templates, Some(rendered.crds))
+        let mut change = match (&self.content, release) {
+            (Content::Chart(chart), Some(name)) => chart.render(view, &namespace, &name, input, frontend)?,
+            (Content::Manifests(manifests), release) => {
+                let release = release.map(|name| HelmRelease { name, crds: None });
+                let unit =
+                    trial::ChangeUnit { release, ..trial::ChangeUnit::new(manifests.clone(), &namespace) };
+                trial::Change::of(unit, host::clock::now())
             }
-            (Content::Manifests(manifests), _) => (manifests.clone(), None),
             (Content::Chart(_), None) => unreachable!("a chart always has a release"),
         };
 
-        let release = release.map(|name| HelmRelease { name, crds });
-        let unit = trial::ChangeUnit { release, ..trial::ChangeUnit::new(manifests, &namespace) };
-        Ok(trial::Change::of(unit, host::clock::now()))
+        if self.server_dry_run {
+            dry_run::send(&mut change, view, input, frontend)?;
+        }
+        Ok(change)
+    }
+
+    /// Like [`Self::render`], for a change that is about to be applied or planned, so that a rejection is an error.
+    pub(crate) fn render_accepted(
+        &self,
+        view: &View,
+        input: &Input,
+        frontend: &dyn Frontend,
+    ) -> Result<trial::Change, Failure> {
+        let change = self.render(view, input, frontend)?;
+
+        match change.findings.iter().find(|finding| finding.outcome == report::Outcome::Fail) {
+            Some(finding) => Err(Failure::usage(format!("{} {}", finding.object, finding.title))),
+            None => Ok(change),
+        }
     }
 
     /// Returns the target namespace and the name of the release. What the command line omits is taken from the one installed
@@ -137,6 +167,10 @@ impl Change {
         let mut fitting: Vec<(&str, &str)> =
             fitting.map(|release| (release.namespace, release.name)).collect();
         fitting.dedup();
+
+        if let (Content::Chart(chart), None, true) = (&self.content, &self.release, fitting.is_empty()) {
+            fitting = chart.annotated_releases(view, &selected);
+        }
 
         match fitting[..] {
             [] => {
@@ -212,13 +246,11 @@ fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
 }
 
 fn kustomize(directory: &Path) -> Result<Vec<Value>, Failure> {
-    let mut command = std::process::Command::new("kubectl");
-    command.arg("kustomize").arg(tool::as_argument(directory));
-
-    match tool::run(&mut command, directory, &[]) {
-        Ok(output) => tool::objects(&output, directory),
+    match render::kustomize(directory) {
         // A kustomization that only lists its files needs no tool.
-        Err(tool::Error::NotInstalled(failure)) => read_files(&[directory.to_owned()]).map_err(|_| failure),
-        Err(tool::Error::Failed(failure)) => Err(failure),
+        Err(error @ RenderError::NotInstalled(_)) => {
+            read_files(&[directory.to_owned()]).map_err(|_| chart::not_rendered(directory, &error))
+        }
+        result => result.map_err(|error| chart::not_rendered(directory, &error)),
     }
 }

@@ -150,11 +150,11 @@ fn update_release(snapshot: &mut Snapshot, plan: &Plan<'_>, owner: usize, indexe
         plan.objects.iter().filter(|item| plan.owner(&item.name()) == owner).map(|item| item.object.clone());
     let manifests: Value = manifests.filter(|manifest| manifest.kind() != "Secret").collect();
 
-    let resource = plan.cluster.resource_of("", "Secret");
-    for secret in plan.cluster.list_in("secrets", release.namespace) {
-        if secret["release"]["name"] == release.name && !secret["release"]["objects"].is_null() {
-            let updated = secret.clone().with(&["release", "objects"], &manifests);
-            snapshot.insert(&resource, updated, indexes).expect("the input has the Secret");
+    for installed in super::helm::installed_releases(plan.cluster) {
+        if installed.namespace == release.namespace && installed.name == release.name {
+            let resource = plan.cluster.resource_of("", installed.storage.kind());
+            let updated = installed.storage.clone().with(&["release", "objects"], &manifests);
+            snapshot.insert(&resource, updated, indexes).expect("the input has the release");
         }
     }
 }

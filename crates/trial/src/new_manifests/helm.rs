@@ -3,7 +3,9 @@
 //! Upstream: `pkg/action/{upgrade,validate}.go`, `pkg/kube/client.go` and `pkg/release/v1/util/kind_sorter.go` of Helm.
 
 use super::requests::{Item, is_same_kind};
+use crate::codes;
 use object::{GroupVersionResource, ObjectExt, Value};
+use report::{Finding, ObjectRef, Outcome};
 use view::View;
 
 pub(super) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
@@ -48,13 +50,11 @@ const INSTALL_ORDER: [&str; 32] = [
 ];
 
 /// The release that a change installs or upgrades.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct HelmRelease {
     pub name: String,
     /// The objects of the chart's `crds` directories. `None` if they may be among the manifests.
     pub crds: Option<Vec<Value>>,
-    /// The major version of the Helm that applies it, if that is known.
-    pub helm_major: Option<u32>,
 }
 
 /// A deployed release whose Secret or ConfigMap was read.
@@ -140,21 +140,25 @@ impl<'a> Release<'a> {
         view::helm::latest(self.cluster, self.namespace, self.name)
     }
 
-    /// Helm 4 installs with server-side apply, and upgrades a release in the way in which it was last applied.
-    pub(super) fn applies_server_side(&self, helm_major: Option<u32>) -> bool {
-        if helm_major == Some(3) {
-            return false;
-        }
-        if let Some(method) = self.stored.and_then(|it| it.storage["release"]["applyMethod"].as_str()) {
-            return method == "ssa";
-        }
-        if !self.is_installed() {
-            return helm_major.is_some();
-        }
+    /// Returns a failure if the status of the latest revision makes Helm refuse any upgrade (`prepareUpgrade`).
+    pub(super) fn refusal(&self) -> Option<Finding> {
+        let latest = self.latest()?;
+        let status = latest.label("status")?;
+        let message = match status {
+            "pending-install" | "pending-upgrade" | "pending-rollback" => "another operation is in progress",
+            "uninstalling" | "unknown" if self.stored.is_none() => "it has no deployed revision",
+            _ => return None,
+        };
 
-        let owned = self.cluster.snapshot().iter().filter(|(_, live)| self.owns(live));
-        let mut managers = owned.flat_map(|(_, live)| live["metadata"]["managedFields"].items());
-        managers.any(|entry| entry["manager"] == "helm" && entry["operation"] == "Apply")
+        let release = ObjectRef::new("helm.sh/v3", "Release", self.namespace, self.name);
+        let title =
+            format!("would be rejected: {message} (revision {} is {status})", view::helm::revision(latest)?);
+        let finding = Finding::new(codes::ARRIVAL_REFUSED, Outcome::Fail, release, title)
+            .about(["status"])
+            .because("Helm refuses every upgrade of a release in this status")
+            .remedy(format!("helm -n {} history {}", redact::shell_word(self.namespace), redact::name_argument(self.name)))
+            .remedy("if no Helm process is working on the release, roll it back, or uninstall it if it was never deployed");
+        Some(finding)
     }
 
     pub(super) fn has_manifests(&self) -> bool {

@@ -6,6 +6,7 @@ mod apply;
 mod calls;
 mod change;
 mod changed_input;
+mod chart_crds;
 mod claims;
 mod crds;
 mod edits;

@@ -142,6 +142,8 @@ impl<'a> Plan<'a> {
     fn distribute(&mut self, position: usize, unit: &Unit<'_>, results: &mut Results) {
         let cluster = self.cluster;
         let chart_crds = unit.source.crds().map(<[_]>::len);
+        results.findings.extend(unit.release.as_ref().and_then(helm::Release::refusal));
+
         let is_in_crds = |at: usize, manifest: &Value| match (chart_crds, &unit.release) {
             (Some(count), _) => at < count,
             // Helm does not mark these as its own.
@@ -207,6 +209,7 @@ impl<'a> Plan<'a> {
             } else if is_in_crds && (unit.is_upgrade || live.is_some()) {
                 let reason =
                     if unit.is_upgrade { CRDS_ON_INSTALL } else { "Helm does not replace a CRD from crds/" };
+                results.findings.extend(super::chart_crds::not_applied(cluster, manifest));
                 results.doubt(Doubt::NotApplied, name, reason);
             } else if is_in_crds {
                 self.first.push(item);

@@ -18,8 +18,12 @@ pub(super) struct Helm<'a> {
 
 impl Helm<'_> {
     pub(super) fn upgrade(&self, fields: &AddOnChange) -> String {
-        // Without --reset-values, an empty values file would keep the old values, unlike in the simulation.
-        let mut flags = vec!["--install --create-namespace --reset-values".to_owned()];
+        let mut flags = vec!["--install --create-namespace".to_owned()];
+
+        // As in the simulation, the release keeps its values unless any are given, even an empty file.
+        if !fields.values.is_empty() || !fields.set.is_empty() {
+            flags.push("--reset-values".to_owned());
+        }
         flags.extend(fields.values.iter().map(|file| format!("--values {}", local(file))));
         flags.extend(fields.set.iter().map(|setting| format!("--set {}", shell_word(setting))));
 

@@ -97,7 +97,7 @@ impl LiveUpgrade {
                 continue;
             }
 
-            let rendered = change.render(view, &pipeline.options.input, frontend)?;
+            let rendered = change.render_accepted(view, &pipeline.options.input, frontend)?;
             let rendered: Vec<_> = rendered.manifests().cloned().collect();
             let command = match &helm {
                 Some(helm) => {

@@ -47,7 +47,7 @@ impl AddOns {
                 Failure { message, ..failure }
                     .hint("the paths in a plan are relative to the working directory")
             })?;
-            changes.extend(change.map(|change| change.in_namespace(fields.namespace.clone())));
+            changes.extend(change.map(|change| change.in_step(at, fields.namespace.clone())));
         }
         Ok(Self { changes, flags: None })
     }
@@ -98,7 +98,7 @@ impl AddOns {
         }
 
         // Rendering finds the mistakes in the values, and shows which of them end up in a Secret.
-        self.changes[0].render(view, input, frontend)?;
+        self.changes[0].render_accepted(view, input, frontend)?;
         match flags.set.iter().find_map(|argument| secret_key(argument)) {
             Some(key) => {
                 Err(Failure::usage(format!("--set {key} may be a secret, which a plan must not contain"))
@@ -162,5 +162,6 @@ fn as_flags(fields: &AddOnChange) -> ChangeOptions {
         release: fields.release.clone(),
         values: paths(&fields.values),
         set: fields.set.clone(),
+        server_dry_run: false,
     }
 }
