@@ -9,9 +9,11 @@ use drift::{
     record_dry_runs, replaced_since,
 };
 use kubeclient::{Client, ClientConfig};
+use object::ObjectExt;
 use report::{Chapter, Draft, Headline, ObjectRef, Problem, ProblemKind, Report};
-use source::{Environment, Loaded, Options};
+use source::{Caveats, Environment, Loaded, Options};
 use std::path::{Path, PathBuf};
+use view::View;
 
 /// Compares a cluster with the snapshot `since`, or with manifests, or else with its own Helm releases and last applied
 /// configurations.
@@ -21,9 +23,10 @@ pub fn run(
     since: Option<&Path>,
     frontend: &dyn Frontend,
 ) -> Result<Report, Failure> {
-    let Declared { declared, origins, unknown } = read(manifests, input)?;
+    let Declared { mut declared, origins, unknown, caveats } = read(manifests, input)?;
     let earlier = since.map(|path| earlier(path, input)).transpose()?;
     let running = input.load_with_releases(frontend, None)?;
+    adopt_generated_fields(&mut declared, &caveats, &running.view);
 
     let mut draft = draft("drift", &running, input, &[]);
     // Finding drift is the purpose of this command, so warnings fail it too.
@@ -69,6 +72,7 @@ struct Declared {
     origins: source::Origins,
     /// What cannot be compared, one sentence each.
     unknown: Vec<String>,
+    caveats: Caveats,
 }
 
 /// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.
@@ -97,7 +101,26 @@ fn read(paths: &[PathBuf], input: &Input) -> Result<Declared, Failure> {
             declared.push(Declaration::new(placed.object, placed.place));
         }
     }
-    Ok(Declared { declared, origins: given.origins, unknown })
+    Ok(Declared { declared, origins: given.origins, unknown, caveats: given.caveats })
+}
+
+/// Takes the fields that a chart generates from the cluster, because any value is right for them.
+fn adopt_generated_fields(declared: &mut [Declaration], caveats: &Caveats, running: &View) {
+    for Declaration { object, .. } in declared {
+        let Some(fields) = caveats.generated.get(&ObjectRef::of(object)) else { continue };
+
+        let resource = running.resource_of(schema::split_api_version(object.api_version()).0, object.kind());
+        let namespaces = [object.namespace(), running.namespace().unwrap_or("default")];
+        let Some(found) =
+            namespaces.into_iter().find_map(|namespace| running.get(&resource, namespace, object.name()))
+        else {
+            continue;
+        };
+
+        for field in fields.iter().filter(|field| !field.get(found).is_null()) {
+            *object = field.replace(object, field.get(found));
+        }
+    }
 }
 
 fn earlier(path: &Path, input: &Input) -> Result<Loaded, Failure> {

@@ -124,7 +124,7 @@ pub(crate) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     }
 
     let rehearsal = Rehearsal {
-        add_ons: AddOns::read(&args.change.options(), &upgrade)?,
+        add_ons: AddOns::read(&args.change.options(&args.shared.source), &upgrade)?,
         upgrade,
         without_secrets: false,
     };

@@ -1,7 +1,7 @@
 //! What a view of manifests does not show: what was written twice, and what could not be rendered.
 
 use crate::repository::{RenderedObject, Rendering, Tool, Unit};
-use object::ObjectExt;
+use object::{FieldPath, ObjectExt};
 use report::{Gap, GapKind, ObjectRef};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -16,6 +16,8 @@ pub struct Caveats {
     pub assumptions: Vec<Gap>,
     /// The objects that have such a placeholder.
     pub with_placeholders: BTreeSet<ObjectRef>,
+    /// The fields that differ each time a chart is rendered.
+    pub generated: BTreeMap<ObjectRef, Vec<FieldPath>>,
 }
 
 impl Caveats {

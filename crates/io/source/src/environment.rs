@@ -4,7 +4,7 @@
 use crate::files::{is_packaged_chart, listed, names, read_all};
 use crate::gather::units::{self, Hooks};
 use crate::gather::{self, Batch};
-use crate::repository::{self, RenderOptions, Rendering, Unit};
+use crate::repository::{self, RenderOptions, Unit};
 use crate::{Loaded, Objects, Options, Origin, Origins, SourceError};
 use object::{ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,9 +104,8 @@ impl Environment {
 
         for path in paths.iter().flat_map(|path| listed(path)) {
             let is_chart = path.join("Chart.yaml").is_file() || is_packaged_chart(&path);
-            let needs_tool = is_chart || repository::needs_rendering(&path);
-            let prefers_tool = paths_only && repository::is_kustomization(&path);
-            if !needs_tool && !prefers_tool {
+            let is_built = paths_only && repository::is_kustomization(&path);
+            if !is_chart && !is_built && !repository::needs_rendering(&path) {
                 shared.plain.push(path);
                 continue;
             }
@@ -120,13 +119,7 @@ impl Environment {
                 ..RenderOptions::default()
             };
             let units = repository::read(&root, std::slice::from_ref(&path), &flags, &|_| true)?;
-
-            // A kustomization that only lists its files can be read without kubectl.
-            if !needs_tool && units.iter().all(|unit| matches!(unit.rendering, Rendering::Unknown(_))) {
-                shared.plain.push(path);
-            } else {
-                rendered.push(RenderedPath { path, root, units });
-            }
+            rendered.push(RenderedPath { path, root, units });
         }
 
         // The flag may be meant for other paths of the command, such as those of --with.

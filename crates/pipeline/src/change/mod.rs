@@ -3,6 +3,7 @@
 pub mod base;
 mod chart;
 mod dry_run;
+mod manifests;
 mod units;
 mod verdict;
 
@@ -13,16 +14,14 @@ use crate::frontend::Frontend;
 use crate::input::Input;
 use crate::stages::{Cluster, Needs};
 use chart::Chart;
-use object::{ObjectExt, Value};
-use source::render::{self, RenderError};
-use std::path::{Path, PathBuf};
-use trial::HelmRelease;
+use manifests::Manifests;
+use object::ObjectExt;
+use source::Origins;
+use std::path::PathBuf;
 use view::View;
 
-/// The names that Kustomize accepts for its file.
-const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
-
 /// What the command line says about the change.
+#[derive(Clone)]
 pub struct ChangeOptions {
     pub paths: Vec<PathBuf>,
     pub release: Option<String>,
@@ -30,6 +29,7 @@ pub struct ChangeOptions {
     pub values: Vec<PathBuf>,
     /// Arguments for `helm --set`.
     pub set: Vec<String>,
+    pub repository: source::RepositoryOptions,
     /// Whether the objects are also sent to the live cluster as dry runs.
     pub server_dry_run: bool,
 }
@@ -44,7 +44,7 @@ pub struct Change {
 }
 
 enum Content {
-    Manifests(Vec<Value>),
+    Manifests(Manifests),
     /// It is rendered later, because the result depends on the cluster.
     Chart(Box<Chart>),
 }
@@ -63,7 +63,7 @@ impl Change {
                 return Err(Failure::usage("--values and --set need a Helm chart")
                     .hint("pass a directory with a Chart.yaml, or a packaged chart, to --with"));
             }
-            paths => Content::Manifests(read_manifests(paths)?),
+            _ => Content::Manifests(Manifests::read(options)?),
         };
 
         Ok(Some(Self {
@@ -74,12 +74,22 @@ impl Change {
         }))
     }
 
+    /// Reads a change for a step of an upgrade, which is one command of Helm or kubectl.
+    pub(crate) fn read_step(options: &ChangeOptions) -> Result<Option<Self>, Failure> {
+        let mut change = Self::read(options)?;
+
+        if let Some(Self { content: Content::Manifests(manifests), .. }) = &mut change {
+            manifests.limit_to_kubectl(&options.paths)?;
+        }
+        Ok(change)
+    }
+
     pub(crate) fn add_needs(&self, needs: &mut Needs) {
         needs.all_namespaces = true;
 
         // Custom resources keep their last applied configuration only if they are read by name.
         let Content::Manifests(manifests) = &self.content else { return };
-        for manifest in manifests {
+        for manifest in manifests.objects() {
             let (group, kind) = match manifest.kind() {
                 "CustomResourceDefinition" => {
                     (manifest["spec"]["group"].str(), manifest["spec"]["names"]["kind"].str())
@@ -100,6 +110,14 @@ impl Change {
         Self { namespace, ..self }
     }
 
+    /// Returns where the objects are written.
+    pub(crate) fn origins(&self) -> Origins {
+        match &self.content {
+            Content::Manifests(manifests) => manifests.origins.clone(),
+            Content::Chart(chart) => chart.origins(),
+        }
+    }
+
     pub(crate) fn is_chart(&self) -> bool {
         matches!(self.content, Content::Chart(_))
     }
@@ -115,12 +133,7 @@ impl Change {
 
         let mut change = match (&self.content, release) {
             (Content::Chart(chart), Some(name)) => chart.render(view, &namespace, &name, input, frontend)?,
-            (Content::Manifests(manifests), release) => {
-                let release = release.map(|name| HelmRelease { name, crds: None });
-                let unit =
-                    trial::ChangeUnit { release, ..trial::ChangeUnit::new(manifests.clone(), &namespace) };
-                trial::Change::of(unit, host::clock::now())
-            }
+            (Content::Manifests(manifests), release) => manifests.change(&namespace, release),
             (Content::Chart(_), None) => unreachable!("a chart always has a release"),
         };
 
@@ -211,46 +224,4 @@ pub(crate) fn masked(mut change: trial::Change) -> trial::Change {
 fn default_namespace(input: &Input, frontend: &dyn Frontend) -> String {
     let client = input.live().and_then(|access| frontend.block_on(kubeclient::Client::open(&access)).ok());
     client.map_or_else(|| "default".to_owned(), |client| client.namespace().to_owned())
-}
-
-pub(crate) fn is_kustomization(path: &Path) -> bool {
-    KUSTOMIZATIONS.iter().any(|file| path.join(file).is_file())
-}
-
-fn read_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    let (directories, files): (Vec<PathBuf>, Vec<PathBuf>) =
-        paths.iter().cloned().partition(|path| is_kustomization(path));
-
-    let mut manifests = if files.is_empty() { Vec::new() } else { read_files(&files)? };
-    for directory in directories {
-        manifests.extend(kustomize(&directory)?);
-    }
-
-    if manifests.is_empty() {
-        return Err(Failure::usage("the paths of --with contain no Kubernetes objects"));
-    }
-    Ok(manifests)
-}
-
-fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    let given = source::read_objects(paths, None)?;
-    if let Some(problem) = given.problems.first() {
-        return Err(Failure::usage(problem.to_string()).hint(
-            "--with takes manifests, or the directory that contains a Chart.yaml or a kustomization.yaml",
-        ));
-    }
-
-    let objects: Vec<Value> = given.objects.into_iter().map(|placed| placed.object).collect();
-    objects.iter().for_each(redact::learn);
-    Ok(objects)
-}
-
-fn kustomize(directory: &Path) -> Result<Vec<Value>, Failure> {
-    match render::kustomize(directory) {
-        // A kustomization that only lists its files needs no tool.
-        Err(error @ RenderError::NotInstalled(_)) => {
-            read_files(&[directory.to_owned()]).map_err(|_| chart::not_rendered(directory, &error))
-        }
-        result => result.map_err(|error| chart::not_rendered(directory, &error)),
-    }
 }

@@ -272,6 +272,11 @@ impl FileReader<'_> {
         let DecodedText { text, damaged_line } = text::decode(bytes);
         self.batch.logs.iter_mut().for_each(|logs| logs.scan(&text));
 
+        // In an archive, or named as a file, it is out of the reach of its tool.
+        if crate::repository::configures_tool(Path::new(&named.name), &text) {
+            let message = "a chart or an overlay is rendered only if you pass its unpacked directory";
+            return self.add_problem(named, message.to_owned());
+        }
         self.documents(named, &text, damaged_line);
     }
 

@@ -41,6 +41,9 @@ pub(crate) fn add(batch: &mut Batch, root: &Path, units: &[Unit], hooks: Hooks) 
             if has_unknown_value(&object) {
                 batch.caveats.with_placeholders.insert(name.clone());
             }
+            if !rendered.generated.is_empty() {
+                batch.caveats.generated.insert(name.clone(), rendered.generated.clone());
+            }
 
             let mut key = without_version(&name);
             if key.namespace == "default" {

@@ -192,7 +192,10 @@ impl Chart {
                 Ok(text) => input.values.insert(0, ValuesFile { name: name.clone(), text }),
                 Err(_) if self.ignores_missing_values => {}
                 Err(_) => {
-                    return Err(UnitError::failed(&self.file, format!("the chart has no values file {name}")));
+                    return Err(UnitError::failed(
+                        &self.file,
+                        format!("the chart has no values file {name}"),
+                    ));
                 }
             }
         }
@@ -252,6 +255,7 @@ impl Chart {
             object,
             file: rendered.file.and_then(|file| self.files.sources.get(&file).cloned()),
             is_in_crds: rendered.is_in_crds,
+            generated: rendered.generated,
             duplicate_keys: duplicates.map(|duplicate| DuplicateKey { line: 0, ..duplicate }).collect(),
         }
     }

@@ -75,7 +75,12 @@ impl Manifests {
             } else {
                 let duplicate_keys = std::mem::take(&mut document.duplicate_keys);
                 let file = Some(self.file.clone());
-                self.objects.push(RenderedObject { object, file, is_in_crds: false, duplicate_keys });
+                self.objects.push(RenderedObject {
+                    object,
+                    file,
+                    duplicate_keys,
+                    ..RenderedObject::default()
+                });
             }
         }
     }

@@ -50,10 +50,23 @@ pub fn needs_rendering(path: &Path) -> bool {
     let Some(directory) = path.canonicalize().ok().filter(|path| path.is_dir()) else { return false };
     let Ok(layout) = Layout::scan(&Tree::new(directory), vec![PathBuf::new()], true) else { return false };
 
-    let is_elsewhere = |reference: &str| reference.starts_with("..") || is_remote(reference);
-    let is_overlay =
-        |kustomization: &Value| !only_lists(kustomization) || included(kustomization).any(is_elsewhere);
     !layout.charts.is_empty()
         || !layout.declarations.is_empty()
         || layout.kustomizations.values().any(is_overlay)
+}
+
+/// Returns whether a file makes its directory a chart or an overlay.
+pub(crate) fn configures_tool(file: &Path, text: &str) -> bool {
+    let content = || object::yaml::parse(text).unwrap_or_default();
+
+    match file_name(file) {
+        CHART_FILE => !content()["name"].is_null(),
+        name if KUSTOMIZATIONS.contains(&name) => content()["spec"].is_null() && is_overlay(&content()),
+        _ => false,
+    }
+}
+
+fn is_overlay(kustomization: &Value) -> bool {
+    let is_elsewhere = |reference: &str| reference.starts_with("..") || is_remote(reference);
+    !only_lists(kustomization) || included(kustomization).any(is_elsewhere)
 }

@@ -3,8 +3,8 @@
 use super::tree::shown;
 use crate::LoadProblem;
 use crate::render::RenderError;
-use object::Value;
 use object::yaml::DuplicateKey;
+use object::{FieldPath, Value};
 use report::ObjectRef;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -112,6 +112,8 @@ pub struct RenderedObject {
     pub is_in_crds: bool,
     /// Their lines are 0 if the object comes from a template.
     pub duplicate_keys: Vec<DuplicateKey>,
+    /// The fields that differ each time its chart is rendered.
+    pub generated: Vec<FieldPath>,
 }
 
 /// Why a unit has no objects. The variants are those of [`Rendering`].

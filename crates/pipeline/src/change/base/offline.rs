@@ -52,7 +52,8 @@ impl Base {
             let installed = cluster_of(change.installed_objects(), version, now)?;
 
             let job = OnBase { installed, change, seed };
-            let mut draft = pipeline.examine(&job, None, &waivers, None, frontend)?.0;
+            let mut draft =
+                pipeline.examine(&job, &pipeline.options.input, None, &waivers, None, frontend)?.0;
             origins.locate(&mut draft.chapters);
             if count > 1 {
                 draft.chapters.iter_mut().for_each(|chapter| chapter.move_to_environment(&name));

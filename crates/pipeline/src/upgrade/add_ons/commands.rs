@@ -1,10 +1,10 @@
 //! The shell commands that apply a chart or manifests, and roll them back.
 
-use crate::change::is_kustomization;
 use crate::files;
 use object::{ObjectExt, Value};
 use redact::shell_word;
 use rehearse::AddOnChange;
+use source::repository::is_kustomization;
 use std::path::Path;
 use std::time::Duration;
 use view::Workload;

@@ -39,7 +39,7 @@ impl LiveUpgrade {
         backup: PathBuf,
         is_new_upgrade: bool,
     ) -> Result<Option<LiveAddOns>, Failure> {
-        let add_ons = AddOns::of_plan(plan)?;
+        let add_ons = AddOns::of_plan(plan, &cluster.input.repository)?;
         if add_ons.is_empty() {
             return Ok(None);
         }

@@ -32,17 +32,17 @@ impl AddOns {
     /// Reads the charts and the manifests, so that a mistake is reported before the cluster is read.
     pub fn read(flags: &ChangeOptions, upgrade: &Upgrade) -> Result<Self, Failure> {
         let Some(plan) = &upgrade.given else {
-            let changes = Vec::from_iter(Change::read(flags)?);
+            let changes = Vec::from_iter(Change::read_step(flags)?);
             return Ok(Self { flags: (!changes.is_empty()).then(|| as_fields(flags)), changes });
         };
 
-        Self::of_plan(plan)
+        Self::of_plan(plan, &flags.repository)
     }
 
-    fn of_plan(plan: &Plan) -> Result<Self, Failure> {
+    fn of_plan(plan: &Plan, repository: &source::RepositoryOptions) -> Result<Self, Failure> {
         let mut changes = Vec::new();
         for (at, fields) in steps_of(plan) {
-            let change = Change::read(&as_flags(fields)).map_err(|failure| {
+            let change = Change::read_step(&as_flags(fields, repository)).map_err(|failure| {
                 let message = format!("step {} of the upgrade plan: {}", at + 1, failure.message);
                 Failure { message, ..failure }
                     .hint("the paths in a plan are relative to the working directory")
@@ -155,13 +155,14 @@ fn as_fields(flags: &ChangeOptions) -> AddOnChange {
     }
 }
 
-fn as_flags(fields: &AddOnChange) -> ChangeOptions {
+fn as_flags(fields: &AddOnChange, repository: &source::RepositoryOptions) -> ChangeOptions {
     let paths = |texts: &[String]| texts.iter().map(PathBuf::from).collect();
     ChangeOptions {
         paths: paths(&fields.with),
         release: fields.release.clone(),
         values: paths(&fields.values),
         set: fields.set.clone(),
+        repository: repository.clone(),
         server_dry_run: false,
     }
 }
