@@ -71,7 +71,7 @@ impl Job for Trial<'_> {
 
         let rendered = change.as_ref().map(|it| it.render(view, &cluster.target_input(), cluster.frontend));
         let mut rendered = rendered.transpose()?;
-        let mut origins = change.as_ref().map(|change| change.origins.clone()).unwrap_or_default();
+        let mut origins = change.as_ref().map(|change| change.origins()).unwrap_or_default();
 
         let mut not_simulated = None;
         if let Some(revision) = &self.base {

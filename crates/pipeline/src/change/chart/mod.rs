@@ -14,9 +14,11 @@ use crate::input::Input;
 use kubeclient::ClientConfig;
 use object::{ObjectExt, Value, json};
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
-use source::StoredRelease;
 use source::render::{self, ChartContents, ChartInput, ChartObject, HelmServer, RenderError, ValuesFile};
+use source::repository::RenderedObject;
+use source::{Origins, StoredRelease};
 use std::path::Path;
+use std::sync::OnceLock;
 use trial::{ChangeUnit, HelmRelease, InstalledRelease, Tool};
 use values::Comparison;
 use view::View;
@@ -31,6 +33,8 @@ pub(super) struct Chart {
     /// The path and the user's values.
     given: ChartInput,
     contents: ChartContents,
+    /// The templates of its objects, once it has been rendered.
+    origins: OnceLock<Origins>,
 }
 
 pub(super) fn is_chart(path: &Path) -> bool {
@@ -60,7 +64,13 @@ impl Chart {
         let contents = ChartContents::read(path)
             .map_err(|error| Failure::usage(format!("cannot read {}: {error}", path.display())))?;
 
-        Ok(Self { name: metadata["name"].str().to_owned(), follows_steps: false, given, contents })
+        Ok(Self {
+            name: metadata["name"].str().to_owned(),
+            follows_steps: false,
+            given,
+            contents,
+            origins: OnceLock::new(),
+        })
     }
 
     pub(super) fn render(
@@ -88,6 +98,8 @@ impl Chart {
 
         let cluster = source.live().filter(|_| !self.follows_steps);
         let offline = render::chart(&next.input);
+        self.origins.get_or_init(|| self.locate(offline.as_deref().unwrap_or_default()));
+
         if let (Ok(objects), Some(deployed), Some(stored)) = (&offline, deployed, &stored) {
             let comparison = Comparison {
                 input: &next.input,
@@ -112,6 +124,25 @@ impl Chart {
             }
         }
         Ok(next.change)
+    }
+
+    pub(super) fn origins(&self) -> Origins {
+        self.origins.get().cloned().unwrap_or_default()
+    }
+
+    fn locate(&self, objects: &[ChartObject]) -> Origins {
+        let chart = &self.given.chart;
+        let in_template = |rendered: &ChartObject| RenderedObject {
+            object: rendered.object.clone(),
+            file: rendered.file.as_ref().map(|file| chart.join(file)),
+            ..RenderedObject::default()
+        };
+
+        let mut values = vec![chart.join("values.yaml")];
+        values.extend(self.given.values.iter().map(|file| Path::new(&file.name).to_owned()));
+        values.retain(|path| path.is_file());
+
+        Origins::of_rendered(Path::new(""), &objects.iter().map(in_template).collect::<Vec<_>>(), values)
     }
 
     fn input(&self, view: &View, namespace: &str, name: &str) -> ChartInput {
