@@ -143,6 +143,9 @@ pub(crate) fn qualify(chapter: &mut Chapter, part: Part<'_>) {
     for finding in chapter.all_findings_mut() {
         finding.caused_by = finding.caused_by.take().and_then(|cause| identities.get(&cause).cloned());
     }
+    if let Some(claims) = &mut chapter.claims {
+        claims.replace_identities(&identities);
+    }
 }
 
 /// Returns a stored finding's subject without its cluster, or `None` if the finding is of another cluster.

@@ -6,7 +6,7 @@ use crate::decision::Settlement;
 use crate::duration::rounded_up;
 use crate::phrase::abbreviate;
 use crate::{Chapter, Finding, Outcome, Report, Standing, Table, count_of};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The ID of the chapter about the change.
 pub const CHAPTER: &str = "arrive";
@@ -57,25 +57,10 @@ impl Report {
 }
 
 impl Chapter {
-    /// Makes the chapter of a change one of several, whose objects may have the same names.
+    /// Makes the chapter of a change one of several.
     pub fn move_to_environment(&mut self, name: &str) {
         self.id = format!("{CHAPTER}/{name}");
         self.title = format!("{} in {name}", self.title);
-
-        let mut identities = BTreeMap::new();
-        for finding in self.all_findings_mut() {
-            let shown = format!("{} in {name}", finding.shown_object());
-            let moved = finding.clone().about(["environment", name, &finding.subject]).shown_as(shown);
-            identities.insert(finding.identity.clone(), moved.identity.clone());
-            *finding = moved;
-        }
-
-        for finding in self.all_findings_mut() {
-            finding.caused_by = finding.caused_by.take().and_then(|cause| identities.get(&cause).cloned());
-        }
-        if let Some(claims) = &mut self.claims {
-            claims.replace_identities(&identities);
-        }
     }
 }
 

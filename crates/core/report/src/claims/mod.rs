@@ -299,7 +299,7 @@ impl Claims {
     }
 
     /// Follows findings that have got new identities.
-    pub(crate) fn replace_identities(&mut self, new: &BTreeMap<String, String>) {
+    pub fn replace_identities(&mut self, new: &BTreeMap<String, String>) {
         for seen in self.items.iter_mut().flat_map(|claim| &mut claim.evidence) {
             seen.identity = seen.identity.take().and_then(|old| new.get(&old).cloned());
         }

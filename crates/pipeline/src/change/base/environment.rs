@@ -3,6 +3,7 @@
 use super::pairs::{Pair, is_plain};
 use super::snapshot::Snapshot;
 use crate::change::units::change_units;
+use object::Value;
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
 use source::repository::{Rendered, Rendering, Unit};
 use source::{Duplicate, LoadProblem, Origins};
@@ -15,6 +16,8 @@ pub(crate) struct Environment {
     /// Its Secrets still have their values.
     pub(crate) change: trial::Change,
     pub(crate) origins: Origins,
+    /// The objects of the directories `crds/` in the base, which an upgrade leaves as they are.
+    pub(super) old_crds: Vec<Value>,
 }
 
 /// The units of an environment in both revisions.
@@ -62,7 +65,10 @@ impl Units<'_> {
 
         change.context = context.into_iter().flat_map(|unit| change_units(unit, self.namespace)).collect();
         let origins = Origins::of_units(&self.snapshot.work_tree, self.current());
-        Some(Environment { name: name.to_owned(), change, origins })
+
+        let old = self.pairs.iter().flat_map(|pair| &pair.old).flat_map(Unit::objects);
+        let old_crds = old.filter(|it| it.is_in_crds).map(|it| it.object.clone()).collect();
+        Some(Environment { name: name.to_owned(), change, origins, old_crds })
     }
 
     /// Returns the directory of the chart, if the environment is one chart that stands alone.

@@ -1,12 +1,10 @@
 //! Reads commits with the user's `git`. Only plumbing commands are used, which run no hook or filter and write nothing.
 
 use crate::failure::Failure;
-use host::files::UnnamedFile;
 use host::process::{self, Child};
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -84,12 +82,15 @@ impl Git<'_> {
         take: &mut dyn FnMut(&Entry, &[u8]) -> io::Result<()>,
     ) -> io::Result<()> {
         let ids: String = entries.iter().map(|entry| format!("{}\n", entry.id)).collect();
-        let ids = UnnamedFile::new(ids.as_bytes())?;
 
         let mut command = self.command(&["cat-file", "--batch"]);
-        command.stdin(File::open(ids.path())?).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = Child::spawn_disposable(&mut command)?;
         let mut output = BufReader::new(child.take_stdout().expect("stdout is piped"));
+
+        // Git answers while it reads. If it ends early, the missing answer is the error.
+        let mut input = child.take_stdin().expect("stdin is piped");
+        std::thread::spawn(move || drop(input.write_all(ids.as_bytes())));
 
         let mut total = 0;
         for entry in entries {

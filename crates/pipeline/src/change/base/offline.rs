@@ -2,6 +2,7 @@
 
 use super::Base;
 use super::environment::Environment;
+use crate::clusters::Part;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::frontend::Frontend;
@@ -47,9 +48,16 @@ impl Base {
         bar.set_length(count as u64);
 
         sim::quiet_panics();
-        for Environment { name, change, origins } in changed {
+        for Environment { name, change, origins, old_crds } in changed {
             let change = crate::change::masked(change);
-            let installed = cluster_of(change.installed_objects(), version, now)?;
+            let mut objects = change.installed_objects();
+            for object in &mut objects {
+                let is_same = |old: &&Value| old.kind() == object.kind() && old.name() == object.name();
+                if let Some(old) = old_crds.iter().find(is_same) {
+                    *object = old.clone();
+                }
+            }
+            let installed = cluster_of(objects, version, now)?;
 
             let job = OnBase { installed, change, seed };
             let mut draft =
