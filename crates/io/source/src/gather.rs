@@ -15,6 +15,7 @@ pub(crate) mod units;
 
 pub(crate) use batch::{Batch, Document, File, FileName, ParsedObject, SyntaxError};
 pub(crate) use export_time::ExportPeriod;
+pub(crate) use kindless::{is_for_kustomize, is_foreign};
 pub(crate) use manifests::is_stored;
 pub(crate) use notes::Note;
 

@@ -64,13 +64,13 @@ pub(super) fn is_list(head: &Value, items: Option<&[Value]>) -> bool {
 
 /// Returns whether a value is not a Kubernetes object at all. Dumps also contain settings, reports and API
 /// responses.
-pub(super) fn is_foreign(value: &Value) -> bool {
+pub(crate) fn is_foreign(value: &Value) -> bool {
     let is_known = !value.api_version().is_empty() && find_resource(value.kind()).is_some();
     value["metadata"].as_map().is_none() && !is_known && !is_for_kustomize(value)
 }
 
 /// Returns whether a value configures kustomize rather than a cluster.
-pub(super) fn is_for_kustomize(value: &Value) -> bool {
+pub(crate) fn is_for_kustomize(value: &Value) -> bool {
     value.api_version().starts_with("kustomize.config.k8s.io/")
 }
 

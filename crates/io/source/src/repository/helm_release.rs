@@ -154,6 +154,8 @@ fn add_referenced_values(
     let name = describe(reference);
     let key = non_empty(&reference["valuesKey"]).unwrap_or("values.yaml");
 
+    chart.input.hides_all_values |= reference["kind"] == "Secret";
+
     let text = match catalog.get(&declared.object, reference) {
         Some(definition) => {
             let files = definition.own_files.iter().filter(|file| !KUSTOMIZATIONS.contains(&file_name(file)));

@@ -4,6 +4,7 @@ use super::placeholders::replace_encrypted;
 use super::tree::{Tree, shown};
 use super::unit::{RenderedObject, UnitError};
 use crate::LoadProblem;
+use crate::gather::{is_for_kustomize, is_foreign};
 use object::yaml::{self, Document, Limits};
 use object::{ObjectExt, Value};
 use std::path::{Path, PathBuf};
@@ -63,11 +64,11 @@ impl Manifests {
             }
 
             let has_name = !object.name().is_empty() || !object["metadata"]["generateName"].is_empty();
-            let is_foreign = object["metadata"].as_map().is_none()
+            let is_other = is_foreign(&object)
                 || object.kind().is_empty() && object.api_version().is_empty()
-                || object.api_version().starts_with("kustomize.config.k8s.io/");
+                || is_for_kustomize(&object);
 
-            if is_foreign {
+            if is_other {
                 self.has_other_content = true;
             } else if !has_name || object.kind().is_empty() || object.api_version().is_empty() {
                 let message = "the object lacks apiVersion, kind or metadata.name";
