@@ -130,7 +130,9 @@ impl LastLine<'_> {
 
     /// Counts the objects about which the evidence of a check has settled nothing.
     fn not_verified(&self) -> Option<String> {
-        let gaps = self.chapters.iter().flat_map(|chapter| &chapter.checks).flat_map(|check| &check.gaps);
+        // A simulation says that through its claims.
+        let has_claims = self.chapters.iter().any(|chapter| chapter.claims.is_some());
+        let gaps = self.settlement.gaps.iter().filter(|gap| !has_claims && gap.accepted.is_none());
         let objects: BTreeSet<_> =
             gaps.filter(|gap| gap.kind == GapKind::NotVerified).flat_map(Gap::objects).collect();
 

@@ -237,6 +237,30 @@ fn rejected(message: &str) -> Value {
 }
 
 #[test]
+fn a_refusal_by_pod_security_is_rolled_back_only_if_the_template_can_cause_it() {
+    let refused_after = |previous: &str| {
+        let failure = "[{type: ReplicaFailure, status: 'True', message: 'violates PodSecurity'}]";
+        let shop = after_rollout(previous, ["@01:00", "@11:58"]).without("Pod").endpoints(&[]);
+        command(&shop.set("Deployment", &[("status.conditions", failure)]))
+    };
+
+    assert_eq!(refused_after("{name: app, image: 'web:1'}"), "");
+    assert!(refused_after("{name: app, securityContext: {runAsUser: 7}}").contains("rollout undo"));
+}
+
+#[test]
+fn kubectl_does_not_roll_back_a_workload_whose_secret_helm_has_changed() {
+    let changed_at = |time: &str| {
+        let manager = format!("[{{manager: helm, time: {time}, fieldsV1: {{'f:data': {{'f:key': {{}}}}}}}}]");
+        let shop = bad_release().set("Pod", &[("spec.volumes", "[{name: key, secret: {secretName: key}}]")]);
+        command(&shop.and(object("v1", "Secret", "key", &[OF_HELM, ("metadata.managedFields", &manager)])))
+    };
+
+    assert_eq!(changed_at("@11:30"), "");
+    assert!(changed_at("@05:00").contains("rollout undo"));
+}
+
+#[test]
 fn a_refusal_keeps_every_violation() {
     let message = format!("violates PodSecurity: {}end", "one violation, ".repeat(100));
     assert!(crate::objects::findings(&[&rejected(&message)])[0].title.ends_with(&message));
