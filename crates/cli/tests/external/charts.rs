@@ -72,3 +72,73 @@ fn a_kustomize_directory_is_rendered() {
         Ok(())
     });
 }
+
+const DEPLOYMENT: &str = r#"
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: "web:{{ .Values.tag | default .Chart.AppVersion }}", args: [ARGS]}]}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: "revision-{{ .Release.Revision }}"}}
+"#;
+
+fn write_chart(cli: &Cli, version: u32, defaults: &str, template: &str) {
+    cli.write(
+        "web/Chart.yaml",
+        format!("{{apiVersion: v2, name: web, version: {version}.0.0, appVersion: '{version}.0'}}"),
+    );
+    cli.write("web/values.yaml", defaults);
+    cli.write("web/templates/all.yaml", template);
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn a_new_chart_is_compared_with_the_installed_release_and_gets_its_values() {
+    with_tools(|| {
+        let cli = cli_with("helm", "kubernetes-helm")?;
+        let mut cluster = cli.spawn(["up", "--listen=127.0.0.1:0", "--kubeconfig=config"]);
+        cluster.wait_for_file("config");
+
+        let run = |source: &str, code| {
+            let output = cli.run(format!("trial --controllers=model --with=web -v {source}").split(' '));
+            output.exits(code);
+            assert!(!output.transcript().contains("swordfish"), "{}", output.transcript());
+            output.transcript().split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+
+        let original = DEPLOYMENT.replace("ARGS", "'--keep={{ .Values.days }}'");
+        write_chart(&cli, 1, "{days: 7, path: /old}", &original);
+        let install =
+            "install prod ./web --kubeconfig=config --set=days=400,tag=1.0,path=/old,phrase=swordfish";
+        let mut helm = Command::new(conda_program("helm", "kubernetes-helm")?);
+        crate::external::real_cluster::succeed(helm.args(install.split(' ')).current_dir(cli.directory()));
+
+        // This version reads the value in another way, and needs `lookup`.
+        let lookup =
+            r#"{{ if not (lookup "v1" "ConfigMap" "default" "revision-1") }}{{ fail "lost" }}{{ end }}"#;
+        let compatible = original.replace(".Values.days", r#"get .Values "days""#);
+        for template in [compatible.clone(), format!("{compatible}{lookup}")] {
+            write_chart(&cli, 2, "{path: /old}", &template);
+            let text = run("--kubeconfig=config", 0);
+            assert!(text.contains("revision-2") && !text.contains("ARRIVAL_"), "{text}");
+        }
+
+        write_chart(&cli, 2, "{path: /new}", &DEPLOYMENT.replace("ARGS", "--new"));
+        let text = run("--kubeconfig=config", 0);
+        for expected in ["ignores these values: days", "chart changes: path", "on the image web:1.0"] {
+            assert!(text.contains(expected), "{text}");
+        }
+
+        cli.run("copy take copy.tar.gz --kubeconfig=config".split(' ')).exits(0);
+        let text = run("-f copy.tar.gz", 0);
+        assert!(text.contains("revision-2") && text.contains("the values of release default/prod"), "{text}");
+
+        write_chart(&cli, 2, "{}", r#"{{ fail (printf "bad phrase %s" .Values.phrase) }}"#);
+        assert!(run("--kubeconfig=config", 1).contains("bad phrase *****"));
+        Ok(())
+    });
+}

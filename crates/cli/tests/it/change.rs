@@ -158,3 +158,33 @@ fn a_grace_period_does_not_excuse_a_change_that_violates_a_rule() {
         trial(&cli, "--rules rules.yaml", code);
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_server_dry_run_reaches_the_webhooks_and_stores_nothing() {
+    let webhook = "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: gate},
+      webhooks: [{name: gate.example.com, sideEffects: None, admissionReviewVersions: [v1],
+        clientConfig: {service: {name: absent, namespace: default}}, objectSelector: {matchLabels: {gate: closed}},
+        rules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}]}";
+    let cli = with_change(webhook);
+    let mut cluster = cli.spawn(["up", "-f", "new.yaml", "--listen=127.0.0.1:0", "--kubeconfig=config"]);
+    cluster.wait_for_file("config");
+
+    // The webhook sees only a creation, so the second run also shows that the first stored nothing.
+    for (gate, code) in [("open", 0), ("closed", 1)] {
+        cli.write(
+            "map.yaml",
+            format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: a, labels: {{gate: {gate}}}}}}}"),
+        );
+        let output = cli.run(
+            "trial --kubeconfig=config --controllers=model --with=map.yaml --server-dry-run -v".split(' '),
+        );
+        assert_eq!(
+            output.exits(code).contains("was rejected in a server dry run"),
+            code == 1,
+            "{}",
+            output.transcript()
+        );
+    }
+    assert!(trial(&cli, "--with map.yaml --server-dry-run", 2).contains("needs a live cluster"));
+}

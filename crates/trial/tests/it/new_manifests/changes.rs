@@ -318,8 +318,47 @@ fn the_crds_of_a_chart_are_installed_but_not_upgraded() {
     assert_codes(&check(&[], &[cache(1)], crds()), &[]);
 
     let installed = by_helm(&[core("ConfigMap", "settings")]);
-    assert_codes(&check(&installed, &[cache(1)], crds()), &["ARRIVAL_REFUSED"]);
+    assert_codes(&check(&installed, &[cache(1)], crds()), &["ARRIVAL_CRD_NOT_APPLIED", "ARRIVAL_REFUSED"]);
     assert_codes(&check(&[], &[parse(CRD), cache(1)], release(Some(Vec::new()))), &["ARRIVAL_REFUSED"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_crd_that_helm_skips_is_reported_if_it_adds_a_field() {
+    let settings = [core("ConfigMap", "settings")];
+    let installed = [by_helm(&settings), vec![established(CRD)]].concat();
+    let upgrade = |to: &str| {
+        check(&installed, &settings, release(Some(vec![parse(&CRD.replace("{type: integer}", to))])))
+    };
+
+    assert_codes(&upgrade("{type: integer, description: bytes}"), &[]);
+    assert_codes(&upgrade("{type: integer}, ttl: {type: string}"), &["ARRIVAL_CRD_NOT_APPLIED"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_a_pending_latest_revision_blocks_an_upgrade() {
+    let settings = [core("ConfigMap", "settings")];
+    let revision = |version: &str, status: &str| {
+        let labels = value!({"owner": "helm", "name": "web", "version": version, "status": status});
+        stored(&core("ConfigMap", &format!("sh.helm.release.v1.web.v{version}")))
+            .with(&["metadata", "labels"], labels)
+    };
+
+    let mut installed = [by_helm(&settings), vec![revision("9", "pending-upgrade")]].concat();
+    assert_codes(&check(&installed, &settings, release(None)), &["ARRIVAL_REFUSED"]);
+
+    installed.push(revision("10", "failed"));
+    assert_codes(&check(&installed, &settings, release(None)), &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_new_crd_must_keep_the_stored_versions() {
+    let chapter = check(&[established(CRD)], &[parse(&CRD.replace("name: v1", "name: v2"))], None);
+
+    assert_codes(&chapter, &["ARRIVAL_REFUSED"]);
+    assert!(chapter.findings[0].title.contains("storedVersions"), "{:?}", chapter.findings);
 }
 
 #[test]
