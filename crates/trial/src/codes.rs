@@ -80,7 +80,7 @@ report::define_codes! {
 
     ARRIVAL_HOOK_FAILED {
         outcome: Fail,
-        meaning: "a Helm hook would not complete, so the installation or upgrade would stop there",
+        meaning: "a Helm or Argo CD hook would not complete, so the upgrade or sync would stop there",
         example: "Job shop/migrate: the pre-install hook would not complete: it needs ServiceAccount shop/cart, which Helm creates only after this hook",
         causes: &[
             "The hook needs a ServiceAccount, ConfigMap, Secret or PVC of its own chart. Helm creates ordinary objects only after the pre-install and pre-upgrade hooks.",

@@ -413,7 +413,8 @@ impl<'a> Simulation<'a> {
         let unit = plan.unit_of(&item.name());
         let stored = item.stored_in(&self.state);
 
-        let is_hook = hooks::events(unit.tool, object).is_some() && object.kind() != CRD;
+        let is_hook = hooks::events(unit.tool, object).is_some()
+            && plan.hooks.iter().any(|hook| hook.name() == planned.name());
         let is_forced =
             stored.is_some() && (unit.always_replaces(object) || self.retries.has(item, Retry::Replace));
         if is_forced && !is_hook {

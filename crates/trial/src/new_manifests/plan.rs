@@ -173,6 +173,13 @@ impl<'a> Plan<'a> {
 
             // Several units may have the same object, such as their Namespace, and the last one wins.
             if self.owner(&name) != position {
+                if !self.unit_of(&name).manifests.contains(manifest) && !unit.previous.contains(manifest) {
+                    results.doubt(
+                        Doubt::NotSimulated,
+                        name,
+                        "it has several different manifests, and only one was tested",
+                    );
+                }
                 continue;
             }
 

@@ -6,7 +6,7 @@ use super::results::{Doubt, Results};
 use super::units::{Unit, controller_of};
 use super::{Tool, hooks};
 use crate::codes;
-use object::{GroupVersionResource, ObjectExt, Value};
+use object::{GroupVersionResource, ObjectExt};
 use report::{Finding, Gap, GapKind, Impact, ObjectRef, Outcome};
 use scenario::simulation::abbreviate;
 use schema::split_api_version;

@@ -118,5 +118,6 @@ fn dropped_fields(object: ObjectRef, tool: &str, message: &str) -> Finding {
         .because(
             "without strict field validation, the API server drops unknown fields, so they have no effect",
         )
+        .at_rejected_field(message)
         .remedy("correct the name or the indentation of the field, or remove it")
 }

@@ -2,6 +2,7 @@
 
 mod claims;
 mod later_effects;
+mod tools;
 
 use super::{CLUSTER, last_line, objects};
 use object::{ObjectExt, Time, Value, value, yaml};
