@@ -7,10 +7,10 @@ use crate::load::namespaces::{absorb, append_new};
 use crate::repository;
 use crate::stages::Pipeline;
 use crate::waivers::Accepted;
-use report::{Chapter, Draft, Gap, GapKind, ProblemKind, plural};
-use rules::baseline::FindingChange;
-use source::Environment;
+use report::{Chapter, Draft, Gap, GapKind, ProblemKind, Standing, plural};
+use rules::baseline::{FindingChange, count_changes};
 use source::repository::Rendering;
+use source::{Caveats, Environment};
 use std::sync::Arc;
 
 type Examination = Result<(Draft, Vec<FindingChange>), Failure>;
@@ -34,7 +34,7 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
         match examine(&input_of(environment, &all, input), Some(Part::Environment(&environment.name))) {
             Ok((mut draft, changed)) => {
                 // A waiver may be meant for another environment.
-                let unmatched = Vec::from_iter(waivers.unmatched(&draft.chapters));
+                let unmatched = waivers.unmatched(&draft.chapters);
                 draft.notes.retain(|note| !unmatched.contains(note));
 
                 drafts.push(draft);
@@ -59,6 +59,12 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
     draft.gaps.extend(gaps);
     draft.notes.extend(waivers.unmatched(&draft.chapters));
     describe(&all, input, &mut draft);
+
+    if let Some(chapter) = draft.chapters.first_mut().filter(|_| pipeline.options.baseline.is_some()) {
+        let known =
+            chapter.unranked_findings().filter(|finding| finding.standing == Standing::Baseline).count();
+        chapter.headline = count_changes(&changes, known);
+    }
     Ok((draft, changes))
 }
 
@@ -85,19 +91,17 @@ fn describe(all: &[Arc<Environment>], input: &Input, draft: &mut Draft) {
         draft.notes.push(format!("each environment was checked alone: {}", sample(&names)));
     }
 
-    let mut unrendered = Vec::new();
+    // A unit without objects may have had the selected ones, so it counts even if its environment was left out.
+    let mut caveats = Caveats::default();
     for unit in all.iter().flat_map(|environment| environment.units()) {
-        match &unit.rendering {
-            Rendering::Unknown(_) => unrendered.extend(source::repository_gaps(unit).into_iter().next()),
-            // It may have had the selected objects, so it counts even if its environment was left out.
-            Rendering::Failed(problem) => {
-                append_new(&mut draft.problems, vec![Failure::unchecked(problem.to_string()).problem()])
-            }
-            Rendering::Done(_) | Rendering::Skipped => {}
+        caveats.add_gaps(unit);
+
+        if let Rendering::Failed(problem) = &unit.rendering {
+            append_new(&mut draft.problems, vec![Failure::unchecked(problem.to_string()).problem()]);
         }
     }
-    repository::record_unrendered(&unrendered, draft);
-    draft.gaps.extend(unrendered);
+    repository::record_unrendered(&caveats, draft);
+    draft.gaps.extend(caveats.unrendered);
 }
 
 fn merge(mut all: Draft, other: Draft) -> Draft {

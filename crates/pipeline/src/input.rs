@@ -303,7 +303,7 @@ pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> D
 
     // A report on several environments names their units together.
     if input.environment.as_ref().is_none_or(|environment| environment.name.is_empty()) {
-        repository::record_unrendered(&loaded.caveats.unrendered, &mut draft);
+        repository::record_unrendered(&loaded.caveats, &mut draft);
     }
     draft.gaps.extend(loaded.caveats.gaps());
     draft

@@ -72,8 +72,9 @@ pub(crate) fn complete_validation(
     result.with_findings(duplicates)
 }
 
-/// Makes a report say which units it lacks. That is an error if it has no objects at all.
-pub(crate) fn record_unrendered(unrendered: &[Gap], draft: &mut Draft) {
+/// Makes a report say which units it lacks. That is an error if it has no objects at all, or if a tool is missing.
+pub(crate) fn record_unrendered(caveats: &Caveats, draft: &mut Draft) {
+    let Caveats { unrendered, missing_tools, .. } = caveats;
     if unrendered.is_empty() {
         return;
     }
@@ -84,6 +85,9 @@ pub(crate) fn record_unrendered(unrendered: &[Gap], draft: &mut Draft) {
     if draft.source.objects == Some(0) {
         draft.problems.extend(sentences.into_iter().map(|sentence| Failure::unchecked(sentence).problem()));
     } else {
+        draft
+            .problems
+            .extend(missing_tools.iter().map(|reason| Failure::unchecked(reason.clone()).problem()));
         draft.notes.extend(sentences);
     }
 }

@@ -82,6 +82,8 @@ fn a_missing_tool_and_misplaced_values_are_usage_errors() {
     let cli = with_change(&deployment("1"));
     cli.write("chart/Chart.yaml", "{apiVersion: v2, name: web, version: 1.0.0}");
     cli.write("overlay/kustomization.yaml", "{resources: [../base], namePrefix: prod-}");
+    cli.write("base/kustomization.yaml", "resources: [web.yaml]");
+    cli.write("base/web.yaml", deployment("1"));
     let cli = cli.with_env("PATH", "/nonexistent");
 
     for (options, message) in [

@@ -37,3 +37,38 @@ fn manifests_and_partial_dumps_get_the_expected_verdicts() {
     ];
     testkit::expect_file("tests/fixtures/inputs/expected.txt", &inputs.map(check).concat());
 }
+
+#[track_caller]
+fn check_manifest(text: &str, code: i32) -> String {
+    let cli = crate::common::cli();
+    cli.write(
+        "app.yaml",
+        format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: shop}}}}\n---\n{text}"),
+    );
+    cli.run(["check", "-f", "app.yaml"]).exits(code).to_owned()
+}
+
+#[test]
+fn a_duplicate_key_is_reported_unless_it_overrides_a_merge() {
+    let start = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, labels: &all {mode: one}}\ndata:\n";
+
+    let text = check_manifest(&format!("{start}  mode: one\n  mode: two\n"), 0);
+    assert!(text.contains("duplicate key \"mode\"") && text.contains("app.yaml:8"), "{text}");
+    assert!(!check_manifest(&format!("{start}  <<: *all\n  mode: two\n"), 0).contains("MANIFEST_DUPLICATE"));
+}
+
+#[test]
+fn the_metadata_of_a_custom_resource_is_validated_without_its_crd() {
+    for (group, metadata, code) in [
+        ("example.com", "name: Cart_Widget", 1),
+        ("example.com", "name: cart, labels: {version: 2}", 1),
+        ("example.com", "name: cart.v2, finalizers: [cleanup]", 0),
+        ("user.openshift.io", "name: 'kube:admin'", 0),
+    ] {
+        let text = check_manifest(
+            &format!("{{apiVersion: {group}/v1, kind: Widget, metadata: {{{metadata}}}}}"),
+            code,
+        );
+        assert_eq!(text.contains("MANIFEST_INVALID"), code == 1, "{text}");
+    }
+}

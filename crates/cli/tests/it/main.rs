@@ -26,6 +26,7 @@ mod decisions;
 mod diagnosis;
 mod drift;
 mod dump;
+mod environments;
 mod explain;
 mod explore;
 mod figures;

@@ -153,17 +153,7 @@ impl Baseline {
 
     /// Sets the headline of a chapter, and adds the table of changes.
     fn describe(&self, chapter: &mut Chapter, changes: &[FindingChange], known: usize) {
-        let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
-        chapter.headline = format!(
-            "{} new, {} worse, {} gone, {known} unchanged{}",
-            count(ChangeKind::New),
-            count(ChangeKind::Worse),
-            count(ChangeKind::Gone),
-            match count(ChangeKind::Unknown) {
-                0 => String::new(),
-                unknown => format!(", {unknown} could not be checked again"),
-            }
-        );
+        chapter.headline = count_changes(changes, known);
         if self.is_missing {
             chapter.prose.push(format!(
                 "The baseline {} does not exist yet, so every finding counts as new.",
@@ -178,6 +168,21 @@ impl Baseline {
             chapter.tables.push(table);
         }
     }
+}
+
+/// Returns the headline of a comparison in which `known` findings are unchanged.
+pub fn count_changes(changes: &[FindingChange], known: usize) -> String {
+    let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
+    format!(
+        "{} new, {} worse, {} gone, {known} unchanged{}",
+        count(ChangeKind::New),
+        count(ChangeKind::Worse),
+        count(ChangeKind::Gone),
+        match count(ChangeKind::Unknown) {
+            0 => String::new(),
+            unknown => format!(", {unknown} could not be checked again"),
+        }
+    )
 }
 
 /// Returns what a finding is matched by. A bug of the version is the same, whichever workload demonstrates it.

@@ -12,6 +12,8 @@ pub struct Caveats {
     pub duplicates: Vec<Duplicate>,
     /// One gap for each unit that could not be rendered.
     pub unrendered: Vec<Gap>,
+    /// The reasons among those that name a tool that is not installed.
+    pub missing_tools: BTreeSet<String>,
     /// One gap for each value that a placeholder stands for.
     pub assumptions: Vec<Gap>,
     /// The objects that have such a placeholder.
@@ -25,11 +27,12 @@ impl Caveats {
         self.unrendered.iter().chain(&self.assumptions).cloned()
     }
 
-    pub(crate) fn add_gaps(&mut self, unit: &Unit) {
+    pub fn add_gaps(&mut self, unit: &Unit) {
         let gap = |reason: &String| Gap::new(GapKind::NotVerified, &unit.name, reason);
 
         if let Rendering::Unknown(reason) = &unit.rendering {
             self.unrendered.push(gap(reason));
+            self.missing_tools.extend(unit.lacks_tool.then(|| reason.clone()));
         }
         self.assumptions.extend(unit.assumptions.iter().map(gap));
     }

@@ -158,7 +158,7 @@ impl Overlay {
                 .map(|object| RenderedObject { object, ..RenderedObject::default() })
                 .collect()),
             Err(RenderError::NotInstalled(reason)) => {
-                self.concatenated(tree).ok_or(UnitError::Unknown(reason))
+                self.concatenated(tree).ok_or(UnitError::NoTool(reason))
             }
             Err(error) => Err(self.explain(tree, &staging, error)),
         }

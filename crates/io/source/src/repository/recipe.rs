@@ -199,12 +199,14 @@ impl Recipe {
 
     pub(super) fn render(&mut self, repository: &Repository<'_>) {
         let mut assumptions = Vec::new();
-        self.unit.rendering =
-            match (self.objects(repository, &mut assumptions), self.unit.assumptions.first()) {
-                (Ok(rendered), _) => Rendering::Done(rendered),
-                (Err(error), Some(assumption)) => error.possibly_because(assumption).into(),
-                (Err(error), None) => error.into(),
-            };
+        let objects = self.objects(repository, &mut assumptions);
+
+        self.unit.lacks_tool = matches!(objects, Err(UnitError::NoTool(_)));
+        self.unit.rendering = match (objects, self.unit.assumptions.first()) {
+            (Ok(rendered), _) => Rendering::Done(rendered),
+            (Err(error), Some(assumption)) => error.possibly_because(assumption).into(),
+            (Err(error), None) => error.into(),
+        };
 
         self.unit.assumptions.extend(assumptions);
         if !matches!(self.unit.rendering, Rendering::Done(_)) {
@@ -262,7 +264,7 @@ impl Recipe {
             None => Ok(None),
             Some(error) if self.unit.tool != Tool::Kubectl => Err(error),
             Some(UnitError::Failed(problem)) => Ok(Some(problem)),
-            Some(UnitError::Unknown(message)) => {
+            Some(UnitError::Unknown(message) | UnitError::NoTool(message)) => {
                 Ok(Some(LoadProblem { file: shown(&manifests.file), message, ..LoadProblem::default() }))
             }
         }

@@ -54,6 +54,8 @@ pub struct Unit {
     /// The reasons why the objects may differ from what the tool would apply.
     pub assumptions: Vec<String>,
     pub rendering: Rendering,
+    /// Whether the rendering is unknown because `helm` or `kubectl` is not installed.
+    pub lacks_tool: bool,
 }
 
 impl Unit {
@@ -116,10 +118,11 @@ pub struct RenderedObject {
     pub generated: Vec<FieldPath>,
 }
 
-/// Why a unit has no objects. The variants are those of [`Rendering`].
+/// Why a unit has no objects.
 #[derive(Clone, Debug)]
 pub(super) enum UnitError {
     Unknown(String),
+    NoTool(String),
     Failed(LoadProblem),
 }
 
@@ -131,6 +134,7 @@ impl UnitError {
     pub(super) fn of_tool(file: &Path, error: RenderError) -> Self {
         match error {
             RenderError::Failed(message) => Self::failed(file, message),
+            RenderError::NotInstalled(reason) => Self::NoTool(reason),
             other => Self::Unknown(other.to_string()),
         }
     }
@@ -141,7 +145,7 @@ impl UnitError {
             Self::Failed(problem) => {
                 Self::Unknown(format!("{cause}, and rendering failed: {}", problem.message))
             }
-            unknown @ Self::Unknown(_) => unknown,
+            unknown => unknown,
         }
     }
 }
@@ -149,7 +153,7 @@ impl UnitError {
 impl From<UnitError> for Rendering {
     fn from(error: UnitError) -> Self {
         match error {
-            UnitError::Unknown(reason) => Self::Unknown(reason),
+            UnitError::Unknown(reason) | UnitError::NoTool(reason) => Self::Unknown(reason),
             UnitError::Failed(problem) => Self::Failed(problem),
         }
     }
