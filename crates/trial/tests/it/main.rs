@@ -5,5 +5,6 @@ mod fixes;
 mod harm;
 mod losses;
 mod new_manifests;
+mod references;
 mod sampling;
 mod stand_ins;
