@@ -133,7 +133,7 @@ fn a_new_chart_is_compared_with_the_installed_release_and_gets_its_values() {
             assert!(text.contains(expected), "{text}");
         }
 
-        cli.run("copy take copy.tar.gz --kubeconfig=config".split(' ')).exits(0);
+        cli.run("copy take -o copy.tar.gz --kubeconfig=config".split(' ')).exits(0);
         let text = run("-f copy.tar.gz", 0);
         assert!(text.contains("revision-2") && text.contains("the values of release default/prod"), "{text}");
 

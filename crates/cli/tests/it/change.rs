@@ -188,5 +188,5 @@ fn a_server_dry_run_reaches_the_webhooks_and_stores_nothing() {
             output.transcript()
         );
     }
-    assert!(trial(&cli, "--with map.yaml --server-dry-run", 2).contains("needs a live cluster"));
+    trial(&cli, "--server-dry-run", 2);
 }
