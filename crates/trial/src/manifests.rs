@@ -94,7 +94,7 @@ pub fn validate_manifests<'a>(
         }
     }
 
-    findings.extend(crate::references::unmatched_selectors(view));
+    findings.extend(crate::references::unmatched_selectors(view, &|object| !was_stored(object)));
 
     // A manifest may be in the input twice.
     let mut identities = BTreeSet::new();

@@ -14,7 +14,7 @@ use pipeline::change::Change;
 use pipeline::change::base::Base;
 use pipeline::check::Checks;
 use pipeline::failure::Failure;
-use pipeline::fixes::FixDirectory;
+use pipeline::fixes::FixRequest;
 use pipeline::trial::Trial;
 use pipeline::upgrade::{AddOns, Rehearsal, Upgrade};
 use pipeline::waivers::WaiverSources;
@@ -148,8 +148,8 @@ pub(crate) struct TrialArgs {
     /// The patches work with kubectl and Kustomize, and Seaworthy never applies them. Those that change intent, such as more
     /// replicas, go to DIR/needs-decision. The patches of an earlier run are deleted, and other files are kept.
     ///
-    /// If the input is your manifests, source.diff makes the same changes in those files.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["with", "binaries", "plan_only"], help_heading = "Output")]
+    /// If -f or --with reads your manifests, source.diff edits those files.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["binaries", "plan_only"], help_heading = "Output")]
     fixes: Option<PathBuf>,
 
     #[command(flatten)]
@@ -283,7 +283,7 @@ pub(crate) fn run(
         upgrade,
         change: if args.base.is_some() { None } else { Change::read(&change)? },
         base: args.base.as_deref().map(|revision| Base::open(revision, change)).transpose()?,
-        fixes: args.fixes.as_deref().map(FixDirectory::new),
+        fixes: args.fixes.as_deref().map(FixRequest::new),
         seed,
     };
     args.shared.run(&pipeline, &trial, console)

@@ -105,17 +105,41 @@ fn the_directory_loses_nothing_of_the_user_and_keeps_no_stale_file() {
 }
 
 #[test]
-fn fixes_need_exactly_one_unchanged_cluster() {
+fn fixes_need_exactly_one_cluster() {
     let cli = cli();
     cli.write("input.yaml", NOTHING_TO_FIX);
 
     for (arguments, message) in [
         (&[][..], "--fixes needs a cluster"),
-        (&["-f", "input.yaml", "--with", "input.yaml"], "cannot be used with"),
+        (&["-f", "input.yaml", "--base", "HEAD"], "cannot be used with"),
         (&["--context", "a", "--context", "b"], "cannot be used multiple times"),
     ] {
         let refused = cli.run(["trial", "--fixes", "fixes"].iter().chain(arguments));
         refused.exits(2);
         assert!(refused.stderr.contains(message) && !exists(&cli, "fixes"), "{}", refused.stderr);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_diff_of_the_source_shows_no_secret_and_is_removed_once_it_is_stale() {
+    let cli = cli();
+    let diff_with = |annotations: &str| {
+        let manifests = format!(
+            "{{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {{ports: [{{port: 80}}]}}}}\n---\n\
+             apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata:\n  name: web\n  annotations: {annotations}\n\
+             spec: {{defaultBackend: {{service: {{name: web, port: {{number: 81}}}}}}}} # the port\n"
+        );
+        cli.write("web.yaml", manifests);
+
+        let report = json(cli.run(["trial", "-f", "web.yaml", "--fixes", "fixes", "-o", "json"]).exits(1));
+        assert_eq!(patched(&report), ["Ingress web"]);
+        report["fixes"]["patches"][0]["source_diff"].as_str().map(|path| cli.read(path))
+    };
+
+    let diff = diff_with(&format!("{{password: {SECRET}}}\n  labels: {{}}")).expect("a diff");
+    assert!(diff.contains("{number: 80}}}} # the port\n") && !diff.contains(SECRET), "{diff}");
+
+    assert_eq!(diff_with(&format!("{{password: {SECRET}}}")), None);
+    assert!(!exists(&cli, "fixes/source.diff"));
 }

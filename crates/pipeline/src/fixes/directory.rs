@@ -15,19 +15,19 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 
 const OTHER_DIRECTORY: &str = "move the file, or pass another directory to --fixes";
 
-pub struct FixDirectory {
+pub(super) struct FixDirectory {
     pub(super) path: PathBuf,
 }
 
 impl FixDirectory {
-    pub fn new(path: &Path) -> Self {
+    pub(super) fn new(path: &Path) -> Self {
         Self { path: path.to_owned() }
     }
 
     /// Creates the directory, and deletes the patches of an earlier run, so that a run that fails leaves no stale ones.
     ///
     /// Nothing is deleted if one of them was edited, or if a file of the user is in the way.
-    pub(crate) fn clear(&self) -> Result<(), Failure> {
+    pub(super) fn clear(&self) -> Result<(), Failure> {
         let subdirectory = self.path.join(NEEDS_DECISION);
         if fs::symlink_metadata(&subdirectory).is_ok_and(|about| !about.is_dir()) {
             return Err(in_the_way(&subdirectory));

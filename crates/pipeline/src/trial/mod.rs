@@ -7,7 +7,7 @@ use crate::change::base::{self, Base};
 use crate::check::Checks;
 use crate::config::Config;
 use crate::failure::Failure;
-use crate::fixes::{self, FixDirectory};
+use crate::fixes::{self, FixRequest};
 use crate::frontend::show_stage;
 use crate::memory;
 use crate::stages::{Cluster, Job, Needs};
@@ -25,7 +25,7 @@ pub struct Trial<'a> {
     pub change: Option<Change>,
     /// Takes the place of `change`.
     pub base: Option<Base>,
-    pub fixes: Option<FixDirectory>,
+    pub fixes: Option<FixRequest>,
     /// The seed of the losses and the change, which is the first seed of the upgrade.
     pub seed: u64,
 }
@@ -51,7 +51,7 @@ impl Job for Trial<'_> {
     }
 
     fn prepare(&self) -> Result<(), Failure> {
-        self.fixes.iter().try_for_each(FixDirectory::clear)
+        self.fixes.iter().try_for_each(FixRequest::prepare)
     }
 
     fn checks(&self) -> Option<&[&str]> {
@@ -124,6 +124,9 @@ impl Job for Trial<'_> {
                 begin(3, "simulating failures and the upgrade");
                 let mut simulated = events.run_with(&mut tested, &original)?;
                 origins.locate(std::slice::from_mut(&mut tested.chapter));
+                if let Some(request) = &self.fixes {
+                    request.follow(&tested, &origins);
+                }
                 simulated.chapters.push(tested.chapter);
                 simulated
             }
@@ -151,8 +154,8 @@ impl Job for Trial<'_> {
     }
 
     fn follow_up(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
-        let Some(directory) = &self.fixes else { return Ok(()) };
-        fixes::add(directory, &self.upgrade, self.seed, cluster, draft)
+        let Some(request) = &self.fixes else { return Ok(()) };
+        fixes::add(request, &self.upgrade, self.seed, cluster, draft)
     }
 }
 

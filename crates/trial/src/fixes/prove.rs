@@ -4,12 +4,12 @@
 //! Only if a new problem points to no candidate are they split into halves. The result has always passed one trial as a whole.
 
 use super::apply::apply;
-use super::edit::{Edit, Patch};
+use super::edit::{Edit, Patch, find};
 use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise};
 use super::propose::Alternatives;
 use super::{FixSearch, TrialRun};
 use crate::codes;
-use object::{ObjectExt, OrderBy};
+use object::{ObjectExt, OrderBy, Value};
 use report::{Chapter, FindingRef, ObjectRef, Outcome, Unfixed, UnfixedStatus, plural};
 use scenario::InitialState;
 use std::collections::BTreeMap;
@@ -45,7 +45,16 @@ pub(super) struct Attempt {
 impl Attempt {
     fn of(search: &FixSearch<'_>, copy: &InitialState, patches: Vec<Patch>) -> Result<Self, String> {
         let patched = apply(search.view, copy, &patches, search.seed).map_err(|error| error.to_string())?;
-        let run = (search.trial)(&patched.view, &patched.state)?;
+        let mut run = (search.trial)(&patched.view, &patched.state)?;
+
+        // The copy has stored the manifests, so its trial no longer checks them as such.
+        let is_manifest = |object: &Value| {
+            find(search.view, &ObjectRef::of(object)).is_some_and(|given| !apiserver::was_stored(given))
+        };
+        if findings_of(&search.draft.chapters).any(|it| it.code == rules::codes::MANIFEST_SELECTS_NOTHING) {
+            run.hidden.extend(crate::references::unmatched_selectors(&patched.view, &is_manifest));
+        }
+
         let problems = Problems::of(findings_of(&run.chapters).chain(&run.hidden));
 
         Ok(Self { patches, run, problems, rejected: patched.rejected })

@@ -8,14 +8,14 @@ use rules::manifests::CHECK;
 use view::View;
 
 /// Reports each such selector for which the input has an object that it was probably meant for.
-pub(crate) fn unmatched_selectors(view: &View) -> Vec<Finding> {
+pub(crate) fn unmatched_selectors(view: &View, is_manifest: &dyn Fn(&Value) -> bool) -> Vec<Finding> {
     // What the input lacks leads to no finding here, so it is no gap either.
     let view = view.recording();
     let objects: Vec<&Value> = view.snapshot().iter().map(|(_, object)| object).collect();
     let graph = Graph::of(objects.iter().copied());
     let mut findings = Vec::new();
 
-    for object in objects.iter().filter(|object| !apiserver::was_stored(object)) {
+    for object in objects.iter().filter(|object| is_manifest(object)) {
         // With the pods of a cluster, `service-health` judges these.
         let is_checked = matches!(object.kind(), "NetworkPolicy" | "Service")
             && view.readable_in("pods", object.namespace()).is_ok();

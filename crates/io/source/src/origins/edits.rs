@@ -43,6 +43,17 @@ impl<'a> SourceEdits<'a> {
     pub fn patch(&mut self, object: &ObjectRef, operations: &[Value]) -> Option<()> {
         let sources = self.sources(object)?;
 
+        // The patch was made for the stored object, whose lists may have items that the source lacks.
+        let differs = |test: &Value| {
+            sources
+                .object
+                .pointer(test["path"].str())
+                .is_some_and(|own| !own.is_empty() && *own != test["value"])
+        };
+        if operations.iter().any(|operation| operation["op"] == "test" && differs(operation)) {
+            return None;
+        }
+
         // The operations on one document are applied together, so that a field that replaces another takes its line.
         let mut by_document: Vec<(Document, Vec<Value>)> = Vec::new();
         for operation in operations.iter().filter(|operation| operation["op"] != "test") {

@@ -94,6 +94,7 @@ impl<'a> Proposer<'a> {
             Some(rules::codes::SERVICE_PORT_UNDECLARED) => self.correct_port_number(finding),
             Some(
                 rules::codes::CALL_NO_ENDPOINTS
+                | rules::codes::MANIFEST_SELECTS_NOTHING
                 | rules::codes::ROUTE_NO_ENDPOINTS
                 | rules::codes::ROUTE_PORT_UNSERVED
                 | rules::codes::SERVICE_NO_ENDPOINTS
