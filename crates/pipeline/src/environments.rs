@@ -7,11 +7,14 @@ use crate::load::namespaces::{absorb, append_new};
 use crate::repository;
 use crate::stages::Pipeline;
 use crate::waivers::Accepted;
-use report::{Chapter, Draft, Gap, GapKind, ProblemKind, Standing, plural};
+use report::{Chapter, Draft, Gap, GapKind, Note, ProblemKind, Standing, plural};
 use rules::baseline::{FindingChange, count_changes};
 use source::repository::Rendering;
 use source::{Caveats, Environment};
 use std::sync::Arc;
+
+/// How many notes of the environments a report shows without `--verbose`.
+const NOTES_MAX: usize = 4;
 
 type Examination = Result<(Draft, Vec<FindingChange>), Failure>;
 type Examine<'a> = &'a dyn Fn(&Input, Option<Part<'_>>) -> Examination;
@@ -31,11 +34,16 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
     let mut first_failure = None;
 
     for environment in &all {
-        match examine(&input_of(environment, &all, input), Some(Part::Environment(&environment.name))) {
+        let own = input_of(environment, &all, input);
+
+        match examine(&own, Some(Part::Environment(&environment.name))) {
             Ok((mut draft, changed)) => {
                 // A waiver may be meant for another environment.
                 let unmatched = waivers.unmatched(&draft.chapters);
                 draft.notes.retain(|note| !unmatched.contains(note));
+
+                let other_namespaces = own.other_namespaces();
+                draft.gaps.retain(|gap| Some(gap) != other_namespaces.as_ref());
 
                 drafts.push(draft);
                 changes.extend(changed);
@@ -56,7 +64,10 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
     let Some(mut draft) = drafts.into_iter().reduce(merge) else {
         return Err(first_failure.expect("an environment has a draft or a failure"));
     };
-    draft.gaps.extend(gaps);
+    fold_notes(&mut draft);
+    group_findings(&mut draft);
+
+    draft.gaps.extend(gaps.into_iter().chain(input.other_namespaces()));
     draft.notes.extend(waivers.unmatched(&draft.chapters));
     describe(&all, input, &mut draft);
 
@@ -82,6 +93,9 @@ fn input_of(environment: &Arc<Environment>, all: &[Arc<Environment>], input: &In
 
 /// Names the environments, and the units that could not be rendered.
 fn describe(all: &[Arc<Environment>], input: &Input, draft: &mut Draft) {
+    let paths: Vec<String> = input.manifests.iter().map(|path| path.display().to_string()).collect();
+    draft.source.name = paths.join(", ") + &input.describe_namespaces();
+
     if let Some(name) = &input.repository.environment {
         draft.source.name += &format!(", environment {name}");
         draft.gaps.push(Gap::new(GapKind::Excluded, "other environments", "set by --environment"));
@@ -102,6 +116,33 @@ fn describe(all: &[Arc<Environment>], input: &Input, draft: &mut Draft) {
     }
     repository::record_unrendered(&caveats, draft);
     draft.gaps.extend(caveats.unrendered);
+}
+
+/// Moves the notes that would fill the screen to the validation of manifests, where `--verbose` shows them.
+fn fold_notes(draft: &mut Draft) {
+    let mut checks = draft.chapters.iter_mut().flat_map(|chapter| &mut chapter.checks);
+    let Some(validation) = checks.find(|check| check.name == rules::manifests::CHECK.name) else { return };
+
+    if draft.notes.len() > NOTES_MAX + 1 {
+        let folded = draft.notes.split_off(NOTES_MAX);
+        draft.notes.push(format!("-v shows {}", plural(folded.len(), "more note")));
+        validation.notes.extend(folded.into_iter().map(Note::from));
+    }
+}
+
+/// Makes one entry of a mistake in a file that several environments use.
+fn group_findings(draft: &mut Draft) {
+    let mut located = Vec::new();
+
+    for finding in
+        draft.chapters.iter_mut().flat_map(Chapter::all_findings_mut).filter(|finding| finding.counts())
+    {
+        let Some(location) = &finding.location else { continue };
+
+        finding.shared_cause = Some(format!("{}:{} {}", location.file, location.line, finding.title));
+        located.push(finding);
+    }
+    report::group_by_shared_cause(located);
 }
 
 fn merge(mut all: Draft, other: Draft) -> Draft {

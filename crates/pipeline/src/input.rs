@@ -220,6 +220,22 @@ impl Input {
         namespaces
     }
 
+    /// Returns what follows the name of the source in a report.
+    pub(crate) fn describe_namespaces(&self) -> String {
+        match &self.namespaces()[..] {
+            [] => String::new(),
+            [namespace] => format!(", namespace {namespace}"),
+            several => format!(", namespaces {}", several.join(", ")),
+        }
+    }
+
+    /// Returns the gap for what `--namespace` leaves out.
+    pub(crate) fn other_namespaces(&self) -> Option<Gap> {
+        let namespaces = self.namespaces();
+        let subject = format!("all namespaces but {}", sample(&namespaces));
+        (!namespaces.is_empty()).then(|| Gap::new(GapKind::Excluded, subject, "set by --namespace"))
+    }
+
     /// Returns the values of `--context`.
     pub fn contexts(&self) -> Vec<&str> {
         distinct(&self.context)
@@ -339,11 +355,7 @@ fn describe(loaded: &Loaded, input: &Input) -> report::Source {
         Origin::Manifests { path, .. } => ("manifests", path.clone()),
         other => ("source", format!("{other:?}")),
     };
-    match &input.namespaces()[..] {
-        [] => {}
-        [namespace] => name.push_str(&format!(", namespace {namespace}")),
-        several => name.push_str(&format!(", namespaces {}", several.join(", "))),
-    }
+    name += &input.describe_namespaces();
     let source = report::Source::new(kind, name).objects(loaded.objects);
     match loaded.view.kubernetes_version() {
         Some(version) => source.kubernetes_version(version),

@@ -81,7 +81,12 @@ pub(crate) fn record_unrendered(caveats: &Caveats, draft: &mut Draft) {
     draft.is_partial = true;
     draft.omission = Some(format!("{} could not be rendered", plural(unrendered.len(), "unit")));
 
-    let sentences = describe_unrendered(unrendered);
+    let mut sentences = describe_unrendered(unrendered);
+    if sentences.len() > NAMED_MAX + 1 {
+        sentences.truncate(NAMED_MAX);
+        sentences.push("further units could not be rendered; -v lists them".to_owned());
+    }
+
     if draft.source.objects == Some(0) {
         draft.problems.extend(sentences.into_iter().map(|sentence| Failure::unchecked(sentence).problem()));
     } else {

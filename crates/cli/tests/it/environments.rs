@@ -50,6 +50,7 @@ fn environments_are_checked_apart() {
     cli.write("repo/staging/web.yaml", service("HTTP"));
     expect(&cli, "check -f repo", 1, "Service shop/web in environment staging");
     expect(&cli, "check -f repo -n shop,argocd", 1, "staging/web.yaml:1");
+    expect(&cli, "check -f repo -n shop,argocd", 1, "input repo, namespaces shop, argocd");
     expect(&cli, "check -f repo --environment prod", 0, "other environments");
     expect(&cli, "check -f repo --environment test", 2, "prod, staging");
 }

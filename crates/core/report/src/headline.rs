@@ -156,7 +156,9 @@ impl LastLine<'_> {
         };
         let checked = checked(self.chapters);
         if is_partial && custom.is_none() && self.terms.omission.is_none() && !checked.is_empty() {
-            let total = plural(checked.values().sum(), "object");
+            // A manifest is also counted under its resource.
+            let manifests = checked.get("manifests").copied().unwrap_or_default();
+            let total = plural(manifests.max(checked.values().sum::<usize>() - manifests), "object");
             line += &format!(" in {}", if checked.len() > KINDS_MAX { total } else { listed(&checked) });
         }
         // An accepted failure is still a failure, so the sentence must not stand unqualified.

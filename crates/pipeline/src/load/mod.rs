@@ -93,9 +93,8 @@ impl Pipeline {
         forbidden::record(&loaded.view, &optional, &mut draft);
         if is_fallback {
             forbidden::record_fallback(&input, &mut draft);
-        } else if !input.namespaces().is_empty() {
-            let subject = format!("all namespaces but {}", input::sample(&input.namespaces()));
-            draft.gaps.push(Gap::new(GapKind::Excluded, subject, "set by --namespace"));
+        } else if let Some(gap) = input.other_namespaces() {
+            draft.gaps.push(gap);
         } else if let Some(namespace) = loaded.view.namespace() {
             let subject = format!("all namespaces but {namespace}");
             draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the copy was taken with --namespace"));

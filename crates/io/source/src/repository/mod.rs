@@ -79,13 +79,19 @@ pub fn read(
     let tree = tree::Tree::new(root);
     let layout = layout::Layout::scan(&tree, relative_paths, options.paths_only || configures_chart)?;
 
-    discovery::units(&Repository {
+    let units = discovery::units(&Repository {
         tree,
         layout,
         downloads: download::Downloads::default(),
         options,
         is_wanted,
-    })
+    })?;
+
+    // A directory often has the same name as a hidden value, such as a region.
+    for name in units.iter().flat_map(|unit| unit.directory.iter()) {
+        redact::add_name(&name.to_string_lossy());
+    }
+    Ok(units)
 }
 
 fn canonical(path: &Path) -> Result<PathBuf, SourceError> {
