@@ -135,3 +135,20 @@ fn an_application_combines_its_sources_and_their_settings() {
         Ok(())
     });
 }
+
+#[test]
+#[ignore = "needs kubectl and helm"]
+fn results_do_not_depend_on_the_builds_of_the_tools() {
+    with_tools(|| {
+        let cli = with_chart()?;
+        cli.write("web/Chart.yaml", "{apiVersion: v2, name: web, version: 1.2.0, kubeVersion: '>=1.37.0'}");
+        check(&cli, "web", "web___");
+
+        cli.write("twice/kustomization.yaml", "namespace: shop\nresources: [a.yaml, base]");
+        cli.write("twice/base/kustomization.yaml", "resources: [a.yaml]");
+        cli.write("twice/a.yaml", KUSTOMIZATION);
+        cli.write("twice/base/a.yaml", KUSTOMIZATION);
+        check(&cli, "twice", "kubectl failed: merging from path 'base'");
+        Ok(())
+    });
+}

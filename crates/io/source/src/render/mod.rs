@@ -68,6 +68,11 @@ pub fn kustomize(directory: &Path) -> Result<Vec<Value>, RenderError> {
 fn quote(stderr: &str, hidden: &[String]) -> String {
     // The warnings before Helm's error may print whole tables of values.
     let error = stderr.strip_prefix("Error: ").or_else(|| Some(stderr.split_once("\nError: ")?.1));
+
+    // kubectl prints warnings first too. It may log its error with a timestamp, which would differ between two revisions.
+    let error =
+        error.or_else(|| stderr.split_once(r#""command failed" err=""#)?.1.trim_end().strip_suffix('"'));
+    let error = error.or_else(|| Some(stderr.split_once("\nerror: ")?.1));
     let mut text = error.unwrap_or(stderr).replace("Use --debug flag to render out invalid YAML", "");
 
     for value in hidden {

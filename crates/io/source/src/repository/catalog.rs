@@ -1,7 +1,8 @@
 //! The ConfigMaps, Secrets and Flux sources to which declarations refer.
 
 use super::placeholders::decoded;
-use super::{non_empty, scalar_text};
+use super::tree::parent;
+use super::{artifacts, non_empty, scalar_text};
 use object::{ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -53,11 +54,25 @@ pub(super) struct Catalog(BTreeMap<String, Vec<Definition>>);
 impl Catalog {
     pub(super) fn accepts(object: &Value) -> bool {
         matches!(object.kind(), "ConfigMap" | "Secret")
+            || artifacts::is_generator(object)
             || object.api_version().starts_with("source.toolkit.fluxcd.io/")
     }
 
     pub(super) fn add(&mut self, definition: Definition) {
+        if artifacts::is_generator(&definition.object) {
+            for object in artifacts::of(&definition.object) {
+                self.add(Definition { object, ..definition.clone() });
+            }
+        }
         self.0.entry(definition.object.name().to_owned()).or_default().push(definition);
+    }
+
+    pub(super) fn by_directory(&self) -> BTreeMap<&Path, Self> {
+        let mut catalogs: BTreeMap<&Path, Self> = BTreeMap::new();
+        for definition in self.0.values().flatten() {
+            catalogs.entry(parent(&definition.file)).or_default().add(definition.clone());
+        }
+        catalogs
     }
 
     /// Resolves a reference in the object `from`. An object without a namespace may be applied to any.

@@ -12,6 +12,7 @@ use super::{Repository, non_empty};
 use crate::render::{self, ChartInput, ChartObject, ValuesFile};
 use object::yaml::{self, DuplicateKey};
 use object::{ObjectExt, Value, value};
+use schema::{KubernetesVersion, Schema};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -186,6 +187,15 @@ impl Chart {
         let mut input = ChartInput { chart: staging.root.clone(), ..self.input.clone() };
         input.kube_version = input.kube_version.or_else(|| repository.options.kube_version.clone());
         input.api_versions.extend_from_slice(&repository.options.api_versions);
+
+        // Helm's own default depends on its build, and may be older than the chart allows.
+        if input.kube_version.is_none() {
+            let schema = Schema::for_version(KubernetesVersion::LATEST);
+            input.kube_version = Some(schema.patch_version().to_owned());
+            input
+                .api_versions
+                .extend(schema.resources_by_default().map(|it| format!("{}/{}", it.api_version(), it.kind)));
+        }
 
         for name in self.packaged_values.iter().rev() {
             match fs::read_to_string(staging.root.join(join(Path::new(""), name)?)) {

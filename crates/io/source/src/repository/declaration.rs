@@ -35,7 +35,7 @@ impl Kind {
 /// Returns whether a file or template may contain a declaration or a Flux source, which is cheaper than parsing it.
 pub(super) fn may_declare(text: &str) -> bool {
     let has = |word: &str| memchr::memmem::find(text.as_bytes(), word.as_bytes()).is_some();
-    has(".toolkit.fluxcd.io/v") || has("argoproj.io/v") && has("repoURL")
+    has(".fluxcd.io/v") || has("argoproj.io/v") && has("repoURL")
 }
 
 #[derive(Clone)]

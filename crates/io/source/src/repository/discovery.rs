@@ -177,7 +177,10 @@ impl Discovery<'_> {
                 continue;
             }
 
+            // A directory may have the same name as a hidden value, such as a region.
             let mut unit = recipe.unit;
+            unit.directory.iter().filter_map(|name| name.to_str()).for_each(redact::add_name);
+
             let count = counts.entry((unit.environment.clone(), unit.name.clone())).or_default();
             *count += 1;
             if *count > 1 {
@@ -192,6 +195,9 @@ impl Discovery<'_> {
 }
 
 fn targets<'a>(repository: &'a Repository<'_>) -> Targets<'a> {
+    let sources = repository.layout.sources.by_directory();
+    let none = Catalog::default();
+
     let mut targets = Targets::new();
     for written in &repository.layout.declarations {
         let Some(kind) = Kind::of(&written.object) else { continue };
@@ -203,7 +209,9 @@ fn targets<'a>(repository: &'a Repository<'_>) -> Targets<'a> {
             is_rendered: false,
         };
 
-        let recipes = declaration.recipes(repository, &Catalog::default());
+        // Each cluster may have its own source of the same name, so those in the same directory go first.
+        let nearby = sources.get(parent(&written.file)).unwrap_or(&none);
+        let recipes = declaration.recipes(repository, nearby);
         let files: Vec<PathBuf> = recipes.into_iter().flat_map(|recipe| recipe.own_files).collect();
 
         // The release of a remote chart starts no environment.

@@ -18,6 +18,10 @@ pub(super) struct RemoteChart {
 
 impl RemoteChart {
     pub(super) fn new(repository: &str, name: &str, version: &str) -> Self {
+        // Reports would otherwise mask them, as parts of a URL and as fields of a custom resource.
+        redact::add_name(name);
+        redact::add_name(version);
+
         let repository = repository.trim_end_matches('/').to_owned();
         Self { repository, name: name.to_owned(), version: version.to_owned() }
     }

@@ -1,5 +1,6 @@
 //! Flux Kustomizations (fluxcd/kustomize-controller, `docs/spec/v1/kustomizations.md`).
 
+use super::artifacts::ARTIFACT_KIND;
 use super::catalog::{Catalog, Definition, describe};
 use super::kustomization::{self, KUSTOMIZATIONS};
 use super::overlay::Overlay;
@@ -92,6 +93,21 @@ pub(super) fn local_path(
     let Repository { tree, layout, .. } = repository;
     if reference.is_empty() {
         return Err(UnitError::Unknown("it has no sourceRef".to_owned()));
+    }
+
+    if reference["kind"] == ARTIFACT_KIND {
+        let Some(artifact) = source
+            .map(|source| &source.object)
+            .filter(|it| it.get("apiVersion").is_none() && !it["origin"].is_null())
+        else {
+            return Err(UnitError::Unknown(format!(
+                "{} is not a directory of this repository",
+                describe(reference)
+            )));
+        };
+        let upstream = &artifact["origin"]["sourceRef"];
+        let path = format!("{}/{path}", artifact["origin"]["path"].str());
+        return local_path(repository, layout.sources.get(artifact, upstream), upstream, &path, from);
     }
 
     let is_bootstrapped = reference["name"] == BOOTSTRAP_NAME && tree.exists(&layout.locate(tree, path)?);

@@ -1,5 +1,6 @@
 //! What the files of a repository contain, before anything is rendered.
 
+use super::artifacts::ARTIFACT_KIND;
 use super::catalog::{Catalog, Definition};
 use super::chart_files::CHART_FILE;
 use super::declaration::{Kind, may_declare};
@@ -129,7 +130,9 @@ impl Layout {
             let spec = &object["spec"];
             for (holder, field) in [(spec, "path"), (&spec["chart"]["spec"], "chart")] {
                 let reference = &holder["sourceRef"];
-                if !reference.is_null() && reference["kind"] != "HelmRepository" {
+                if !reference.is_null()
+                    && !matches!(reference["kind"].str(), "HelmRepository" | ARTIFACT_KIND)
+                {
                     count(flux::url(self.sources.get(object, reference), reference), holder[field].str());
                 }
             }

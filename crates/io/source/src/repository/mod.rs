@@ -11,6 +11,7 @@
 
 mod application_set;
 mod argo;
+mod artifacts;
 mod catalog;
 mod chart;
 mod chart_files;

@@ -164,12 +164,19 @@ impl Overlay {
         }
     }
 
-    fn explain(&self, tree: &Tree, staging: &Staging, error: RenderError) -> UnitError {
+    fn explain(&self, tree: &Tree, staging: &Staging, mut error: RenderError) -> UnitError {
         // Kustomize names neither the file nor the line of these mistakes.
         for manifests in self.references.resources.iter().map(|file| tree.manifests(file)) {
             if let Some(error) = manifests.error.clone().or_else(|| manifests.duplicate_key()) {
                 return error;
             }
+        }
+
+        // For each base on the way to the mistake, Kustomize first explains that the directory is not a file.
+        if let RenderError::Failed(message) = &mut error
+            && let Some((_, innermost)) = message.rsplit_once("': recursed ")
+        {
+            *message = format!("kubectl failed: {innermost}");
         }
 
         let error =

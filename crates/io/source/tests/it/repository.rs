@@ -217,3 +217,25 @@ fn plugins_downloads_and_paths_out_of_the_repository_are_refused() {
         ["app | app | unknown: app/link.yaml leads outside the repository"]
     );
 }
+
+#[test]
+fn a_generated_artifact_stands_for_its_directory_unless_files_are_moved() {
+    let files = TestDir::new();
+    files.write("apps/prod/web.yaml", config_map("web", ""));
+    files.write(
+        "cluster/apps.yaml",
+        flux("apps", "path: ./prod").replace("GitRepository", "ExternalArtifact"),
+    );
+
+    for (to, expected) in [("prod", "| web"), ("moved", "is not a directory of this repository")] {
+        let generator = format!(
+            "apiVersion: source.extensions.fluxcd.io/v1beta1\nkind: ArtifactGenerator\nmetadata: {{name: all}}\nspec:\n  \
+             sources: [{{alias: repo, kind: GitRepository, name: flux-system}}]\n  \
+             artifacts: [{{name: flux-system, copy: [{{from: '@repo/apps/prod/**', to: '@artifact/{to}/'}}]}}]"
+        );
+        files.write("cluster/artifacts.yaml", generator);
+
+        let lines = summary(&read(files.path(), "cluster"));
+        assert!(lines[0].ends_with(expected), "{lines:?}");
+    }
+}
