@@ -36,7 +36,9 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
     for environment in &all {
         let own = input_of(environment, &all, input);
 
-        match examine(&own, Some(Part::Environment(&environment.name))) {
+        // Findings in plain manifests keep their identities when a chart or an overlay is added beside them.
+        let part = (environment.name != ".").then(|| Part::Environment(&environment.name));
+        match examine(&own, part) {
             Ok((mut draft, changed)) => {
                 // A waiver may be meant for another environment.
                 let unmatched = waivers.unmatched(&draft.chapters);
