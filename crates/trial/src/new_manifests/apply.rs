@@ -7,7 +7,7 @@ use super::results::{Doubt, Results};
 use super::retries::{Retries, Retry};
 use super::{Tool, rollouts};
 use apiserver::Request;
-use object::{ObjectExt, OrderBy};
+use object::{ObjectExt, OrderBy, Value};
 use rehearse::WorkloadTimes;
 use report::ObjectRef;
 use rules::harm::{Observer, Outage};
@@ -82,10 +82,10 @@ impl<'a> Simulation<'a> {
     ) -> Result<Self, SimulationError> {
         let mut state = simulation::initial_state(plan.cluster, seed)?;
 
-        // A copy starts its workloads only if it has a Deployment.
-        if state.stored().count("pods") == 0
-            && plan.previous.iter().any(|old| view::Workload::of(old).is_some())
-        {
+        // A copy starts its workloads and binds its volumes only if it has a Deployment.
+        let has_to_start =
+            |old: &Value| view::Workload::of(old).is_some() || old.kind() == "PersistentVolumeClaim";
+        if state.stored().count("pods") == 0 && plan.previous.iter().any(has_to_start) {
             state = simulation::run_idle(&state, OBSERVE, seed)?;
         }
 
@@ -187,7 +187,8 @@ impl<'a> Simulation<'a> {
         let mut is_repeated = false;
         for Failure { item, message, .. } in rejections {
             let old = of_base.iter().find(|old| old.item.name() == item.name());
-            is_repeated |= self.retries.add(plan, item, message, old.map(|old| old.message.as_str()));
+            is_repeated |=
+                self.retries.add(plan, &self.before, item, message, old.map(|old| old.message.as_str()));
         }
         if is_repeated {
             return Ok(true);
@@ -422,7 +423,7 @@ impl<'a> Simulation<'a> {
         }
 
         // An input of manifests still has the hooks that were deleted when they had finished.
-        let is_gone = |live: &object::Value| {
+        let is_gone = |live: &Value| {
             !apiserver::was_stored(live)
                 && (hooks::is_deleted(unit.tool, live, Deletion::OnSuccess)
                     || !live["spec"]["ttlSecondsAfterFinished"].is_null())

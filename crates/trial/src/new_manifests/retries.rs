@@ -1,5 +1,5 @@
-//! The rejections that do not fail a change, because the tool gets past them or the base has them too. The simulation is then
-//! repeated with another request for the object.
+//! The rejections that do not fail a change, because the tool gets past them, the base has them too, or they rest on an
+//! assumption. The simulation is then repeated with another request for the object.
 
 use super::KINDS_WITH_DATA;
 use super::plan::Plan;
@@ -7,6 +7,7 @@ use super::requests::Item;
 use super::results::{Doubt, Results};
 use object::{ObjectExt, Value};
 use report::{Finding, ObjectRef, Outcome};
+use scenario::InitialState;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What precedes the list of unknown fields in a message of the API server.
@@ -14,6 +15,11 @@ const UNKNOWN_FIELDS: &str = "strict decoding error: ";
 /// What it says if a server-side apply does not fit the schema.
 const UNTYPED: &str = "failed to create typed patch object";
 const INVALID: &str = " is invalid: ";
+/// What it says if a Service does not fit the address ranges, IP families or node ports of the cluster.
+const OUTSIDE_NETWORK: [&str; 3] =
+    ["does not match the current range", "not in the valid range", "not configured"];
+const NOT_EXPANDABLE: &str = "must support resize";
+const UNBOUND: &str = "for bound claims";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Retry {
@@ -30,6 +36,8 @@ pub(super) enum Retry {
 struct Cause {
     message: String,
     is_in_base: bool,
+    /// What is unknown, and may be why the object is rejected.
+    unknown: Option<&'static str>,
 }
 
 #[derive(Clone, Default)]
@@ -41,12 +49,19 @@ impl Retries {
     }
 
     /// Returns whether a rejected object gets another attempt. `of_base` is why its manifest in the base is rejected.
-    pub(super) fn add(&mut self, plan: &Plan<'_>, item: &Item, message: &str, of_base: Option<&str>) -> bool {
+    pub(super) fn add(
+        &mut self,
+        plan: &Plan<'_>,
+        copy: &InitialState,
+        item: &Item,
+        message: &str,
+        of_base: Option<&str>,
+    ) -> bool {
         let object = &item.object;
         let unit = plan.unit_of(&item.name());
 
         let is_in_base = of_base.is_some_and(|old| adds_no_problem(message, old));
-        let has_unknown_values = unit.source.has_unknown_values.is_some_and(|has| has(object));
+        let unknown = unknown_cause(plan, copy, item, message);
         let can_replace = unit.forces(object)
             && item.find(plan.cluster).is_some()
             && !KINDS_WITH_DATA.contains(&object.kind())
@@ -54,17 +69,17 @@ impl Retries {
 
         let retry = if message.contains(UNKNOWN_FIELDS) {
             (is_in_base || unit.is_lenient(object)).then_some(Retry::Lenient)
-        } else if message.contains(UNTYPED) && (is_in_base || has_unknown_values) {
+        } else if message.contains(UNTYPED) && (is_in_base || unknown.is_some()) {
             Some(Retry::ClientSide)
         } else if is_in_base {
             Some(Retry::Skip)
         } else if message.contains(INVALID) && can_replace {
             Some(Retry::Replace)
         } else {
-            has_unknown_values.then_some(Retry::Skip)
+            unknown.map(|_| Retry::Skip)
         };
 
-        let cause = Cause { message: message.to_owned(), is_in_base };
+        let cause = Cause { message: message.to_owned(), is_in_base, unknown };
         retry.is_some_and(|retry| self.0.entry(item.name()).or_default().insert(retry, cause).is_none())
     }
 
@@ -75,7 +90,7 @@ impl Retries {
                 continue;
             };
             let last = retries.iter().rfind(|(retry, _)| **retry != Retry::Replace);
-            let Some((retry, Cause { message, is_in_base })) = last else { continue };
+            let Some((retry, Cause { message, is_in_base, unknown })) = last else { continue };
 
             let unit = plan.unit_of(&name);
             if *retry == Retry::Lenient && unit.is_lenient(&item.object) {
@@ -84,12 +99,39 @@ impl Retries {
                     .extend((!is_in_base).then(|| dropped_fields(name, unit.tool.name(), message)));
             } else if *is_in_base {
                 report_existing(plan, &item.object, message, results);
-            } else {
-                let reason = format!("it has a placeholder for an unknown value, and is rejected: {message}");
+            } else if let Some(unknown) = unknown {
+                let reason = format!("{unknown} is unknown, which may be why it is rejected: {message}");
                 results.doubt(Doubt::NotSimulated, name, reason);
             }
         }
     }
+}
+
+/// Returns what the simulation had to make up, if a rejection may be due to that.
+fn unknown_cause(plan: &Plan<'_>, copy: &InitialState, item: &Item, message: &str) -> Option<&'static str> {
+    let object = &item.object;
+    let has_no_cluster = copy.made_nodes() > 0;
+
+    if object.kind() == "Service" && has_no_cluster && OUTSIDE_NETWORK.iter().any(|it| message.contains(it)) {
+        return Some("the service network of the cluster");
+    }
+
+    if object.kind() == "PersistentVolumeClaim"
+        && let Some((stored, live)) = item.stored_in(copy).zip(item.find(plan.cluster))
+    {
+        let is_class_assumed = copy.is_assumed("StorageClass", "", stored["spec"]["storageClassName"].str());
+        let is_resized =
+            live["spec"].clone().with(&["resources"], &object["spec"]["resources"]) == object["spec"];
+
+        if is_class_assumed && message.contains(NOT_EXPANDABLE)
+            || has_no_cluster && is_resized && message.contains(UNBOUND)
+        {
+            return Some("the storage of the cluster");
+        }
+    }
+
+    let has_unknown_values = plan.unit_of(&item.name()).source.has_unknown_values?;
+    has_unknown_values(object).then_some("one of its values")
 }
 
 /// Records that a manifest is rejected in the base too. That leaves the change undecided if it edits the manifest.

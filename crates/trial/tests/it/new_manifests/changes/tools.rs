@@ -228,3 +228,33 @@ fn the_base_is_installed_without_finished_hooks_and_with_the_context_that_it_nee
     let names: Vec<&str> = installed.iter().map(ObjectExt::name).collect();
     assert_eq!(names, ["web", "cart", "caches.example.com", "settings"]);
 }
+
+#[test]
+fn a_cluster_ip_is_judged_only_with_a_cluster() {
+    let fixed = service("web").with(&["spec", "clusterIP"], "172.20.0.10");
+    let change = change(vec![unit(Tool::Flux, vec![], vec![fixed])]);
+    assert_codes(&on_cluster(vec![], &change), &["ARRIVAL_REFUSED"]);
+
+    let manifests = View::from_objects([settings()], change.today);
+    let chapter = try_change(&manifests, &change, &rules::Parameters::default(), 1).chapter;
+    assert_codes(&chapter, &[]);
+    assert!(chapter.gaps.iter().any(|gap| gap.reason.contains("service network")), "{:?}", chapter.gaps);
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_its_storage_a_claim_may_grow_but_not_change_its_access_mode() {
+    let spec = parse("{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}");
+    let old = core("PersistentVolumeClaim", "db").with(&["spec"], spec);
+    let outcome = |new: Value| {
+        let change = change(vec![unit(Tool::Flux, vec![old.clone()], vec![new])]);
+        let view = View::from_objects(change.installed_objects(), change.today);
+        try_change(&view, &change, &rules::Parameters::default(), 1).chapter.outcome
+    };
+
+    assert_ne!(
+        outcome(old.clone().with(&["spec", "resources", "requests", "storage"], "2Gi")),
+        Outcome::Fail
+    );
+    assert_eq!(outcome(old.clone().with(&["spec", "accessModes"], value!(["ReadWriteMany"]))), Outcome::Fail);
+}
