@@ -36,6 +36,12 @@ pub(crate) fn rest_of_the_cluster() -> Gap {
     Gap::new(GapKind::NotInInput, REST, format!("files may lack objects; {REMEDY}"))
 }
 
+/// Returns the gap of a change that was tested without a cluster.
+pub(crate) fn beyond_the_repository() -> Gap {
+    Gap::new(GapKind::NotInInput, REST, "its nodes, policies and other workloads were not simulated")
+        .remedy("add --context NAME, or -f with an archive of `seaworthy copy take`")
+}
+
 /// Makes the claims depend on the resources that the input does not cover.
 pub(crate) fn record(uncovered: &BTreeSet<&GroupResource>, loaded: &Loaded, draft: &mut Draft) {
     let gap = |subject: &str, reason: &str| Gap::new(GapKind::NotInInput, subject, reason).remedy(REMEDY);

@@ -140,6 +140,11 @@ fn what_was_not_rendered_is_never_safe() {
 
     trial(&cli, "HEAD", 0, &["Decision: Undecided", "is not verified for db/main.jsonnet"]);
     trial(&cli, "HEAD --with web", 0, &["Decision: Go"]);
+
+    cli.write("web/kustomization.yaml", "resources: [all.yaml]");
+    shell(&cli, COMMIT);
+    cli.write("web/unlisted.yaml", LOGIN);
+    trial(&cli, "HEAD", 0, &["is not verified for web/unlisted.yaml"]);
 }
 
 #[test]

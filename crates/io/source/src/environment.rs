@@ -269,21 +269,35 @@ fn is_crd(object: &Value) -> bool {
     object.kind() == "CustomResourceDefinition"
 }
 
-/// Gives each environment the CRDs that it uses, if all their definitions agree. They are often installed from a directory of
-/// their own.
 fn share_crds(environments: &mut [Environment]) {
-    let mut by_kind: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-    for crd in environments.iter().flat_map(Environment::rendered_objects).filter(|object| is_crd(object)) {
-        let kind = format!("{}.{}", crd["spec"]["names"]["kind"].str(), crd["spec"]["group"].str());
-        by_kind.entry(kind).or_default().push(crd.clone());
-    }
-    by_kind.retain(|_, crds| crds.iter().all(|crd| crd["spec"] == crds[0]["spec"]));
-
-    let kind_of =
-        |object: &Value| format!("{}.{}", object.kind(), schema::split_api_version(object.api_version()).0);
+    let crds = SharedCrds::among(environments.iter().flat_map(Environment::rendered_objects));
     for environment in environments {
-        let used: BTreeSet<String> = environment.rendered_objects().map(kind_of).collect();
-        environment.borrowed_crds =
-            used.iter().filter_map(|kind| by_kind.get(kind)?.first()).cloned().collect();
+        environment.borrowed_crds = crds.used_by(environment.rendered_objects());
+    }
+}
+
+/// The CRDs of a repository whose definitions all agree, by kind. They are often installed from a directory of their own, so
+/// every environment may use them.
+pub struct SharedCrds(BTreeMap<String, Vec<Value>>);
+
+impl SharedCrds {
+    pub fn among<'a>(objects: impl Iterator<Item = &'a Value>) -> Self {
+        let mut by_kind: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+        for crd in objects.filter(|object| is_crd(object)) {
+            let kind = format!("{}.{}", crd["spec"]["names"]["kind"].str(), crd["spec"]["group"].str());
+            by_kind.entry(kind).or_default().push(crd.clone());
+        }
+
+        by_kind.retain(|_, crds| crds.iter().all(|crd| crd["spec"] == crds[0]["spec"]));
+        Self(by_kind)
+    }
+
+    pub fn used_by<'a>(&self, objects: impl Iterator<Item = &'a Value>) -> Vec<Value> {
+        let kind_of = |object: &Value| {
+            format!("{}.{}", object.kind(), schema::split_api_version(object.api_version()).0)
+        };
+        let used: BTreeSet<String> = objects.map(kind_of).collect();
+
+        used.iter().filter_map(|kind| self.0.get(kind)?.first()).cloned().collect()
     }
 }

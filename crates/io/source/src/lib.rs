@@ -61,7 +61,7 @@ pub use cluster::{
     is_custom_group, is_named, is_read_as_custom, may_read_kubelets, read_cluster, read_data, read_kubelets,
     read_logs, read_namespaces, read_secret,
 };
-pub use environment::{Environment, RepositoryOptions};
+pub use environment::{Environment, RepositoryOptions, SharedCrds};
 pub use error::SourceError;
 pub use files::{
     FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, is_packaged_chart, read_objects, read_path, read_paths,

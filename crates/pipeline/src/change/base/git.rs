@@ -75,6 +75,12 @@ impl Git<'_> {
         Ok(entries)
     }
 
+    /// Lists the files of the working tree that Git does not ignore.
+    pub(super) fn current_files(&self) -> Result<Vec<PathBuf>, Failure> {
+        let listing = self.run(&["ls-files", "-z", "--cached", "--others", "--exclude-standard"])?;
+        Ok(listing.split(|byte| *byte == 0).map(|name| path_of(name).to_owned()).collect())
+    }
+
     /// Passes the content of each file to `take`.
     pub(super) fn read(
         &self,

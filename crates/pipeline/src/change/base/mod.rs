@@ -5,6 +5,7 @@ mod git;
 mod offline;
 mod pairs;
 mod snapshot;
+mod unused_edits;
 
 use super::{Change, ChangeOptions, chart};
 use crate::failure::Failure;
@@ -20,9 +21,6 @@ use source::repository::{self, RenderOptions, Rendering, Tool, Unit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use view::View;
-
-/// The extensions of the files from which tools generate manifests.
-const SOURCE_EXTENSIONS: [&str; 7] = ["cue", "gotmpl", "jsonnet", "libsonnet", "tpl", "yaml", "yml"];
 
 /// The revision with which the working tree is compared.
 pub struct Base {
@@ -216,6 +214,14 @@ impl Base {
         Ok(())
     }
 
+    /// A pipeline without `helm` or `kubectl` must not pass every change.
+    fn missing_tool(&self, pairs: &[Pair]) -> Option<Failure> {
+        let pair = pairs.iter().find(|pair| pair.unit().lacks_tool && is_touched(pair, &self.snapshot))?;
+        let gap = source::repository_gaps(pair.unit()).pop()?;
+
+        Some(Failure::unchecked(format!("cannot render {}: {}", gap.subject, gap.reason)))
+    }
+
     /// Returns the selected environments that have changed, and records in `draft` what the comparison leaves open.
     fn compare(&self, environments: &Environments, namespace: &str, draft: &mut Draft) -> Vec<Environment> {
         let mut changed = Vec::new();
@@ -226,6 +232,7 @@ impl Base {
             };
 
             if self.options.repository.environment.as_ref().is_none_or(|selected| selected == name) {
+                draft.problems.extend(self.missing_tool(pairs).map(|failure| failure.problem()));
                 changed.push(environment);
             } else {
                 draft.gaps.push(Gap::new(
@@ -236,7 +243,7 @@ impl Base {
             }
         }
 
-        draft.gaps.extend(self.unused_edits(environments));
+        draft.gaps.extend(unused_edits::gaps(environments, &self.snapshot, &self.options.paths));
         if self.is_ahead {
             draft.next.push(format!(
                 "{} has commits that your branch lacks, which were tested as if you reverted them; merge it, or pass the \
@@ -245,34 +252,6 @@ impl Base {
             ));
         }
         changed
-    }
-
-    /// Returns a gap for each edited file that may reach a cluster with other values, or through another tool.
-    fn unused_edits(&self, environments: &Environments) -> Vec<Gap> {
-        let pairs = environments.values().flatten();
-        let tested =
-            pairs.filter(|pair| !is_lone_chart(pair.unit()) || pair.deploys_the_same() != Some(true));
-        let used = inputs_of(tested.flat_map(Pair::versions).collect());
-        let paths: Vec<PathBuf> =
-            self.options.paths.iter().filter_map(|path| self.snapshot.relative(path)).collect();
-
-        let mut gaps = Vec::new();
-        for file in self.snapshot.edited.difference(&used) {
-            let is_source =
-                file.extension().is_some_and(|ending| SOURCE_EXTENSIONS.iter().any(|known| ending == *known));
-            let is_hidden = file.iter().any(|part| part.as_encoded_bytes().starts_with(b"."));
-
-            if is_source && !is_hidden && paths.iter().any(|path| file.starts_with(path)) {
-                let reason = "the file has changed, but nothing that was rendered shows its effect";
-                let gap = Gap::new(GapKind::NotVerified, file.display().to_string(), reason);
-                gaps.push(
-                    gap.remedy(
-                        "if it belongs to a chart, pass the values that use it with --values or --set",
-                    ),
-                );
-            }
-        }
-        gaps
     }
 }
 

@@ -8,9 +8,10 @@ use crate::failure::Failure;
 use crate::frontend::Frontend;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use object::{ObjectExt, Time, Value, json, value};
-use report::{Draft, Headline, Report, Source};
+use report::{Draft, GapKind, Headline, Report, Source};
 use schema::{KubernetesVersion, Schema};
-use source::{Loaded, Origins};
+use source::repository::Unit;
+use source::{Loaded, Origins, SharedCrds};
 use std::time::Instant;
 
 impl Base {
@@ -43,25 +44,22 @@ impl Base {
         let now = options.input.at.unwrap_or_else(host::clock::now);
         let rendering = self.render_options(namespace, &cluster_of(Vec::new(), version, now)?.view);
 
-        let changed = self.compare(&self.read(&rendering)?, namespace, &mut all);
+        let environments = self.read(&rendering)?;
+        let units = environments.values().flatten().flat_map(|pair| &pair.new);
+        let crds = SharedCrds::among(units.flat_map(Unit::objects).map(|it| &it.object));
+
+        let changed = self.compare(&environments, namespace, &mut all);
         let count = changed.len();
         bar.set_length(count as u64);
 
         sim::quiet_panics();
         for Environment { name, change, origins, old_crds } in changed {
             let change = crate::change::masked(change);
-            let mut objects = change.installed_objects();
-            for object in &mut objects {
-                let is_same = |old: &&Value| old.kind() == object.kind() && old.name() == object.name();
-                if let Some(old) = old_crds.iter().find(is_same) {
-                    *object = old.clone();
-                }
-            }
-            let installed = cluster_of(objects, version, now)?;
+            let installed = cluster_of(installed_objects(&change, &old_crds, &crds), version, now)?;
 
             let job = OnBase { installed, change, seed };
-            let mut draft =
-                pipeline.examine(&job, &pipeline.options.input, None, &waivers, None, frontend)?.0;
+            let part = (count > 1).then_some(Part::Environment(&name));
+            let mut draft = pipeline.examine(&job, &options.input, part, &waivers, None, frontend)?.0;
             origins.locate(&mut draft.chapters);
             if count > 1 {
                 draft.chapters.iter_mut().for_each(|chapter| chapter.move_to_environment(&name));
@@ -110,6 +108,25 @@ impl Job for OnBase {
     }
 }
 
+/// Returns the objects that exist before a change, with the CRDs that the repository has for them.
+fn installed_objects(change: &trial::Change, old_crds: &[Value], shared: &SharedCrds) -> Vec<Value> {
+    let is_same = |one: &Value, other: &Value| one.kind() == other.kind() && one.name() == other.name();
+
+    let mut objects = change.installed_objects();
+    for object in &mut objects {
+        if let Some(old) = old_crds.iter().find(|old| is_same(old, object)) {
+            *object = old.clone();
+        }
+    }
+
+    for crd in shared.used_by(change.manifests()) {
+        if !objects.iter().chain(change.manifests()).any(|own| is_same(own, &crd)) {
+            objects.push(crd);
+        }
+    }
+    objects
+}
+
 /// Reads objects as `-f` reads manifests.
 fn cluster_of(mut objects: Vec<Value>, version: &str, now: Time) -> Result<Loaded, Failure> {
     // A source must not be empty, but the base of a new application is.
@@ -140,9 +157,7 @@ fn absorb(all: &mut Draft, draft: Draft) {
     all.problems.extend(draft.problems);
     all.is_partial |= draft.is_partial;
 
-    for gap in draft.gaps {
-        if all.gaps.iter().all(|known| known.subject != gap.subject) {
-            all.gaps.push(gap);
-        }
-    }
+    // One gap stands for all the resources that manifests lack.
+    all.gaps.extend(draft.gaps.into_iter().filter(|gap| gap.kind != GapKind::NotInInput));
+    all.gaps.push(crate::dumps::beyond_the_repository());
 }

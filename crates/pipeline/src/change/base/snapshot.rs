@@ -16,7 +16,7 @@ pub(super) struct Snapshot {
     pub(super) work_tree: PathBuf,
     /// The regular files that are the same in the working tree.
     unchanged: BTreeSet<PathBuf>,
-    /// The regular files that were edited or deleted there.
+    /// The regular files that were added, edited or deleted there.
     pub(super) edited: BTreeSet<PathBuf>,
 }
 
@@ -46,6 +46,12 @@ impl Snapshot {
         let charts: Vec<PathBuf> = files.filter(|file| file.ends_with("Chart.yaml")).cloned().collect();
         for chart in charts {
             snapshot.add_dependencies(&chart).map_err(unreadable)?;
+        }
+
+        for file in git.current_files()? {
+            if !snapshot.unchanged.contains(&file) && snapshot.is_in_work_tree(&file) {
+                snapshot.edited.insert(file);
+            }
         }
 
         // Links come last, so that nothing is written through one.
