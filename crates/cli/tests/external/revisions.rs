@@ -98,7 +98,32 @@ fn a_reference_from_an_unchanged_unit_can_break() {
     trial(&cli, "HEAD", 0, &["Secret shop/login"]);
 
     cli.write("secrets/login.yaml", LOGIN.replace("login", "account"));
-    trial(&cli, "HEAD", 1, &["ARRIVAL_BREAKS_REFERENCE", "web/all.yaml:10"]);
+    // kubectl does not prune the old Secret.
+    trial(&cli, "HEAD", 0, &["WARN Deployment shop/web ARRIVAL_BREAKS_REFERENCE", "web/all.yaml:10"]);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn flux_prunes_a_directory_that_it_no_longer_deploys() {
+    let deploying = |name: &str| {
+        format!(
+            "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: {name}, namespace: flux-system}}\n\
+             spec: {{prune: true, path: ./{name}, sourceRef: {{kind: GitRepository, name: flux-system}}}}"
+        )
+    };
+    let cli = repository(&[
+        ("web/all.yaml", WEB),
+        ("secrets/login.yaml", LOGIN),
+        ("prod/self.yaml", &deploying("prod")),
+        ("prod/web.yaml", &deploying("web")),
+        ("prod/secrets.yaml", &deploying("secrets")),
+    ]);
+
+    shell(&cli, "rm prod/secrets.yaml");
+    trial(&cli, "HEAD", 1, &["FAIL Your change:", "Secret shop/login pruned", "ARRIVAL_BREAKS_REFERENCE"]);
+
+    shell(&cli, "rm prod/web.yaml");
+    trial(&cli, "HEAD", 0, &["Deployment shop/web pruned"]);
 }
 
 #[test]

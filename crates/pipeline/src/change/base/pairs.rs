@@ -3,6 +3,7 @@
 use report::ObjectRef;
 use source::repository::{Rendering, Tool, Unit};
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 /// A unit in both revisions, of which one may lack it.
 pub(super) struct Pair {
@@ -12,22 +13,18 @@ pub(super) struct Pair {
 
 impl Pair {
     pub(super) fn all(old: &[Unit], new: &[Unit]) -> Vec<Self> {
-        let rules: [fn(&Unit, &Unit) -> bool; 3] = [
-            |old, new| old.name == new.name && old.environment == new.environment,
-            |old, new| old.name == new.name && old.directory == new.directory,
-            is_moved,
-        ];
-
         let mut left: Vec<&Unit> = old.iter().collect();
         let mut pairs: Vec<Self> =
             new.iter().map(|unit| Self { old: None, new: Some(unit.clone()) }).collect();
-        for is_same in rules {
-            for pair in pairs.iter_mut().filter(|pair| pair.old.is_none()) {
-                let at = left.iter().position(|old| is_same(old, pair.unit()));
-                pair.old = at.map(|at| left.remove(at).clone());
-            }
-        }
+        assign(&mut pairs, &mut left, |old, new| old.name == new.name && old.environment == new.environment);
+        assign(&mut pairs, &mut left, |old, new| old.name == new.name && old.directory == new.directory);
 
+        // Files count as a unit of their own while nothing includes them. If only that changes, nobody applies or removes them.
+        let [old_files, new_files] = [old, new].map(|units| super::inputs_of(units.iter().collect()));
+        pairs.retain(|pair| pair.old.is_some() || !is_included(pair.unit(), &old_files));
+        left.retain(|unit| !is_included(unit, &new_files));
+
+        assign(&mut pairs, &mut left, is_moved);
         pairs.extend(left.into_iter().map(|unit| Self { old: Some(unit.clone()), new: None }));
         pairs
     }
@@ -71,6 +68,18 @@ impl Pair {
     }
 }
 
+/// Gives each pair without an old version the first of those `left` that fits.
+fn assign(pairs: &mut [Pair], left: &mut Vec<&Unit>, is_same: fn(&Unit, &Unit) -> bool) {
+    for pair in pairs.iter_mut().filter(|pair| pair.old.is_none()) {
+        let at = left.iter().position(|old| is_same(old, pair.unit()));
+        pair.old = at.map(|at| left.remove(at).clone());
+    }
+}
+
+fn is_included(unit: &Unit, files: &BTreeSet<PathBuf>) -> bool {
+    unit.declared_by.is_none() && !unit.inputs.is_empty() && unit.inputs.is_subset(files)
+}
+
 /// Returns whether kubectl applies a unit.
 pub(super) fn is_plain(unit: &Unit) -> bool {
     unit.tool == Tool::Kubectl
@@ -78,7 +87,7 @@ pub(super) fn is_plain(unit: &Unit) -> bool {
 
 /// A unit that stands alone is named after its directory, so only its objects show that it was moved.
 fn is_moved(old: &Unit, new: &Unit) -> bool {
-    if old.declared_by.is_some() && new.declared_by.is_some() || old.environment == new.environment {
+    if old.declared_by.is_some() || new.declared_by.is_some() || old.environment == new.environment {
         return false;
     }
 
