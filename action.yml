@@ -12,8 +12,8 @@ inputs:
     description: The Git revision against which to test the checkout. With it, the default command is trial.
     default: ""
   annotate:
-    description: Whether to annotate the lines of the findings in the repository's files.
-    default: "true"
+    description: Whether to annotate the lines of the findings in the repository's files. The default is true with base.
+    default: ""
   kubeconfig:
     description: The contents of a kubeconfig. Leave it empty if an earlier step has configured kubectl.
     default: ""

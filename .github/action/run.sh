@@ -62,7 +62,7 @@ echo "::stop-commands::$token"
 seaworthy "${args[@]}" 2>&1 || status=$?
 printf '\n::%s::\n' "$token"
 
-if [[ ${INPUT_ANNOTATE-true} == true && -f $INPUT_REPORT_DIRECTORY/report.sarif ]]; then
+if [[ ${INPUT_ANNOTATE:-${INPUT_BASE:+true}} == true && -f $INPUT_REPORT_DIRECTORY/report.sarif ]]; then
   bash "$(dirname "$0")/annotate.sh" "$INPUT_REPORT_DIRECTORY/report.sarif"
 fi
 if [[ -f $INPUT_REPORT_DIRECTORY/report.md ]]; then

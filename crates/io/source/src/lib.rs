@@ -69,7 +69,7 @@ pub use files::{
 };
 pub use helm::{StoredRelease, is_release};
 pub use loaded::{LoadProblem, Loaded, NowFrom, Objects, OnDemand, Options, Origin, PlacedObject, Progress};
-pub use origins::{Origins, SourceEdits, location};
+pub use origins::{Origins, SourceEdits, location, location_in_error};
 pub use record::{
     PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, RecordError, UnreadList,
 };

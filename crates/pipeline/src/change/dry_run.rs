@@ -44,6 +44,7 @@ pub(crate) fn send(
                 let title = format!("was rejected in a server dry run: {}", redact::free_text(&message));
                 let finding = Finding::new(trial::codes::ARRIVAL_REFUSED, Outcome::Fail, name, title)
                     .about(["server dry run"])
+                    .at_rejected_field(message.as_str())
                     .because("the webhook would reject the real request too")
                     .remedy("correct the manifest, or the webhook that the message names");
                 change.findings.push(finding);

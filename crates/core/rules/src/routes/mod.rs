@@ -175,6 +175,10 @@ fn finding(problem: RouteProblem, places: &[AffectedRoute<'_>]) -> Option<Findin
     }));
     finding.evidence.extend(problem.evidence);
     finding.remedy = problem.remedy;
+
+    if problem.code == codes::ROUTE_PORT_MISSING {
+        finding = finding.at_field(format!("{}/port/number", first.evidence.path));
+    }
     Some(finding)
 }
 

@@ -122,7 +122,7 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     stale::judge(context, service, &pods);
     ports::judge(context, service, &pods);
 
-    for port in service["spec"]["ports"].items() {
+    for (at, port) in service["spec"]["ports"].items().iter().enumerate() {
         match endpoints::behind(context, service, port["name"].str()) {
             Some(EndpointState::Nothing { changed }) => {
                 return without_endpoints(context, service, &pods, changed);
@@ -138,6 +138,7 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
                 );
                 let finding = context
                     .finding(codes::SERVICE_PORT_UNSERVED, service, title)
+                    .at_field(format!("/spec/ports/{at}/targetPort"))
                     .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")));
                 context.report(finding);
             }

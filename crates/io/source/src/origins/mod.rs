@@ -8,10 +8,12 @@ mod edits;
 mod rejection;
 mod sources;
 mod templates;
+mod tool_errors;
 mod values;
 mod yaml_edit;
 
 pub use edits::SourceEdits;
+pub use tool_errors::location_in_error;
 
 use crate::files::STREAM;
 use crate::gather::{FileName, ObjectKey, ParsedObject};
@@ -20,7 +22,7 @@ use documents::Files;
 use object::{ObjectExt, Pointer, Value};
 use report::{Chapter, Evidence, FieldRef, Finding, Location, ObjectRef};
 use sources::Sources;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use view::PodTemplate;
@@ -65,6 +67,8 @@ struct UnitFiles {
     inputs: Vec<PathBuf>,
     /// The first has the highest precedence.
     values: Vec<PathBuf>,
+    /// The inputs that differ from those of the base revision.
+    edited: Vec<PathBuf>,
     declared_by: Option<ObjectRef>,
     declared_in: Option<PathBuf>,
 }
@@ -86,11 +90,21 @@ impl Origins {
 
     /// Returns the origins of the objects of one environment.
     pub fn of_units<'a>(root: &Path, units: impl IntoIterator<Item = &'a Unit>) -> Self {
+        Self::of_change(root, units, &BTreeSet::new())
+    }
+
+    /// Like [`Origins::of_units`], for a change that has edited some files.
+    pub fn of_change<'a>(
+        root: &Path,
+        units: impl IntoIterator<Item = &'a Unit>,
+        edited: &BTreeSet<PathBuf>,
+    ) -> Self {
         let mut index = Index::default();
         for unit in units {
             let files = UnitFiles {
                 inputs: unit.inputs.iter().map(|path| root.join(path)).collect(),
                 values: unit.values_files.iter().map(|path| root.join(path)).collect(),
+                edited: unit.inputs.intersection(edited).map(|path| root.join(path)).collect(),
                 declared_by: unit.declared_by.clone(),
                 declared_in: unit.declared_in.as_ref().map(|path| root.join(path)),
             };

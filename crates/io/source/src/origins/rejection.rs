@@ -8,9 +8,11 @@ pub(super) fn field(message: &str, object: &Value) -> Option<Vec<String>> {
     // Go's decoder omits indexes and the keys of maps, but says which type it has found.
     let wrong_type = message.split_once("cannot unmarshal ").and_then(|(_, rest)| rest.split(' ').next());
 
-    let mut previous = "";
+    let mut previous = ":";
     for word in message.split_whitespace() {
-        let is_path = word.ends_with(':') || previous == "field";
+        // A word in a sentence may happen to be the name of a field.
+        let stands_alone = previous.ends_with([':', ',']) || word.contains(['.', '[']);
+        let is_path = word.ends_with(':') && stands_alone || previous == "field";
         previous = word;
 
         let text = word.trim_start_matches(['[', '"']).trim_end_matches([':', ',', '"']);
@@ -115,7 +117,7 @@ mod tests {
                 "cannot unmarshal number into Go struct field EnvVar.spec.containers.env.value of type string",
                 "spec containers 1 env 1 value",
             ),
-            ("admission webhook denied the request: the spec is wrong", ""),
+            ("admission webhook denied the request: unrecognized spec: wrong", ""),
         ] {
             assert_eq!(super::field(message, &object).unwrap_or_default().join(" "), expected, "{message}");
         }

@@ -8,6 +8,7 @@ use crate::repository::KUSTOMIZATIONS;
 use object::{ObjectExt, OrderBy, Pointer, Value};
 use report::{Location, ObjectRef};
 use std::cmp::Reverse;
+use std::path::{Path, PathBuf};
 
 /// The merge keys of the lists in built-in kinds. A patch may move an item, which one of these still identifies.
 const MERGE_KEYS: [&str; 5] = ["mountPath", "containerPort", "port", "topologyKey", "name"];
@@ -65,12 +66,18 @@ impl Sources {
         let file = file.as_ref().map(|path| files.get(path));
         sources.template = file.as_ref().and_then(|file| Template::of(file, object));
         if sources.template.is_some() {
+            // If a change edits only the template, the fault is in how it uses a value.
+            let is_edited = |path: &PathBuf| unit.edited.contains(path);
+            if origin.file.iter().any(is_edited)
+                && !unit.values.iter().chain(&unit.declared_in).any(is_edited)
+            {
+                sources.values = Values::default();
+            }
             return sources;
         }
 
         // Without Kustomize, no other file can change a manifest.
-        let is_kustomization =
-            |path: &std::path::Path| KUSTOMIZATIONS.iter().any(|name| path.ends_with(name));
+        let is_kustomization = |path: &Path| KUSTOMIZATIONS.iter().any(|name| path.ends_with(name));
         let mut documents: Vec<Document> = Vec::new();
         if file.is_none() || unit.inputs.iter().any(|path| is_kustomization(path)) {
             for path in &unit.inputs {
@@ -154,16 +161,15 @@ impl Sources {
 
     /// Returns the line that sets a field. For a field that is not written anywhere, it is that of the nearest ancestor.
     pub(super) fn locate(&self, field: &[String]) -> Option<Location> {
-        let value = node_at(&self.object, field);
         if let Some(template) = &self.template {
-            return template.locate(field, value, &self.values);
+            return template.locate(field, &self.object, &self.values);
         }
 
         let places = self.places(field);
         match places.first() {
             Some(place) if place.missing == 0 || place.path.len() > 1 => place.document.location(&place.path),
             _ if self.manifest.is_some() => None,
-            _ => self.values.by_content(field, value?),
+            _ => self.values.by_content(field, node_at(&self.object, field)?),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Finds a field in a Helm template. A template is not YAML, but the indentation of its keys still shows their paths.
 
-use super::documents::{File, printed};
+use super::documents::{File, node_at, printed};
 use super::location;
 use super::values::{Values, keys};
 use object::{ObjectExt, Value};
@@ -20,6 +20,8 @@ struct KeyLine {
     keys: Vec<String>,
     /// The text after the colon, without quotes.
     value: String,
+    /// Whether it is the first line of an item of a list.
+    starts_item: bool,
 }
 
 impl Template {
@@ -46,17 +48,15 @@ impl Template {
     }
 
     /// Returns the line of the value that the template copies into a field, or else the nearest line of the template.
-    pub(super) fn locate(
-        &self,
-        field: &[String],
-        rendered: Option<&Value>,
-        values: &Values,
-    ) -> Option<Location> {
+    pub(super) fn locate(&self, field: &[String], object: &Value, values: &Values) -> Option<Location> {
         let wanted: Vec<String> = keys(field).cloned().collect();
-        let mut lines = self.lines_at(&wanted);
+        let item = self.named_item(field, object);
+        let searched = item.unwrap_or(&self.lines);
+        let lines_at = |keys: &[String]| searched.iter().filter(|line| line.keys == keys).collect::<Vec<_>>();
+        let mut lines = lines_at(&wanted);
 
         // The items of a list and the branches of a condition have the same keys, so the value has to tell them apart.
-        if let Some(rendered) = rendered {
+        if let Some(rendered) = node_at(object, field) {
             let text = printed(rendered);
             lines.retain(|line| line.may_print(&text));
             if lines.iter().any(|line| line.value == text) {
@@ -73,13 +73,33 @@ impl Template {
             }
         }
 
-        let ancestors = (1..wanted.len()).rev().map(|length| self.lines_at(&wanted[..length]));
-        let only = [lines].into_iter().chain(ancestors).find(|lines| lines.len() == 1)?;
-        location(&self.path, only[0].number)
+        let ancestors = (1..wanted.len()).rev().map(|length| lines_at(&wanted[..length]));
+        let only = [lines].into_iter().chain(ancestors).find(|lines| lines.len() == 1);
+        let line = only.map(|lines| lines[0]).or(item.and_then(<[KeyLine]>::first))?;
+        location(&self.path, line.number)
     }
 
-    fn lines_at(&self, keys: &[String]) -> Vec<&KeyLine> {
-        self.lines.iter().filter(|line| line.keys == keys).collect()
+    /// Returns the lines of the innermost item on the path of a field that the template names literally, and only once.
+    fn named_item(&self, field: &[String], object: &Value) -> Option<&[KeyLine]> {
+        let mut item = None;
+
+        for length in (1..=field.len()).filter(|length| field[length - 1].parse::<usize>().is_ok()) {
+            let Some(name) = node_at(object, &field[..length]).and_then(|node| node["name"].as_str()) else {
+                continue;
+            };
+            let name_keys: Vec<String> = keys(&field[..length]).cloned().chain(["name".to_owned()]).collect();
+
+            let depth = name_keys.len();
+            let lines: &[KeyLine] = item.unwrap_or(self.lines.as_slice());
+            let items = lines
+                .chunk_by(|_, next| next.keys.len() > depth || next.keys.len() == depth && !next.starts_item);
+            let mut named =
+                items.filter(|lines| lines.iter().any(|line| line.keys == name_keys && line.value == name));
+            if let (Some(only), None) = (named.next(), named.next()) {
+                item = Some(only);
+            }
+        }
+        item
     }
 }
 
@@ -129,6 +149,7 @@ fn key_lines(text: &str) -> Vec<Vec<KeyLine>> {
         let value = value.split_once(" #").map_or(value, |(value, _comment)| value);
         lines.push(KeyLine {
             number: at + 1,
+            starts_item: line[..column].contains('-'),
             keys: open_keys.iter().map(|(_, key)| (*key).to_owned()).collect(),
             value: value.trim().trim_matches(['"', '\'']).to_owned(),
         });

@@ -94,20 +94,19 @@ fn in_container(path: &str) -> Finding {
     web().at_field(format!("/spec/template/spec/containers/{path}"))
 }
 
-/// Returns the origins of a unit that renders some files as [`RENDERED`].
-fn unit(directory: &TestDir, files: &[(&str, &str)], template: Option<&str>) -> Origins {
+/// Returns a unit that renders some files as [`RENDERED`].
+fn unit(directory: &TestDir, files: &[(&str, &str)], template: Option<&str>) -> Unit {
     let paths: Vec<_> = files.iter().map(|(name, text)| directory.write(name, text)).collect();
     let object = object::yaml::parse(RENDERED).unwrap();
     let objects =
         vec![RenderedObject { object, file: template.map(Into::into), ..RenderedObject::default() }];
 
-    let unit = Unit {
+    Unit {
         values_files: paths.iter().filter(|path| path.ends_with("values.yaml")).cloned().collect(),
         inputs: paths.into_iter().collect(),
         rendering: Rendering::Done(Rendered { objects, ..Rendered::default() }),
         ..Unit::default()
-    };
-    Origins::of_units(directory.path(), [&unit])
+    }
 }
 
 #[track_caller]
@@ -149,7 +148,7 @@ fn a_field_of_an_overlay_leads_to_the_file_that_sets_it() {
         ("patch.yaml", patch),
         ("kustomization.yaml", kustomization),
     ];
-    let origins = unit(&directory, &files, None);
+    let origins = Origins::of_units(directory.path(), [&unit(&directory, &files, None)]);
 
     assert_shown_at(&origins, web(), "base.yaml:1");
     assert_shown_at(&origins, in_container("1/resources/limits/cpu"), "base.yaml:12");
@@ -172,7 +171,8 @@ fn a_field_of_a_chart_leads_to_its_value_or_else_to_the_template() {
         ("web/values.yaml", defaults),
         ("web/templates/all.yaml", template.as_str()),
     ];
-    let origins = unit(&directory, &files, Some("web/templates/all.yaml"));
+    let chart = unit(&directory, &files, Some("web/templates/all.yaml"));
+    let origins = Origins::of_units(directory.path(), [&chart]);
 
     assert_shown_at(&origins, web(), "all.yaml:3");
     assert_shown_at(&origins, web().at_field("/spec/replicas"), "prod/values.yaml:2");
@@ -180,4 +180,22 @@ fn a_field_of_a_chart_leads_to_its_value_or_else_to_the_template() {
     assert_shown_at(&origins, in_container("1/image"), "all.yaml:14");
     assert_shown_at(&origins, in_container("1/workingDir"), "all.yaml:15");
     assert_shown_at(&origins, finding("release").at_helm_value("/count"), "prod/values.yaml:2");
+    assert_shown_at(&origins, in_container("1/absent"), "all.yaml:13");
+
+    let edited = [directory.path().join("web/templates/all.yaml")].into();
+    let origins = Origins::of_change(directory.path(), [&chart], &edited);
+    assert_shown_at(&origins, web().at_field("/spec/replicas"), "all.yaml:7");
+}
+
+#[test]
+fn an_error_of_helm_leads_to_the_line_of_the_template() {
+    let directory = TestDir::new();
+    let inputs = ["chart/charts/db/templates/a.yaml", "chart/templates/a.yaml"]
+        .map(|name| directory.write(name, ""))
+        .into();
+    let locate = |message: &str| source::location_in_error(message, directory.path(), &inputs);
+
+    let found = locate("execution error at (web/templates/a.yaml:8:18): no host").unwrap();
+    assert!(found.to_string().ends_with("chart/templates/a.yaml:8"), "{found}");
+    assert_eq!(locate("chart requires kubeVersion: >=1.40."), None);
 }

@@ -64,7 +64,7 @@ impl Units<'_> {
         }
 
         change.context = context.into_iter().flat_map(|unit| change_units(unit, self.namespace)).collect();
-        let origins = Origins::of_units(&self.snapshot.work_tree, self.current());
+        let origins = Origins::of_change(&self.snapshot.work_tree, self.current(), &self.snapshot.edited);
 
         let old = self.pairs.iter().flat_map(|pair| &pair.old).flat_map(Unit::objects);
         let old_crds = old.filter(|it| it.is_in_crds).map(|it| it.object.clone()).collect();
@@ -218,8 +218,13 @@ fn not_rendered(unit: &Unit, problem: &LoadProblem, root: &Path) -> Finding {
 
     let mut finding = Finding::new(trial::codes::ARRIVAL_NOT_RENDERED, Outcome::Fail, object, title)
         .about([unit.name.as_str(), problem.file.as_str()])
-        .because("the deployment stops at this error")
-        .remedy(format!("correct {}", problem.file));
+        .because("the deployment stops at this error");
     finding.location = source::location(&root.join(&problem.file), problem.line.unwrap_or(1));
-    finding
+    if problem.line.is_none() {
+        finding.field_location = source::location_in_error(&problem.message, root, &unit.inputs);
+    }
+
+    let remedy =
+        format!("correct {}", finding.field_location.as_ref().map_or(&problem.file, |named| &named.file));
+    finding.remedy(remedy)
 }
