@@ -90,6 +90,7 @@ pub(super) fn limitation(
         codes::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
             "its metrics are not simulated"
         }
+        codes::CLAIM_PENDING if !has_real_nodes => "its provisioner does not run in the simulation",
         codes::POD_UNSCHEDULABLE | codes::NODE_FULL | codes::ROLLOUT_NO_ROOM if !has_real_nodes => {
             "the input has no Nodes"
         }

@@ -123,9 +123,10 @@ impl<'a> Graph<'a> {
         self.matching(target).iter().find(|node| node.content.is_null()).map(|node| node.source)
     }
 
-    /// Returns the custom resources for which an operator may create any object in a namespace.
+    /// Returns the custom resources for which an operator may create any object in a namespace or, if that is empty, anywhere.
     pub(crate) fn operated_in(&self, namespace: &str) -> Vec<&'a Value> {
-        let custom = self.custom.get(namespace).into_iter().flatten().copied();
+        let namespaces = self.custom.iter().filter(|(other, _)| namespace.is_empty() || **other == namespace);
+        let custom = namespaces.flat_map(|(_, objects)| objects).copied();
         custom.filter(|object| producers::has_unknown_products(object)).collect()
     }
 

@@ -155,7 +155,9 @@ fn kind_of<'a>(field: &Field<'a>, object: &'a Value) -> Option<Cow<'a, str>> {
     let kind = match lowercase.as_str() {
         _ if !field.value.kind().is_empty() => field.value.kind(),
         other if other.ends_with("configmap") => "ConfigMap",
-        other if other.ends_with("secret") || !field.value["key"].is_null() => "Secret",
+        other if other.ends_with("secret") => "Secret",
+        // In any other field, `key` may be a credential, which a finding must not quote.
+        "credential" | "password" | "username" if !field.value["key"].is_null() => "Secret",
         "backend" => "Service",
         "certificate" => "Secret",
         "dependson" => object.kind(),

@@ -133,6 +133,9 @@ fn a_removal_is_a_warning_if_nothing_stops_working() {
     let not_pruned = ChangeUnit { prunes: false, ..unit(without(&["ConfigMap"])) };
     assert_one(&check(not_pruned, Vec::new()), Outcome::Warn, "shop/settings");
 
+    let renamed = ChangeUnit { prunes: false, ..unit(edited("settings, namespace", "options, namespace")) };
+    assert_one(&check(renamed, Vec::new()), Outcome::Fail, "shop/settings");
+
     let left_over = unit(without(&["Deployment", "Ingress", "Service", "ServiceMonitor"]));
     assert_one(&check(left_over, Vec::new()), Outcome::Warn, "tier=web");
 }

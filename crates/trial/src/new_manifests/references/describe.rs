@@ -11,7 +11,7 @@ use view::Workload;
 pub(super) fn report(unresolved: &Unresolved<'_>, outcome: Outcome, results: &mut Results) {
     let referrer = ObjectRef::of(unresolved.referrer);
     let is_failure = outcome == Outcome::Fail;
-    if is_failure && Workload::of(unresolved.referrer).is_some() {
+    if is_failure && !unresolved.lingers && Workload::of(unresolved.referrer).is_some() {
         results.explained.insert(referrer.clone());
         results.unstartable.insert(referrer.clone());
     }

@@ -219,7 +219,10 @@ impl<'a> References<'a> {
             && (target.namespace.is_empty()
                 || ![referrer, &former].iter().any(|it| namespace_of(it) == target.namespace))
             && incomplete.or(*similar).is_none();
-        let is_in_doubt = is_foreign || producer.is_some() || *lingers;
+
+        // After a rename, the old object may stay, but the reference misses whatever is written to the new one.
+        let keeps_working = *lingers && (self.revisions.remains(former) || !self.has_successor(former));
+        let is_in_doubt = is_foreign || producer.is_some() || keeps_working;
 
         let stops_working = match edge.need {
             _ if target.name().is_none() && is_idle(former) => false,
