@@ -174,6 +174,21 @@ fn what_was_not_rendered_is_never_safe() {
 
 #[test]
 #[ignore = "needs git"]
+fn the_clone_may_lack_an_image_but_no_manifest() {
+    let cli = repository(&[("web.yaml", WEB), ("logo.png", "pixels")]);
+    let forget = |file: &str| {
+        shell(&cli, &format!("rm -f .git/objects/$(git rev-parse HEAD:{file} | sed 's,..,&/,')"))
+    };
+
+    forget("logo.png");
+    trial(&cli, "HEAD", 0, &["Decision: Go"]);
+
+    forget("web.yaml");
+    trial(&cli, "HEAD", 3, &["the clone lacks web.yaml"]);
+}
+
+#[test]
+#[ignore = "needs git"]
 fn options_that_match_nothing_are_errors() {
     let cli = repository(&[("web/all.yaml", WEB), ("docs/README", "")]);
 

@@ -1,5 +1,6 @@
 //! Reads commits with the user's `git`. Only plumbing commands are used, which run no hook or filter and write nothing.
 
+use super::unused_edits::may_be_deployed;
 use crate::failure::Failure;
 use host::process::{self, Child};
 use std::collections::BTreeSet;
@@ -102,6 +103,11 @@ impl Git<'_> {
         for entry in entries {
             let mut header = String::new();
             output.read_line(&mut header)?;
+
+            // A clone may omit large files. If a unit needs one after all, it cannot be rendered.
+            if header.ends_with(" missing\n") && !may_be_deployed(&entry.path) {
+                continue;
+            }
 
             let Some(size) = header.split_whitespace().nth(2).and_then(|size| size.parse::<u64>().ok())
             else {

@@ -49,7 +49,7 @@ fn is_always_read(file: &Path) -> bool {
     name == "Chart.yaml" || name == "values.yaml" || name.starts_with('_')
 }
 
-fn may_be_deployed(file: &Path) -> bool {
+pub(super) fn may_be_deployed(file: &Path) -> bool {
     let has_extension =
         file.extension().is_some_and(|ending| EXTENSIONS.iter().any(|known| ending == *known));
     let is_hidden = file.iter().any(|part| part.as_encoded_bytes().starts_with(b"."));
