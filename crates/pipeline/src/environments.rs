@@ -67,8 +67,6 @@ pub(crate) fn examine_all(pipeline: &Pipeline, waivers: &Accepted, examine: Exam
         return Err(first_failure.expect("an environment has a draft or a failure"));
     };
     fold_notes(&mut draft);
-    group_findings(&mut draft);
-
     draft.gaps.extend(gaps.into_iter().chain(input.other_namespaces()));
     draft.notes.extend(waivers.unmatched(&draft.chapters));
     describe(&all, input, &mut draft);
@@ -130,21 +128,6 @@ fn fold_notes(draft: &mut Draft) {
         draft.notes.push(format!("-v shows {}", plural(folded.len(), "more note")));
         validation.notes.extend(folded.into_iter().map(Note::from));
     }
-}
-
-/// Makes one entry of a mistake in a file that several environments use.
-fn group_findings(draft: &mut Draft) {
-    let mut located = Vec::new();
-
-    for finding in
-        draft.chapters.iter_mut().flat_map(Chapter::all_findings_mut).filter(|finding| finding.counts())
-    {
-        let Some(location) = &finding.location else { continue };
-
-        finding.shared_cause = Some(format!("{}:{} {}", location.file, location.line, finding.title));
-        located.push(finding);
-    }
-    report::group_by_shared_cause(located);
 }
 
 fn merge(mut all: Draft, other: Draft) -> Draft {

@@ -1,6 +1,7 @@
 //! Reports what the loader has noticed in manifests: duplicates, placeholders, and units that it could not render.
 
 use crate::failure::Failure;
+use crate::load::namespaces::append_new;
 use report::{CheckResult, Draft, Evidence, Finding, Gap, GapKind, Outcome, abbreviate, plural};
 use rules::codes::{MANIFEST_DUPLICATE, MANIFEST_INVALID};
 use rules::manifests::CHECK;
@@ -11,7 +12,7 @@ use std::path::Path;
 /// How many units or reasons a report names outside its coverage.
 const NAMED_MAX: usize = 3;
 
-pub(crate) fn duplicate_finding(duplicate: &Duplicate) -> Finding {
+fn duplicate_finding(duplicate: &Duplicate) -> Finding {
     let Duplicate { object, kind, file, line } = duplicate;
     let (outcome, title) = match kind {
         DuplicateKind::Key(key) => {
@@ -39,11 +40,25 @@ pub(crate) fn duplicate_finding(duplicate: &Duplicate) -> Finding {
     finding
 }
 
-/// Returns one finding for each object and key.
-pub(crate) fn duplicate_findings(caveats: &Caveats) -> Vec<Finding> {
-    let mut identities = BTreeSet::new();
-    let findings = caveats.duplicates.iter().map(duplicate_finding);
-    findings.filter(|finding| identities.insert(finding.identity.clone())).collect()
+/// Returns the findings for a change. One helper of a chart can repeat a key in every object, so those share a finding.
+pub(crate) fn duplicate_findings(duplicates: &[Duplicate]) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = Vec::new();
+    let mut of_templates = BTreeMap::new();
+
+    for duplicate in duplicates {
+        let finding = duplicate_finding(duplicate);
+        if findings.iter().any(|known| known.identity == finding.identity) {
+            continue;
+        }
+
+        let key = duplicate.key().filter(|_| duplicate.line.is_none());
+        let at = key.map_or(findings.len(), |key| *of_templates.entry(key).or_insert(findings.len()));
+        match findings.get_mut(at) {
+            Some(first) => append_new(&mut first.affected, vec![first.object.clone(), finding.object]),
+            None => findings.push(finding),
+        }
+    }
+    findings
 }
 
 /// Adds the duplicates in `namespaces` to the validation of manifests. A rejection that a placeholder may cause becomes a gap.
@@ -61,7 +76,9 @@ pub(crate) fn complete_validation(
         }
     }
 
-    let mut duplicates = duplicate_findings(caveats);
+    let mut identities = BTreeSet::new();
+    let mut duplicates: Vec<Finding> = caveats.duplicates.iter().map(duplicate_finding).collect();
+    duplicates.retain(|finding| identities.insert(finding.identity.clone()));
     duplicates.retain(|finding| {
         let namespace = finding.object.namespace.as_str();
         namespaces.is_empty() || namespace.is_empty() || namespaces.contains(&namespace)
@@ -108,4 +125,25 @@ pub(crate) fn describe_unrendered(unrendered: &[Gap]) -> Vec<String> {
         .into_iter()
         .map(|(reason, units)| format!("cannot render {}: {reason}", abbreviate(units, NAMED_MAX)));
     sentences.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use report::ObjectRef;
+
+    #[test]
+    fn a_key_that_templates_repeat_in_many_objects_is_one_finding() {
+        let findings = |line| {
+            duplicate_findings(&["a", "b", "b", "c"].map(|name| Duplicate {
+                object: ObjectRef::new("v1", "Service", "shop", name),
+                kind: DuplicateKind::Key("app".to_owned()),
+                file: format!("{name}.yaml"),
+                line,
+            }))
+        };
+
+        assert!(matches!(&findings(None)[..], [only] if only.affected.len() == 3));
+        assert_eq!(findings(Some(4)).len(), 3);
+    }
 }

@@ -34,7 +34,7 @@ impl Manifests {
         let mut manifests = Self {
             applied: given.objects.into_iter().map(|placed| placed.object).collect(),
             units: Vec::new(),
-            findings: duplicate_findings(&given.caveats),
+            findings: duplicate_findings(&given.caveats.duplicates),
             gaps: given.caveats.gaps().collect(),
             origins: given.origins,
         };
@@ -53,7 +53,8 @@ impl Manifests {
     fn add(&mut self, unit: &Unit) -> Result<(), Failure> {
         match &unit.rendering {
             Rendering::Unknown(reason) if unit.declared_by.is_none() => {
-                return Err(Failure::usage(format!("cannot render {}: {reason}", unit.name)));
+                let name = if unit.name == "." { "the directory of --with" } else { &unit.name };
+                return Err(Failure::usage(format!("cannot render {name}: {reason}")));
             }
             Rendering::Done(rendered) if unit.tool == Tool::Kubectl => {
                 self.applied.extend(rendered.objects.iter().map(|rendered| rendered.object.clone()));

@@ -135,7 +135,7 @@ impl Units<'_> {
 
         let mut duplicates = Duplicate::in_unit(&self.snapshot.work_tree, new);
         duplicates.retain(|duplicate| !known.iter().any(|known| known.is_same(duplicate)));
-        duplicates.iter().map(crate::repository::duplicate_finding).collect()
+        crate::repository::duplicate_findings(&duplicates)
     }
 
     /// Returns whether the removal of a unit can be simulated, and records a gap otherwise.
