@@ -48,22 +48,23 @@ fn judge(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Finding> 
         return None;
     }
 
-    let labels = Selector::from_map(template_of(meant).map_or(meant.labels(), |template| template.labels()));
-    let meant = ObjectRef::of(meant);
-    let (noun, holder) = match &*target.kind {
-        "Pod" => ("pod template", format!("the pods of {meant}")),
-        kind => (kind, meant.to_string()),
-    };
+    let noun = if target.kind == "Pod" { "pod template" } else { &*target.kind };
     let title = format!("the selector {selector} matches no {noun} in the input");
 
     let rule = CHECK.rule(rules::codes::MANIFEST_SELECTS_NOTHING.as_str()).expect("a rule of the check");
     let mut finding = rule
         .finding(ObjectRef::of(object), title)
         .at_field(&edge.pointer)
-        .evidence(
-            Evidence::new(&edge.pointer, selector.to_string()).expected(format!("labels among {labels}")),
-        )
-        .remedy(format!("if it is meant for {holder}, make the labels and the namespace match"));
+        .evidence(Evidence::new(&edge.pointer, selector.to_string()))
+        .remedy("correct the selector, or delete the object if it is no longer needed");
+    if meant.name() == object.name() {
+        let labels =
+            Selector::from_map(template_of(meant).map_or(meant.labels(), |template| template.labels()));
+        finding
+            .remedy
+            .insert(0, format!("to select {}, use its namespace and labels: {labels}", ObjectRef::of(meant)));
+    }
+
     finding.stages = CHECK.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
     Some(finding)
 }

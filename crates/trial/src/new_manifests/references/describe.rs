@@ -151,6 +151,8 @@ fn remedy(unresolved: &Unresolved<'_>) -> String {
         format!("check that {} creates the {}", ObjectRef::of(producer), edge.target)
     } else if let Some((part, holder)) = edge.part.zip(unresolved.incomplete) {
         format!("correct the reference, or add {part} to {}", ObjectRef::of(holder))
+    } else if edge.target.name().is_none() {
+        "make the selector and the labels match, or delete the object if it is no longer needed".to_owned()
     } else if let Some(similar) = unresolved.similar {
         format!("if {} is meant, correct the reference or that object", ObjectRef::of(similar))
     } else if edge.target.has_invalid_name() {

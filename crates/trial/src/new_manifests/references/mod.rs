@@ -147,8 +147,11 @@ impl<'a> References<'a> {
 
         unresolved.similar = self.head.similar(target, referrer);
         unresolved.producer = self.possible_producer(target).filter(|producer| match history {
-            // A release that is given the name of an object does not begin to create one while the old one stays.
-            History::Redirected(former) => *producer != referrer || !self.revisions.remains(former),
+            // A release that is given the name of a Secret does not begin to create one while the old one stays. Its
+            // routes, however, often lead to its own Services.
+            History::Redirected(former) if target.kind != "Service" => {
+                *producer != referrer || !self.revisions.remains(former)
+            }
             _ => true,
         });
 
@@ -221,13 +224,16 @@ impl<'a> References<'a> {
             && incomplete.or(*similar).is_none();
 
         // After a rename, the old object may stay, but the reference misses whatever is written to the new one.
-        let keeps_working = *lingers && (self.revisions.remains(former) || !self.has_successor(former));
+        let is_replaced = !self.revisions.remains(former)
+            && (self.has_successor(former)
+                || target.name().is_some() && similar.is_some_and(|it| self.revisions.is_new(it)));
+        let keeps_working = *lingers && !is_replaced;
         let is_in_doubt = is_foreign || producer.is_some() || keeps_working;
 
         let stops_working = match edge.need {
             _ if target.name().is_none() && is_idle(former) => false,
             Need::Optional => false,
-            Need::Serves => self.revisions.remains(former) || self.has_successor(former),
+            Need::Serves => self.revisions.remains(former) || is_replaced,
             Need::Required => true,
         };
         Some(if stops_working && !is_in_doubt { Outcome::Fail } else { Outcome::Warn })
