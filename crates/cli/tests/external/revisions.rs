@@ -98,8 +98,7 @@ fn a_reference_from_an_unchanged_unit_can_break() {
     trial(&cli, "HEAD", 0, &["Secret shop/login"]);
 
     cli.write("secrets/login.yaml", LOGIN.replace("login", "account"));
-    // kubectl does not prune the old Secret.
-    trial(&cli, "HEAD", 0, &["WARN Deployment shop/web ARRIVAL_BREAKS_REFERENCE", "web/all.yaml:10"]);
+    trial(&cli, "HEAD", 1, &["FAIL Deployment shop/web ARRIVAL_BREAKS_REFERENCE", "web/all.yaml:10"]);
 }
 
 #[test]
