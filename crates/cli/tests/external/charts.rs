@@ -73,6 +73,32 @@ fn a_kustomize_directory_is_rendered() {
     });
 }
 
+#[test]
+#[ignore = "needs helm"]
+fn a_generated_certificate_and_key_are_valid() {
+    const TLS: &str = r#"{{ $it := genSelfSignedCert "a.example.com" nil (list "a.example.com") 365 }}
+apiVersion: v1
+kind: Secret
+type: kubernetes.io/tls
+metadata: {name: own}
+data: {tls.crt: "{{ b64enc $it.Cert }}", tls.key: "{{ b64enc $it.Key }}"}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: own}
+spec: {tls: [{hosts: [a.example.com], secretName: own}], rules: [{host: a.example.com}]}
+"#;
+
+    with_tools(|| {
+        let cli = cli_with("helm", "kubernetes-helm")?;
+        write_chart(&cli, 1, "{}", TLS);
+
+        let text = trial(&cli, &["--with=web", "--controllers=model", "-v"], 0);
+        assert!(!text.contains("ROUTE_TLS"), "{text}");
+        Ok(())
+    });
+}
+
 const DEPLOYMENT: &str = r#"
 apiVersion: apps/v1
 kind: Deployment
@@ -139,6 +165,11 @@ fn a_new_chart_is_compared_with_the_installed_release_and_gets_its_values() {
 
         write_chart(&cli, 2, "{}", r#"{{ fail (printf "bad phrase %s" .Values.phrase) }}"#);
         assert!(run("--kubeconfig=config", 1).contains("bad phrase *****"));
+
+        let quoting = r#"{{ fail (toJson (lookup "v1" "ConfigMap" "default" "revision-1")) }}"#;
+        write_chart(&cli, 2, "{}", quoting);
+        let text = run("--kubeconfig=config", 1);
+        assert!(text.contains("templates/all.yaml:1") && !text.contains("revision-1"), "{text}");
         Ok(())
     });
 }

@@ -3,7 +3,7 @@
 use super::requests::{CRD, CRDS};
 use crate::codes;
 use object::{ObjectExt, Value};
-use report::{Finding, ObjectRef, Outcome};
+use report::{Finding, Impact, ObjectRef, Outcome};
 use view::View;
 
 /// Returns a warning if a manifest that Helm skips would have added a kind, a version or a field.
@@ -12,19 +12,32 @@ pub(super) fn not_applied(cluster: &View, manifest: &Value) -> Option<Finding> {
         return None;
     }
 
+    // Partial input that has one CRD of a group is taken to have the others too.
+    let has_group = cluster.list(CRDS).any(|live| live["spec"]["group"] == manifest["spec"]["group"]);
+
     let title = match cluster.get(CRDS, "", manifest.name()) {
         Some(live) => {
             format!("Helm would not update it, so it would lack {}", first_addition(live, manifest)?)
         }
-        None if cluster.readable(CRDS).is_ok() => {
+        None if has_group || cluster.readable(CRDS).is_ok() => {
             "is in the new chart, but Helm would not create it".to_owned()
         }
         None => return None,
     };
 
-    let finding = Finding::new(codes::ARRIVAL_CRD_NOT_APPLIED, Outcome::Warn, ObjectRef::of(manifest), title)
-        .because("Helm applies crds/ only to create the CRDs of a new release, and the new program may need this one")
-        .remedy("before the upgrade, run `helm show crds CHART | kubectl apply --server-side --force-conflicts -f -`");
+    let mut finding = Finding::new(
+        codes::ARRIVAL_CRD_NOT_APPLIED,
+        Outcome::Warn,
+        ObjectRef::of(manifest),
+        title,
+    )
+    .because(
+        "Helm applies crds/ only to create the CRDs of a new release, and the new program may need this one",
+    )
+    .remedy(
+        "before the upgrade, run `helm show crds CHART | kubectl apply --server-side --force-conflicts -f -`",
+    );
+    finding.impact = Some(Impact::AtRisk);
     Some(finding)
 }
 

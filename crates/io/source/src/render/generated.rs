@@ -5,8 +5,10 @@ use super::ChartObject;
 use host::text::decode_base64;
 use object::{FieldPath, ObjectExt, Value, json};
 
-/// The base64 of `{}`, which is valid in every type of Secret.
-const DATA_PLACEHOLDER: &str = "e30=";
+/// It is valid base64, and the checks take it for a masked value.
+const PLACEHOLDER: &str = "AAAA";
+/// The base64 of `{}`. Registry credentials must be JSON.
+const JSON_PLACEHOLDER: &str = "e30=";
 /// The length of a longer word may be random too.
 const WORD_CHARS_MAX: usize = 16;
 
@@ -42,7 +44,11 @@ fn replace_in(rendered: &mut ChartObject, other: &Value) {
         }
 
         let is_data = object.kind() == "Secret" && path.0[0] == "data" || path.0[0] == "binaryData";
-        let text = if is_data { DATA_PLACEHOLDER.to_owned() } else { placeholder(one, other) };
+        let text = match path.0.last() {
+            Some(key) if is_data && key.starts_with(".docker") => JSON_PLACEHOLDER.to_owned(),
+            _ if is_data => PLACEHOLDER.to_owned(),
+            _ => placeholder(one, other),
+        };
         *object = path.replace(object, &text.into());
     }
 
@@ -65,7 +71,7 @@ fn is_certificate(text: &str) -> bool {
 fn placeholder(one: &str, other: &str) -> String {
     let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '+' | '/');
     if one.contains("-----BEGIN") || !one.matches(is_separator).eq(other.matches(is_separator)) {
-        return "generated".to_owned();
+        return PLACEHOLDER.to_lowercase();
     }
 
     let mut separators = one.matches(is_separator);

@@ -111,10 +111,12 @@ impl Chart {
             next.change.findings.extend(comparison.findings());
         }
 
-        if !cluster.is_some_and(|config| next.ask_server(&config, offline.as_deref().ok())) {
+        if !cluster.is_some_and(|config| next.ask_server(&config, offline.as_deref())) {
             match offline {
                 Ok(objects) => next.accept_offline(objects),
-                Err(error) if has_values && next.is_refused_offline(&error) => next.refuse(&error),
+                Err(error) if has_values && next.is_refused_offline(&error) => {
+                    next.refuse(&error.to_string())
+                }
                 Err(error) => {
                     return Err(not_rendered(&self.given.chart, &error).hint(
                         "pass missing values with --values or --set, and download dependencies with `helm dependency \
@@ -210,14 +212,14 @@ impl NextRevision<'_> {
     }
 
     /// Has Helm render the revision against the cluster, and returns whether that settles it.
-    fn ask_server(&mut self, config: &ClientConfig, offline: Option<&[ChartObject]>) -> bool {
+    fn ask_server(&mut self, config: &ClientConfig, offline: Result<&[ChartObject], &RenderError>) -> bool {
         let latest = view::helm::latest(self.view, &self.input.namespace, &self.input.release);
         let driver = latest.map(|stored| stored.kind().to_lowercase());
 
         let error =
             match render::chart_on_server(&self.input, HelmServer { config, driver: driver.as_deref() }) {
                 Ok(mut objects) => {
-                    if let Some(offline) = offline {
+                    if let Ok(offline) = offline {
                         objects.retain(|object| !object.is_in_crds);
                         objects.extend(offline.iter().filter(|object| object.is_in_crds).cloned());
                     }
@@ -231,19 +233,35 @@ impl NextRevision<'_> {
             };
 
         let message = error.to_string();
+        let shown = self.without_cluster_data(&message, offline.err());
+
         let is_forbidden = message.contains(" is forbidden: ");
         let is_refused = is_about_chart(&message) || message.contains("current release manifest");
-        if is_refused && !is_forbidden && (self.input.is_upgrade || offline.is_some()) {
-            self.refuse(&error);
+        if is_refused && !is_forbidden && (self.input.is_upgrade || offline.is_ok()) {
+            self.refuse(&shown);
             return true;
         }
 
         // A dry run does not install crds/, so it cannot resolve their kinds. The simulation does.
         let is_expected = is_forbidden || message.contains("no matches for kind");
         let kind = if is_forbidden { GapKind::Forbidden } else { GapKind::NotVerified };
-        let gap = Gap::new(kind, "the dry run of Helm", message);
+        let gap = Gap::new(kind, "the dry run of Helm", shown);
         self.change.gaps.push(if is_expected { gap.affecting_no_claim() } else { gap });
         false
+    }
+
+    /// A template's error may quote any Secret that Helm has read, unless the same error occurs without a cluster.
+    fn without_cluster_data(&self, message: &str, offline: Option<&RenderError>) -> String {
+        let message = message.replace("UPGRADE FAILED: ", "");
+        let is_same = offline.is_some_and(|error| error.to_string() == message);
+
+        match message.split([' ', '(', ')', '"']).find(|word| is_in_template(word)) {
+            Some(place) if !is_same => format!(
+                "helm failed at {}; its message may quote a Secret, so read it with `helm upgrade --dry-run=server`",
+                place.trim_end_matches(':')
+            ),
+            _ => message,
+        }
     }
 
     /// A template may fail only because `lookup` finds nothing.
@@ -254,7 +272,7 @@ impl NextRevision<'_> {
             && !(self.chart.uses_lookup() && is_in_template(&message))
     }
 
-    fn refuse(&mut self, error: &RenderError) {
+    fn refuse(&mut self, error: &str) {
         let title = format!("would be rejected: {error}");
         let finding =
             Finding::new(trial::codes::ARRIVAL_REFUSED, Outcome::Fail, release_of(&self.input), title)

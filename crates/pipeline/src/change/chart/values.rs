@@ -2,7 +2,7 @@
 
 use super::release_of;
 use object::{FieldPath, ObjectExt, Pointer, Value};
-use report::{Finding, Outcome};
+use report::{Finding, Impact, Outcome};
 use source::render::{self, ChartContents, ChartInput, ChartObject};
 use trial::codes;
 use view::PodSpec;
@@ -36,6 +36,11 @@ impl Comparison<'_> {
 
         let mut findings = self.pinned_images(&settings);
         findings.extend(self.ignored(&settings));
+        for finding in &mut findings {
+            finding.impact = Some(Impact::AtRisk);
+        }
+
+        // Users may want an old default, so this one stays a minor warning.
         findings.extend(self.old_defaults(&settings));
         findings
     }
