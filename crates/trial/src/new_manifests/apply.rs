@@ -80,7 +80,7 @@ impl<'a> Simulation<'a> {
         times: &'a WorkloadTimes<'a>,
         seed: u64,
     ) -> Result<Self, SimulationError> {
-        let mut state = simulation::initial_state(plan.cluster, seed)?;
+        let mut state = simulation::initial_state(plan.cluster, seed)?.with_established_crds();
 
         // A copy starts its workloads and binds its volumes only if it has a Deployment.
         let has_to_start =
@@ -263,7 +263,7 @@ impl<'a> Simulation<'a> {
         }
         if !self.pending.is_empty() {
             let failures = self.run(ESTABLISH)?;
-            reject(&failures, results);
+            reject(plan, &failures, results);
         }
         Ok(())
     }
@@ -288,7 +288,7 @@ impl<'a> Simulation<'a> {
     fn wait_for_rollouts(&mut self, results: &mut Results) -> Result<(), SimulationError> {
         let plan = self.plan;
         let failures = self.run(OBSERVE)?;
-        reject(&failures, results);
+        reject(plan, &failures, results);
 
         for extensions in 0.. {
             let view = self.state.view();
@@ -349,7 +349,7 @@ impl<'a> Simulation<'a> {
 
         let is_hook = |failure: &Failure<'_>| all.iter().any(|hook| hook.name() == failure.item.name());
         let (of_hooks, others): (Vec<_>, Vec<_>) = self.run(ESTABLISH)?.into_iter().partition(is_hook);
-        reject(&others, results);
+        reject(plan, &others, results);
 
         // Later failures may follow from the first, at which the tool stops.
         for failure in &of_hooks {
@@ -366,7 +366,7 @@ impl<'a> Simulation<'a> {
             if failure.is_wait {
                 self.stuck_hook.get_or_insert((name, phase.name(unit)));
             } else {
-                reject(std::slice::from_ref(failure), results);
+                reject(plan, std::slice::from_ref(failure), results);
             }
             for later in all.iter().skip_while(|hook| hook.name() != failure.item.name()).skip(1) {
                 self.reached.remove(&later.name());
@@ -507,7 +507,7 @@ struct Failure<'a> {
     is_wait: bool,
 }
 
-fn reject(failures: &[Failure<'_>], results: &mut Results) {
+fn reject(plan: &Plan<'_>, failures: &[Failure<'_>], results: &mut Results) {
     for Failure { item, message, .. } in failures {
         let resource = item.resource.group_resource().to_string();
 
@@ -516,7 +516,7 @@ fn reject(failures: &[Failure<'_>], results: &mut Results) {
         } else if message.starts_with("404 page not found") {
             results.doubt(Doubt::NotSimulated, item.name(), "its CRD is not established in the input");
         } else {
-            results.reject(item.name(), message.clone(), requests::remedy(message));
+            results.reject(item.name(), requests::with_field(plan, item, message), requests::remedy(message));
         }
     }
 }

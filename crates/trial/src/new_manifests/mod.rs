@@ -164,6 +164,7 @@ fn evaluate(
     removals::check(plan, &comparison, &references, results);
     new_pods::check_kubelets(plan, &comparison, results);
     rollouts::judge(plan, &comparison, results, chapter);
+    new_pods::explain_stateful_sets(&comparison, seed, results)?;
     new_pods::check_admission(plan, &comparison, seed, results)?;
     new_pods::start_cron_jobs(plan, &comparison, seed, results)?;
     effects::describe(plan, &comparison, times, results, chapter);

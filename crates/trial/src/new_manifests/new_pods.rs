@@ -193,6 +193,35 @@ pub(super) fn check_admission(
     Ok(())
 }
 
+/// Says why a StatefulSet gets no pod, for which its simulated controller records no Event.
+pub(super) fn explain_stateful_sets(
+    comparison: &Comparison,
+    seed: u64,
+    results: &mut Results,
+) -> Result<(), SimulationError> {
+    for finding in results.findings.iter_mut().filter(|it| it.code == rules::codes::WORKLOAD_UNAVAILABLE) {
+        let set = rules::harm::object_of(&comparison.after, &finding.object);
+        let Some(set) = set.filter(|it| it.kind() == "StatefulSet" && it["status"]["replicas"].int() == 0)
+        else {
+            continue;
+        };
+
+        // The name of the revision becomes a label, for which it may be too long.
+        let mut revisions =
+            comparison.changed.stored().list("controllerrevisions.apps", Some(set.namespace()));
+        let revision = revisions.find(|it| it.owners().any(|owner| owner.uid == set.uid()));
+        let label = ["spec", "template", "metadata", "labels", "controller-revision-hash"];
+        let set = set.clone().with(&label, revision.map_or("", ObjectExt::name));
+
+        if let Some((_, message)) = rejections(&comparison.changed, &[&set], seed)?.pop_first() {
+            finding.title = format!("cannot create its pods: {message}");
+            finding.remedy =
+                vec!["correct the pod template, or shorten a name that is too long for a label".to_owned()];
+        }
+    }
+    Ok(())
+}
+
 /// Starts one pod of each changed CronJob on a further copy, because its schedule may not come round in the simulation.
 pub(super) fn start_cron_jobs(
     plan: &Plan<'_>,

@@ -290,6 +290,16 @@ pub(super) fn without_patch(message: &str) -> &str {
     message
 }
 
+/// Names the field that has the wrong type, which the API server does for a creation but not for a patch.
+pub(super) fn with_field(plan: &Plan<'_>, item: &Item, message: &str) -> String {
+    let is_bare =
+        ["cannot convert", "cannot restore", "unrecognized type"].iter().any(|it| message.starts_with(it));
+    let of_creation =
+        || crate::manifests::rejections(plan.cluster, std::slice::from_ref(&item.object)).pop()?;
+
+    is_bare.then(of_creation).flatten().unwrap_or_else(|| message.to_owned())
+}
+
 /// Returns what to do about a message of the API server.
 pub(super) fn remedy(message: &str) -> &'static str {
     if message.starts_with("Apply failed with") {

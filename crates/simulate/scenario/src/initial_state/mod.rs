@@ -179,6 +179,26 @@ impl InitialState {
         self.assuming(&assumed)
     }
 
+    /// Serves the kinds of the CRDs that the input has as manifests. An API server establishes a CRD only when one is written.
+    #[must_use]
+    pub fn with_established_crds(self) -> Self {
+        let mut established = Vec::new();
+
+        for crd in self.stored.list("customresourcedefinitions.apiextensions.k8s.io", None) {
+            if crd["status"]["conditions"].is_empty() {
+                let mut crd = crd.clone().with(&["status", "acceptedNames"], &crd["spec"]["names"]);
+                for condition in ["NamesAccepted", "Established"] {
+                    crd.push(
+                        &["status", "conditions"],
+                        object::value!({"type": condition, "status": "True"}),
+                    );
+                }
+                established.push(crd);
+            }
+        }
+        Self { stored: with_objects(self.stored, self.version, &established), ..self }
+    }
+
     /// Returns the copy with the surge nodes that a platform adds when these nodes are drained, wave by wave. For a node that gets a
     /// surge node, `pool_of` returns its pool and the labels of a new node.
     #[must_use]

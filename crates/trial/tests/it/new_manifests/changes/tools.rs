@@ -258,3 +258,28 @@ fn without_its_storage_a_claim_may_grow_but_not_change_its_access_mode() {
     );
     assert_eq!(outcome(old.clone().with(&["spec", "accessModes"], value!(["ReadWriteMany"]))), Outcome::Fail);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_custom_resource_is_validated_against_a_crd_of_the_context() {
+    let with = |new: Value| {
+        let mut change = change(vec![unit(Tool::Flux, vec![cache(1)], vec![new])]);
+        change.context.push(ChangeUnit::new(vec![parse(CRD)], "shop"));
+        on_cluster(change.installed_objects(), &change)
+    };
+
+    assert_eq!(row(&with(cache(2)), "Cache shop/cart")[0], "changed");
+    assert_fails(&with(cache(1).with(&["spec", "sise"], 2)), "ARRIVAL_REFUSED", "sise");
+}
+
+#[test]
+fn a_field_of_the_wrong_type_is_named() {
+    let chapter = edit(Tool::Helm3, settings(), settings().with(&["metadata", "labels", "version"], 1));
+    assert_fails(&chapter, "ARRIVAL_REFUSED", "metadata.labels");
+}
+
+#[test]
+fn a_stateful_set_whose_name_is_too_long_for_its_pods_says_so() {
+    let set = web("").with(&["kind"], "StatefulSet").with(&["metadata", "name"], "a".repeat(58));
+    assert_fails(&check(&[], &[set], None), "WORKLOAD_UNAVAILABLE", "no more than 63");
+}
