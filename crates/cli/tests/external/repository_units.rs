@@ -111,6 +111,15 @@ fn charts_and_dependencies_are_downloaded_only_on_request() {
         check(&cli, "shop", "shop_alone");
         cli.write("shop/values.yaml", "web: {enabled: true, a: dependency}");
         check(&cli, "shop", "--download");
+
+        cli.write(
+            "parts/kustomization.yaml",
+            format!(
+                "{{namespace: shop, images: [{{name: a, newTag: b}}], resources: ['{url}/a.yaml', local]}}"
+            ),
+        );
+        cli.write("parts/local/kustomization.yaml", "configMapGenerator: [{name: local_part}]");
+        check(&cli, "parts", "shop/local_part");
         assert!(server.requests().is_empty());
 
         check(&cli, "flux --download", "patched/cart_map_variable_target");
@@ -148,7 +157,9 @@ fn results_do_not_depend_on_the_builds_of_the_tools() {
         cli.write("twice/base/kustomization.yaml", "resources: [a.yaml]");
         cli.write("twice/a.yaml", KUSTOMIZATION);
         cli.write("twice/base/a.yaml", KUSTOMIZATION);
-        check(&cli, "twice", "kubectl failed: merging from path 'base'");
+        check(&cli, "twice", "is also defined in a.yaml");
+        cli.write("twice/base/kustomization.yaml", "nameSufix: a");
+        check(&cli, "twice", "kubectl failed: accumulation of path 'base'");
         Ok(())
     });
 }

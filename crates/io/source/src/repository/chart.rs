@@ -128,7 +128,13 @@ impl Chart {
 
         let mut objects = Vec::new();
         for rendered in self.template(repository, &input, &staging)? {
-            assumptions.extend(rendered.unknown_fields());
+            // Only `helm test` creates a test hook, whose name is often random.
+            if !matches!(
+                rendered.object.annotation("helm.sh/hook"),
+                Some("test" | "test-success" | "test-failure")
+            ) {
+                assumptions.extend(rendered.unknown_fields());
+            }
             objects.push(self.located(rendered));
         }
         objects.retain(|it| !(self.skips_crds && it.is_in_crds));

@@ -18,7 +18,7 @@ use crate::SourceError;
 use crate::render::ValuesFile;
 use object::{ObjectExt, OrderBy, Value};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 /// For each file with declarations, the files that they deploy as they are written.
@@ -87,7 +87,9 @@ impl Discovery<'_> {
         let mut overlays = outermost_overlays(repository, &|_| true);
 
         let mut files: Vec<&PathBuf> = targets.keys().copied().collect();
-        files.sort_by_cached_key(|file| Reverse(reach(targets, file)));
+        let reaches: HashMap<&PathBuf, usize> =
+            files.iter().map(|file| (*file, reach(targets, file))).collect();
+        files.order_by_key(|file| Reverse(reaches[file]));
 
         for file in files {
             if self.used.contains(file) {
@@ -177,10 +179,7 @@ impl Discovery<'_> {
                 continue;
             }
 
-            // A directory may have the same name as a hidden value, such as a region.
             let mut unit = recipe.unit;
-            unit.directory.iter().filter_map(|name| name.to_str()).for_each(redact::add_name);
-
             let count = counts.entry((unit.environment.clone(), unit.name.clone())).or_default();
             *count += 1;
             if *count > 1 {

@@ -6,17 +6,21 @@ use super::kustomization::{self, KUSTOMIZATIONS, References, included, is_remote
 use super::manifests::{identity, settings};
 use super::placeholders::replace_in_file;
 use super::staging::Staging;
-use super::tree::{Tree, join, parent};
+use super::tree::{Tree, join, parent, shown};
 use super::unit::{RenderedObject, Tool, UnitError};
 use super::{Repository, non_empty, scalar_text};
 use crate::render::{self, RenderError};
 use object::{ObjectExt, Value, value, yaml};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The file through which the output of Helm reaches Kustomize.
 const HELM_OUTPUT: &str = "seaworthy-helm-output.yaml";
+
+/// The fields of a kustomization that modify each object without regard to the others.
+const PER_OBJECT_FIELDS: [&str; 6] =
+    ["namespace", "images", "labels", "commonLabels", "commonAnnotations", "patches"];
 
 #[derive(Clone)]
 pub(super) struct Overlay {
@@ -80,16 +84,28 @@ impl Overlay {
             return Vec::new();
         }
 
-        let namespace = non_empty(&self.edits["namespace"]).or(non_empty(&self.original["namespace"]));
-        let patches = &self.edits["patches"];
-        let other_edits = self.edits.clone().with(&["patches"], Value::Null);
-        let rest = edited(&self.original, &other_edits).with(&["namespace"], Value::Null);
-        if !only_lists(&rest) || patches.items().iter().any(|patch| patch["target"].is_empty()) {
+        let mut rest = edited(&self.original, &self.edits);
+        let mut edits = Value::map();
+        for field in PER_OBJECT_FIELDS {
+            edits.set(&[field], rest.remove(&[field]));
+        }
+
+        // A patch without a target fails in every part that lacks its object.
+        let is_portable = |patch: &Value| !patch["target"].is_empty() && patch["path"].is_empty();
+        if !only_lists(&rest) || !edits["patches"].items().iter().all(is_portable) {
             return Vec::new();
         }
 
+        // The images of a base are replaced first, and then again by the kustomization that includes it.
+        let images = edits.remove(&["images"]).unwrap_or_default();
+        let part = |file: &Path, mut content: Value| {
+            for image in images.items() {
+                content.push(&["images"], image);
+            }
+            Self::new(repository, file, content, edits.clone())
+        };
+
         let tree = &repository.tree;
-        let edits = value!({"namespace": namespace, "patches": patches});
         let mut parts = Vec::new();
         let mut files = Vec::new();
         for reference in included(&self.original).filter(|reference| !is_remote(reference)) {
@@ -97,13 +113,16 @@ impl Overlay {
                 continue;
             };
             match kustomization::file_in(tree, &path) {
-                Some(file) => parts.push(Self::open(repository, &file, edits.clone())),
+                Some(file) => parts.push(match settings(tree, &file) {
+                    Ok(content) => part(&file, content),
+                    Err(_) => Self::open(repository, &file, Value::Null),
+                }),
                 None => files.push(reference),
             }
         }
 
         if !files.is_empty() {
-            parts.push(Self::new(repository, &self.file, value!({"resources": files}), edits));
+            parts.push(part(&self.file, value!({"resources": files})));
         }
         parts
     }
@@ -169,6 +188,24 @@ impl Overlay {
         for manifests in self.references.resources.iter().map(|file| tree.manifests(file)) {
             if let Some(error) = manifests.error.clone().or_else(|| manifests.duplicate_key()) {
                 return error;
+            }
+        }
+
+        let mut defined_in = BTreeMap::new();
+        for file in &self.references.resources {
+            // Bases may give equal objects different names or namespaces, so Kustomize must have complained.
+            for object in tree.manifests(file).values() {
+                if let Some(first) = defined_in.insert(identity(object), file)
+                    && is_reported_twice(&error, object)
+                {
+                    let message = format!(
+                        "{} {} is also defined in {}",
+                        object.kind(),
+                        object.full_name(),
+                        shown(first)
+                    );
+                    return UnitError::failed(file, message);
+                }
             }
         }
 
@@ -254,6 +291,12 @@ pub(super) fn post_render(
         patched.push(RenderedObject { object, ..before.cloned().unwrap_or_default() });
     }
     Ok(patched)
+}
+
+fn is_reported_twice(error: &RenderError, object: &Value) -> bool {
+    let message = error.to_string();
+    let id = message.rsplit_once("already registered id: ").map_or("", |(_, id)| id);
+    id.starts_with(&format!("{}.", object.kind())) && id.contains(&format!("/{}.", object.name()))
 }
 
 fn as_yaml(objects: &[RenderedObject]) -> String {
