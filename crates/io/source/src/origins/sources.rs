@@ -175,8 +175,8 @@ impl Sources {
 
     /// Returns the nodes that may set a field, the most likely first.
     pub(super) fn places(&self, field: &[String]) -> Vec<Place> {
-        let mut places =
-            Vec::from_iter(self.manifest.iter().map(|manifest| follow(&self.object, manifest, field)));
+        let mut places: Vec<Place> =
+            self.manifest.iter().map(|manifest| follow(&self.object, manifest, field)).collect();
 
         for patch in &self.patches {
             if patch.value.as_list().is_none() {
