@@ -109,10 +109,10 @@ pub(crate) fn without_secrets(object: &Value) -> Option<String> {
 
     let whole = parse(object).ok()?;
     let mut release = value!({"chart": {"metadata": &whole["chart"]["metadata"]}});
-    if !whole["config"].is_empty() {
+    if !whole["config"].is_empty() || whole[VALUES_REMOVED].bool() {
         release.set(&[VALUES_REMOVED], true);
     }
-    for field in ["name", "namespace", "version", "apply_method", VALUES_REMOVED] {
+    for field in ["name", "namespace", "version", "apply_method"] {
         release.set_or_omit(&[field], &whole[field]);
     }
     for field in ["status", "first_deployed", "last_deployed"] {
