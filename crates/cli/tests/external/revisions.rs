@@ -1,6 +1,6 @@
 //! `trial --base` on Git repositories.
 
-use crate::external::tools::conda_program;
+use crate::external::tools::{conda_program, kubectls};
 use std::process::Command;
 use testkit::{Cli, with_tools};
 
@@ -73,6 +73,7 @@ fn only_changed_units_are_simulated_and_the_checkout_stays_as_it_is() {
         &cli,
         "for key in filter.mark.smudge filter.mark.clean core.fsmonitor; do git config $key 'touch ran; cat'; done",
     );
+    cli.write("compose.yaml", "services: {web: {image: web}}");
     trial(&cli, "HEAD --require-go", 0, &["Decision: Go", "the manifests are the same as in HEAD"]);
 
     cli.write("web/all.yaml", WEB.replace("web:1", "web:2"));
@@ -196,6 +197,26 @@ fn options_that_match_nothing_are_errors() {
     trial(&cli, "HEAD --environment prod", 2, &["no environment \"prod\""]);
     trial(&cli, "HEAD --set a=b", 2, &["need a chart"]);
     trial(&cli, "HEAD --to 1.36", 2, &["--to needs a cluster"]);
+}
+
+#[test]
+#[ignore = "needs git and kubectl"]
+fn an_edit_that_fails_in_several_overlays_is_explained_once() {
+    with_tools(|| {
+        let kubectl = kubectls()?.pop().expect("at least one").path;
+        let cli = repository(&[
+            ("base/web.yaml", WEB),
+            ("base/kustomization.yaml", "resources: [web.yaml]"),
+            ("prod/kustomization.yaml", "{resources: [../base], namespace: prod}"),
+            ("staging/kustomization.yaml", "{resources: [../base], namespace: staging}"),
+        ]);
+        let cli = cli.with_env("PATH", &format!("{}:{PATH}", kubectl.parent().unwrap().display()));
+
+        cli.write("base/web.yaml", WEB.replace("app: web", "app: site"));
+        let text = trial(&cli, "HEAD", 1, &["FAIL Your change in prod", "FAIL Your change in staging"]);
+        assert_eq!(text.matches("base/web.yaml:5").count(), 1, "{text}");
+        Ok(())
+    });
 }
 
 #[test]

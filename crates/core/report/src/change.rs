@@ -70,7 +70,7 @@ pub(crate) fn among(chapters: &[Chapter]) -> Option<&[Chapter]> {
     chapters.split(|chapter| !is_change(chapter)).find(|adjacent| !adjacent.is_empty())
 }
 
-fn environment_of(chapter: &Chapter) -> Option<&str> {
+pub(crate) fn environment_of(chapter: &Chapter) -> Option<&str> {
     chapter.id.strip_prefix(CHAPTER)?.strip_prefix('/')
 }
 

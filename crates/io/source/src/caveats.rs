@@ -28,7 +28,7 @@ impl Caveats {
     }
 
     pub fn add_gaps(&mut self, unit: &Unit) {
-        let gap = |reason: &String| Gap::new(GapKind::NotVerified, &unit.name, reason);
+        let gap = |reason: &String| Gap::new(GapKind::NotVerified, unit.shown_name(), reason);
 
         if let Rendering::Unknown(reason) = &unit.rendering {
             self.unrendered.push(gap(reason));

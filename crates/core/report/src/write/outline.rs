@@ -1,5 +1,6 @@
 //! The ranked findings of a report, as the writers present them.
 
+use crate::change::environment_of;
 use crate::codes;
 use crate::rank::{Ranked, rank};
 use crate::{Finding, Impact, ObjectRef, Outcome, Report, Standing, plural};
@@ -72,12 +73,14 @@ impl<'a> Outline<'a> {
     /// already names its cluster.
     pub(super) fn chapter_of(&self, entry: &Ranked<'_>) -> Option<&'a str> {
         let chapter = &self.report.chapters[entry.chapter];
-        (self.is_mixed && chapter.cluster.is_none()).then_some(chapter.title.as_str())
+        (self.is_mixed && chapter.cluster.is_none() && environment_of(chapter).is_none())
+            .then_some(chapter.title.as_str())
     }
 
     /// Returns the counted root causes, the most urgent first: those that need action, and the minor ones.
     ///
-    /// Warnings with the same code are one entry. A failure is part of another entry only as a symptom.
+    /// Warnings with the same code are one entry. A failure is part of another entry only as a symptom, or if one edit
+    /// causes it in several environments.
     pub(super) fn causes(&self) -> (Vec<Cause<'a>>, Vec<Cause<'a>>) {
         let mut causes: Vec<Cause<'a>> = Vec::new();
         let mut places = BTreeMap::new();
@@ -98,7 +101,14 @@ impl<'a> Outline<'a> {
                 root.consequences.first().filter(|_| root.code == codes::LOSS_NOT_SURVIVED)
             };
 
-            let key = (entry.chapter, &root.code, distinction, needs_action);
+            let key = if environment_of(&self.report.chapters[entry.chapter]).is_some() {
+                // Overlays give one object many names, but it has one place in the source.
+                let source =
+                    root.shown_location().map_or_else(|| root.object.to_string(), |place| place.to_string());
+                (None, &root.code, distinction.map(|_| source), needs_action)
+            } else {
+                (Some(entry.chapter), &root.code, distinction.cloned(), needs_action)
+            };
             let place = *places.entry(key).or_insert(causes.len());
             if let Some(cause) = causes.get_mut(place) {
                 cause.related.extend(members());

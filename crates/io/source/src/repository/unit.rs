@@ -59,6 +59,15 @@ pub struct Unit {
 }
 
 impl Unit {
+    /// Returns the name for a sentence, in which a single dot would be lost.
+    pub fn shown_name(&self) -> &str {
+        match (self.name.as_str(), self.tool) {
+            (".", Tool::Helm) => "the chart",
+            (".", _) => "the top directory",
+            (name, _) => name,
+        }
+    }
+
     /// Returns the objects, or nothing if the unit was not rendered.
     pub fn objects(&self) -> &[RenderedObject] {
         match &self.rendering {

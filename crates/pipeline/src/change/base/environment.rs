@@ -92,7 +92,7 @@ impl Units<'_> {
                 if old.map_or(new.declared_by.is_some(), is_rendered) {
                     change.findings.push(not_rendered(new, problem, work_tree));
                 } else {
-                    change.gaps.push(Gap::new(GapKind::Unreadable, &new.name, problem.to_string()));
+                    change.gaps.push(Gap::new(GapKind::Unreadable, new.shown_name(), problem.to_string()));
                 }
                 return false;
             }
@@ -104,7 +104,11 @@ impl Units<'_> {
 
         if old.is_some_and(|old| !is_rendered(old)) {
             let reason = "it cannot be rendered, so the change was tested as a first installation";
-            change.gaps.push(Gap::new(GapKind::NotVerified, format!("{} in the base", new.name), reason));
+            change.gaps.push(Gap::new(
+                GapKind::NotVerified,
+                format!("{} in the base", new.shown_name()),
+                reason,
+            ));
         }
 
         if !is_plain(new) {
@@ -169,7 +173,7 @@ impl Units<'_> {
         } else {
             return true;
         };
-        change.gaps.push(Gap::new(GapKind::NotSimulated, &old.name, reason));
+        change.gaps.push(Gap::new(GapKind::NotSimulated, old.shown_name(), reason));
         false
     }
 

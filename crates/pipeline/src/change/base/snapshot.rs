@@ -42,8 +42,8 @@ impl Snapshot {
         let mut links = Vec::new();
         snapshot.add_commit(git, commit, Path::new(""), &mut links)?;
 
-        let files = snapshot.unchanged.iter().chain(&snapshot.edited);
-        let charts: Vec<PathBuf> = files.filter(|file| file.ends_with("Chart.yaml")).cloned().collect();
+        let charts: Vec<PathBuf> =
+            snapshot.files().filter(|file| file.ends_with("Chart.yaml")).cloned().collect();
         for chart in charts {
             snapshot.add_dependencies(&chart).map_err(unreadable)?;
         }
@@ -59,6 +59,11 @@ impl Snapshot {
             std::os::unix::fs::symlink(target, path).map_err(unreadable)?;
         }
         Ok(snapshot)
+    }
+
+    /// Returns the regular files of both versions.
+    pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.unchanged.iter().chain(&self.edited)
     }
 
     /// Returns whether a file was added, edited or deleted in the working tree.
