@@ -163,3 +163,27 @@ fn results_do_not_depend_on_the_builds_of_the_tools() {
         Ok(())
     });
 }
+
+#[test]
+#[ignore = "needs kubectl and helm"]
+fn a_chart_of_applications_passes_its_values_down() {
+    with_tools(|| {
+        let cli = with_chart()?;
+        let declare = |chart: &str, path: &str, value: &str| {
+            cli.write(&format!("{chart}/Chart.yaml"), "{apiVersion: v2, name: apps, version: 1.0.0}");
+            let application = format!(
+                "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: {path}}}\n\
+                 spec: {{source: {{repoURL: shop, path: {path}, helm: {{values: 'a: {value}'}}}}}}"
+            );
+            cli.write(&format!("{chart}/templates/{path}.yaml"), application);
+        };
+        declare("team", "web", "{{ .Values.a }}");
+        declare("top", "team", "passed");
+        declare("top", "typo", "passed");
+
+        let transcript = cli.run(["check", "-f", "."]).transcript();
+        assert!(transcript.contains("web_passed") && !transcript.contains("web___"), "{transcript}");
+        assert!(transcript.contains("the path typo does not exist"), "{transcript}");
+        Ok(())
+    });
+}

@@ -54,6 +54,16 @@ impl Declaration {
         ObjectRef::of(&self.definition.object).to_string()
     }
 
+    /// Returns the names of the declarations that Flux applies first.
+    pub(super) fn depends_on(&self) -> Vec<String> {
+        let object = &self.definition.object;
+        let name = |entry: &Value| {
+            let namespace = entry["namespace"].as_str().unwrap_or(object.namespace());
+            ObjectRef::new("", object.kind(), namespace, entry["name"].str()).to_string()
+        };
+        object["spec"]["dependsOn"].items().iter().map(name).collect()
+    }
+
     /// Returns the names of the ConfigMaps, Secrets and chart sources that it needs, and that no unit has produced so far.
     pub(super) fn missing(&self, catalog: &Catalog) -> BTreeSet<String> {
         let object = &self.definition.object;

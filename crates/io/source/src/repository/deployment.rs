@@ -4,9 +4,10 @@ use super::Repository;
 use super::catalog::{Catalog, Definition};
 use super::declaration::{Declaration, Kind};
 use super::recipe::Recipe;
-use super::unit::{RenderedObject, Rendering};
+use super::unit::{RenderedObject, Rendering, UnitError};
 use crate::SourceError;
 use object::ObjectExt;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
@@ -23,8 +24,8 @@ struct Deployment {
     waiting: Vec<Declaration>,
     /// By environment.
     catalogs: BTreeMap<String, Catalog>,
-    /// The environment and name of each declaration so far. The root of an environment usually deploys itself.
-    seen: BTreeSet<(String, String)>,
+    /// The `dependsOn` of each declaration so far, by its environment and name.
+    dependencies: BTreeMap<(String, String), Vec<String>>,
 }
 
 /// Returns the recipes of `roots` and of everything that they deploy.
@@ -106,11 +107,32 @@ impl Deployment {
                 || definition.own_files.iter().any(|file| repository.layout.is_requested(file));
             let declaration =
                 Declaration { kind, definition, environment: environment.clone(), is_requested, is_rendered };
-            if self.seen.insert((environment.clone(), declaration.name())) {
+
+            // An Application from a template was not among the files.
+            if kind == Kind::Application {
+                repository.layout.count_paths(&repository.tree, &rendered.object);
+            }
+
+            // The root of an environment usually declares itself again.
+            if let Entry::Vacant(entry) = self.dependencies.entry((environment.clone(), declaration.name())) {
+                entry.insert(declaration.depends_on());
                 self.waiting.push(declaration);
             }
         }
         self.finished.push(recipe);
+    }
+
+    fn waits_for_itself(&self, declaration: &Declaration) -> bool {
+        let mut reached = BTreeSet::new();
+        let mut pending = declaration.depends_on();
+        while let Some(name) = pending.pop() {
+            if reached.insert(name.clone())
+                && let Some(next) = self.dependencies.get(&(declaration.environment.clone(), name))
+            {
+                pending.extend_from_slice(next);
+            }
+        }
+        reached.contains(&declaration.name())
     }
 
     fn next_batch(&mut self, repository: &Repository<'_>) -> Vec<Recipe> {
@@ -134,7 +156,16 @@ impl Deployment {
         let mut recipes = Vec::new();
         for (declaration, names) in std::mem::take(&mut self.waiting).into_iter().zip(&missing) {
             if Some(rank(&declaration, names)) == first {
-                recipes.extend(declaration.recipes(repository, &self.catalogs[&declaration.environment]));
+                for mut recipe in declaration.recipes(repository, &self.catalogs[&declaration.environment]) {
+                    if self.waits_for_itself(&declaration) {
+                        let message = format!(
+                            "{} waits for itself through dependsOn, so Flux never applies it",
+                            declaration.name()
+                        );
+                        recipe.error = Some(UnitError::failed(&declaration.definition.file, message));
+                    }
+                    recipes.push(recipe);
+                }
             } else {
                 self.waiting.push(declaration);
             }

@@ -48,7 +48,7 @@ pub(super) fn units(repository: &Repository<'_>) -> Result<Vec<Unit>, SourceErro
     // A chart of Applications is a root too, which only rendering reveals.
     let (roots, mut charts): (Vec<_>, Vec<_>) =
         discovery.charts()?.into_iter().partition(|chart| chart.may_declare_units(tree));
-    discovery.add(roots)?;
+    discovery.add_root_charts(roots)?;
 
     let overlays = outermost_overlays(repository, &|file| discovery.is_available(file));
     discovery.add(overlays)?;
@@ -70,10 +70,30 @@ impl Discovery<'_> {
     }
 
     fn add(&mut self, roots: Vec<Recipe>) -> Result<(), SourceError> {
-        for recipe in follow(self.repository, roots)? {
-            self.used.extend(recipe.own_files.iter().cloned());
-            self.recipes.push(recipe);
+        self.keep(follow(self.repository, roots)?);
+        Ok(())
+    }
+
+    fn keep(&mut self, recipes: Vec<Recipe>) {
+        self.used.extend(recipes.iter().flat_map(|recipe| recipe.own_files.iter().cloned()));
+        self.recipes.extend(recipes);
+    }
+
+    /// A chart that another one deploys is no root, so whatever it declares with its default values is dropped.
+    fn add_root_charts(&mut self, charts: Vec<Recipe>) -> Result<(), SourceError> {
+        let deploys = |recipes: &[Recipe], chart: &Path| recipes.iter().any(|it| it.unit.directory == chart);
+
+        let mut by_root: BTreeMap<PathBuf, Vec<Recipe>> = BTreeMap::new();
+        for chart in charts {
+            let directory = chart.unit.directory.clone();
+            if !by_root.values().any(|recipes| deploys(recipes, &directory)) {
+                let recipes = follow(self.repository, vec![chart])?;
+                by_root.retain(|earlier, _| !deploys(&recipes, earlier));
+                by_root.insert(directory, recipes);
+            }
         }
+
+        self.keep(by_root.into_values().flatten().collect());
         Ok(())
     }
 

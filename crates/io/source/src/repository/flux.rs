@@ -60,7 +60,8 @@ pub(super) fn read_common_fields(spec: &Value, recipe: &mut Recipe) {
     if let Some(cluster) =
         non_empty(&kubeconfig["secretRef"]["name"]).or(non_empty(&kubeconfig["configMapRef"]["name"]))
     {
-        recipe.unit.environment = format!("{}:{cluster}", recipe.unit.environment);
+        let namespace = recipe.unit.declared_by.as_ref().map_or("", |object| object.namespace.as_str());
+        recipe.unit.environment = format!("{}:{namespace}/{cluster}", recipe.unit.environment);
     }
 }
 

@@ -15,6 +15,7 @@ use crate::{FILES_MAX, SourceError};
 use object::{ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 /// Larger files are dumps or bundles of CRDs, and are not searched for declarations.
 const SEARCHED_BYTES_MAX: u64 = 4 << 20;
@@ -32,8 +33,8 @@ pub(super) struct Layout {
     pub declarations: Vec<Definition>,
     /// The Flux sources, as they are written.
     pub sources: Catalog,
-    /// The names under which declarations refer to this repository.
-    own_names: BTreeSet<String>,
+    /// For each repository that declarations name, those of their paths that exist here.
+    existing_paths: Mutex<BTreeMap<String, BTreeSet<String>>>,
 }
 
 impl Layout {
@@ -69,7 +70,9 @@ impl Layout {
             }
         }
 
-        layout.find_own_names(tree);
+        for declaration in &layout.declarations {
+            layout.count_paths(tree, &declaration.object);
+        }
         Ok(layout)
     }
 
@@ -116,37 +119,25 @@ impl Layout {
         }
     }
 
-    /// Takes this repository to be the one of which the most paths exist here. Git's remotes would not do, because a fork has
-    /// other ones and an exported revision has none.
-    fn find_own_names(&mut self, tree: &Tree) {
-        let mut existing: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    /// Records which paths of a declaration exist here, as evidence for [`Self::require_own`].
+    pub(super) fn count_paths(&self, tree: &Tree, declaration: &Value) {
+        let mut existing = self.existing_paths.lock().unwrap_or_else(PoisonError::into_inner);
         let mut count = |url: &str, path: &str| {
             if self.has_subdirectory(tree, path) {
                 existing.entry(repository_name(url)).or_default().insert(path.to_owned());
             }
         };
 
-        for Definition { object, .. } in &self.declarations {
-            let spec = &object["spec"];
-            for (holder, field) in [(spec, "path"), (&spec["chart"]["spec"], "chart")] {
-                let reference = &holder["sourceRef"];
-                if !reference.is_null()
-                    && !matches!(reference["kind"].str(), "HelmRepository" | ARTIFACT_KIND)
-                {
-                    count(flux::url(self.sources.get(object, reference), reference), holder[field].str());
-                }
-            }
-            for source in argo::sources(spec) {
-                count(source["repoURL"].str(), source["path"].str());
+        let spec = &declaration["spec"];
+        for (holder, field) in [(spec, "path"), (&spec["chart"]["spec"], "chart")] {
+            let reference = &holder["sourceRef"];
+            if !reference.is_null() && !matches!(reference["kind"].str(), "HelmRepository" | ARTIFACT_KIND) {
+                count(flux::url(self.sources.get(declaration, reference), reference), holder[field].str());
             }
         }
-
-        let most = existing.values().map(BTreeSet::len).max();
-        self.own_names = existing
-            .into_iter()
-            .filter(|(_, paths)| Some(paths.len()) == most)
-            .map(|(name, _)| name)
-            .collect();
+        for source in argo::sources(spec) {
+            count(source["repoURL"].str(), source["path"].str());
+        }
     }
 
     pub(super) fn has_subdirectory(&self, tree: &Tree, path: &str) -> bool {
@@ -154,11 +145,16 @@ impl Layout {
             && self.locate(tree, path).is_ok_and(|path| tree.exists(&path))
     }
 
-    /// Fails unless a URL, of which a declaration uses `path`, stands for this repository.
+    /// Fails unless a URL, of which a declaration uses `path`, stands for this repository. That is the one of which the most
+    /// paths exist here. Git's remotes would not do, because a fork has other ones and an exported revision has none.
     pub(super) fn require_own(&self, tree: &Tree, url: &str, path: &str) -> Result<(), UnitError> {
-        if self.own_names.contains(&repository_name(url))
-            || self.own_names.is_empty() && self.has_subdirectory(tree, path)
-        {
+        let existing = self.existing_paths.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_own = match existing.values().map(BTreeSet::len).max() {
+            Some(most) => existing.get(&repository_name(url)).is_some_and(|paths| paths.len() == most),
+            None => self.has_subdirectory(tree, path),
+        };
+
+        if is_own {
             return Ok(());
         }
         Err(UnitError::Unknown(format!("its source {} is another repository", shown_url(url))))
@@ -176,7 +172,8 @@ impl Layout {
         if tree.exists(&from_root) {
             return Ok(from_root);
         }
-        let nested = self.paths.iter().map(|start| start.join(&from_root)).find(|path| tree.exists(path));
+        let starts = self.paths.iter().filter(|start| !self.charts.contains(*start));
+        let nested = starts.map(|start| start.join(&from_root)).find(|path| tree.exists(path));
         Ok(nested.unwrap_or(from_root))
     }
 

@@ -239,3 +239,28 @@ fn a_generated_artifact_stands_for_its_directory_unless_files_are_moved() {
         assert!(lines[0].ends_with(expected), "{lines:?}");
     }
 }
+
+#[test]
+fn remote_clusters_stay_apart_and_a_cycle_of_dependencies_fails() {
+    let files = TestDir::new();
+    files.write("apps/web.yaml", config_map("web", ""));
+    let write = |namespace: &str, other: &str| {
+        let spec = format!(
+            "path: apps, kubeConfig: {{secretRef: {{name: admin}}}}, dependsOn: [{{name: apps, namespace: {other}}}]"
+        );
+        files.write(&format!("hub/{namespace}.yaml"), flux(&format!("apps, namespace: {namespace}"), &spec));
+    };
+
+    write("prod", "test");
+    write("test", "elsewhere");
+    let expected =
+        ["hub:prod/admin | Kustomization prod/apps | web", "hub:test/admin | Kustomization test/apps | web"];
+    assert_eq!(summary(&read(files.path(), "apps")), expected);
+
+    write("test", "prod");
+    let lines = summary(&read(files.path(), "apps"));
+    assert!(
+        lines[0].contains("failed: hub/prod.yaml: Kustomization prod/apps waits for itself"),
+        "{lines:?}"
+    );
+}
