@@ -91,6 +91,17 @@ fn add_template<'a>(found: &mut Edges<'a>, template: PodTemplate<'a>) {
         let pointer = format!("{}{}", template.pointer, reference.pointer());
         found.add(&pointer, &target, need);
 
+        if let Some(volume) = volume
+            && matches!(reference.place, ReferencePlace::Volume { .. })
+            && reference.is_configuration()
+            && reference.items().is_empty()
+        {
+            for file in template.spec().all_containers().flat_map(|container| named_files(container, volume))
+            {
+                found.add_part(pointer.clone(), &target, Some(Part::Key(file)), need.min(Need::Serves));
+            }
+        }
+
         let source = pointer.rsplit_once('/').map_or("", |(source, _)| source);
         for (at, key) in reference.keys().into_iter().enumerate() {
             let pointer = match reference.place {
@@ -100,6 +111,35 @@ fn add_template<'a>(found: &mut Edges<'a>, template: PodTemplate<'a>) {
             found.add_part(pointer, &target, Some(Part::Key(key)), need);
         }
     }
+}
+
+/// Returns the files of a volume that a container mounts singly, or names in its command or variables.
+fn named_files<'a>(container: &'a Value, volume: &str) -> Vec<&'a str> {
+    let mounts = container["volumeMounts"].items();
+    let variables = container["env"].items().iter().map(|variable| &variable["value"]);
+    let texts = container["command"].items().iter().chain(container["args"].items()).chain(variables);
+    let words: Vec<&str> =
+        texts.flat_map(|text| text.str().split([' ', '\n', '=', ',', ';', ':', '"', '\''])).collect();
+
+    let mut files = Vec::new();
+    for mount in mounts.iter().filter(|mount| mount["name"] == volume) {
+        if !mount["subPath"].is_empty() {
+            files.push(mount["subPath"].str());
+            continue;
+        }
+
+        // Another volume may be mounted inside this one.
+        let directory = format!("{}/", mount["mountPath"].str().trim_end_matches('/'));
+        let own = words.iter().copied().filter(|word| {
+            mounts.iter().all(|other| other["mountPath"].str().trim_end_matches('/') != *word)
+        });
+        files.extend(own.filter_map(|word| word.strip_prefix(directory.as_str())));
+    }
+
+    files.retain(|file| {
+        !file.ends_with('.') && file.chars().all(|it| it.is_ascii_alphanumeric() || "-._".contains(it))
+    });
+    files
 }
 
 fn add_backends(found: &mut Edges<'_>) {
@@ -133,6 +173,11 @@ fn add_service(found: &mut Edges<'_>) {
         // A container may listen on a number that it does not declare.
         let need = if port[field].as_str().is_some() { Need::Required } else { Need::Optional };
         found.add_part(format!("/spec/ports/{at}/{field}"), &pods, Part::port(&port[field]), need);
+
+        if let Some(Part::Port(target)) = Part::port(&port[field]) {
+            let protocol = Part::Protocol(target, port["protocol"].as_str().unwrap_or("TCP"));
+            found.add_part(format!("/spec/ports/{at}/protocol"), &pods, Some(protocol), Need::Serves);
+        }
     }
 }
 

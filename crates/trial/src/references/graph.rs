@@ -106,6 +106,10 @@ impl<'a> Graph<'a> {
     pub(crate) fn resolve(&self, edge: &Edge<'_>) -> Resolution<'a> {
         let mut nodes = self.matching(&edge.target);
 
+        if let Some(Part::Protocol(port, _)) = edge.part {
+            nodes.retain(|node| !node.declarations(port).is_empty());
+        }
+
         // A Secret gets the keys that its owner declares.
         if nodes.iter().any(|node| node.content.is_null() && node.keys.is_some()) {
             nodes.retain(|node| node.content.controller_of().is_none());
@@ -225,6 +229,12 @@ impl Node<'_> {
         let spec = &self.content["spec"];
         let port = match part {
             Part::Key(key) => return self.keys.as_ref().is_none_or(|keys| keys.contains(key)),
+            Part::Protocol(port, protocol) => {
+                return self
+                    .declarations(port)
+                    .iter()
+                    .any(|it| it["protocol"].as_str().unwrap_or("TCP") == protocol);
+            }
             Part::Port(port) => port,
         };
 
@@ -235,13 +245,19 @@ impl Node<'_> {
                 || ports.iter().any(|it| port.matches(it));
         };
 
-        let mut declared = pod.all_containers().flat_map(|container| container["ports"].items()).peekable();
-        match port {
-            BackendPort::Name(name) => declared.any(|it| it["name"] == name),
-            BackendPort::Number(number) => {
-                declared.peek().is_none() || declared.any(|it| it["containerPort"].int() == number)
-            }
-        }
+        let declares_none = pod.all_containers().all(|container| container["ports"].is_empty());
+        declares_none && matches!(port, BackendPort::Number(_)) || !self.declarations(port).is_empty()
+    }
+
+    /// Returns the container ports of a pod that have a name or number.
+    fn declarations(&self, port: BackendPort<'_>) -> Vec<&Value> {
+        let all =
+            PodSpec::of_pod(self.content).all_containers().flat_map(|container| container["ports"].items());
+        let is_it = |declared: &&Value| match port {
+            BackendPort::Name(name) => declared["name"] == name,
+            BackendPort::Number(number) => declared["containerPort"].int() == number,
+        };
+        all.filter(is_it).collect()
     }
 }
 

@@ -58,6 +58,8 @@ pub(crate) enum By<'a> {
 pub(crate) enum Part<'a> {
     Key(&'a str),
     Port(BackendPort<'a>),
+    /// The protocol of a port, if the pods declare that port.
+    Protocol(BackendPort<'a>, &'a str),
 }
 
 /// What depends on a reference.
@@ -65,7 +67,7 @@ pub(crate) enum Part<'a> {
 pub(crate) enum Need {
     /// Its object may work without the target.
     Optional,
-    /// Its object does something for the target, as a PDB does, and is merely left over once that is gone.
+    /// It matters while the target exists. A PDB, for example, is merely left over once its pods are gone.
     Serves,
     /// Its object does not work without the target.
     Required,
@@ -168,6 +170,7 @@ impl<'a> Target<'a> {
                 name.starts_with("system:") || ["admin", "cluster-admin", "edit", "view"].contains(&name)
             }
             "ConfigMap" => name == "kube-root-ca.crt",
+            "Namespace" => controlplane::SYSTEM_NAMESPACES.contains(&name),
             "PriorityClass" => name.starts_with("system-"),
             "Role" => name == "extension-apiserver-authentication-reader",
             "ServiceAccount" => name == "default",
@@ -205,6 +208,7 @@ impl fmt::Display for Part<'_> {
         match self {
             Self::Key(key) => write!(f, "key {key:?}"),
             Self::Port(port) => write!(f, "port {port}"),
+            Self::Protocol(port, protocol) => write!(f, "port {port}/{protocol}"),
         }
     }
 }
@@ -222,7 +226,9 @@ impl<'a> Edges<'a> {
 
     fn add_part(&mut self, pointer: String, target: &Target<'a>, part: Option<Part<'a>>, need: Need) {
         let is_given = match part {
-            Some(Part::Key(text) | Part::Port(BackendPort::Name(text))) => is_literal(text),
+            Some(Part::Key(text) | Part::Protocol(_, text) | Part::Port(BackendPort::Name(text))) => {
+                is_literal(text)
+            }
             Some(Part::Port(BackendPort::Number(number))) => number != 0,
             None => false,
         };

@@ -44,6 +44,7 @@ struct Field<'a> {
 pub(super) fn add(found: &mut Edges<'_>) {
     let object = found.object;
     add_selectors(found);
+    add_destination(found);
 
     let spec = Field {
         name: "spec",
@@ -54,6 +55,46 @@ pub(super) fn add(found: &mut Edges<'_>) {
         depth: 0,
     };
     search(found, spec);
+
+    if deploys_elsewhere(object) {
+        found.edges.retain(|edge| {
+            !matches!(&*edge.target.kind, "Namespace" | "ServiceAccount")
+                && !edge.pointer.contains("/values/")
+                && !edge.pointer.contains("/valuesObject/")
+        });
+    }
+}
+
+/// Returns whether a Flux or Argo CD object deploys to another cluster than its own.
+fn deploys_elsewhere(object: &Value) -> bool {
+    let destination = &object["spec"]["destination"];
+    let cluster = destination["server"].as_str().or(destination["name"].as_str());
+    let is_own = |cluster: &str| cluster == "in-cluster" || cluster.contains("//kubernetes.default");
+
+    !object["spec"]["kubeConfig"].is_null() || object.kind() == "Application" && !cluster.is_none_or(is_own)
+}
+
+/// Adds the namespace to which an object deploys, unless it creates that.
+fn add_destination(found: &mut Edges<'_>) {
+    let object = found.object;
+    let spec = &object["spec"];
+    let options = spec["syncPolicy"]["syncOptions"].items();
+    if spec["install"]["createNamespace"].bool()
+        || options.iter().any(|option| *option == "CreateNamespace=true")
+    {
+        return;
+    }
+
+    found.add(
+        "/spec/targetNamespace",
+        &Target::named("Namespace", "", spec["targetNamespace"].str()),
+        Need::Required,
+    );
+    found.add(
+        "/spec/destination/namespace",
+        &Target::named("Namespace", "", spec["destination"]["namespace"].str()),
+        Need::Required,
+    );
 }
 
 fn search<'a>(found: &mut Edges<'a>, mut field: Field<'a>) {

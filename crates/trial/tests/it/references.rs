@@ -166,6 +166,15 @@ fn an_operator_may_create_only_what_is_named_after_its_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_mounted_file_and_a_protocol_must_change_on_both_sides() {
+    fails("cart.ini: debug", "shop.ini: debug", "cart.ini");
+    passes("cart.ini", "shop.ini");
+    fails("targetPort: http", "targetPort: 8080, protocol: UDP", "8080/UDP");
+    passes("targetPort: http", "targetPort: 8080, protocol: TCP");
+}
+
+#[test]
 fn a_selector_is_compared_with_the_templates_beside_it() {
     let codes = |manifests: Vec<Value>| -> Vec<String> {
         let view = view_of(manifests.clone());

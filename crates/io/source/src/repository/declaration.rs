@@ -86,6 +86,7 @@ impl Declaration {
             environment: self.environment.clone(),
             directory: parent(file).to_owned(),
             declared_by: Some(ObjectRef::of(object)),
+            declared_spec: Some(object["spec"].clone()),
             declared_in: Some(file.clone()),
             ..Unit::default()
         };

@@ -45,6 +45,8 @@ pub struct Unit {
     pub sync_options: Vec<String>,
     pub crds: CrdPolicy,
     pub declared_by: Option<ObjectRef>,
+    /// The `spec` of `declared_by`. It may contain secrets.
+    pub declared_spec: Option<Value>,
     /// The file that contains `declared_by`.
     pub declared_in: Option<PathBuf>,
     /// The files with a chart's values, from the highest precedence to the lowest.

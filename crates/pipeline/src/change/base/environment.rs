@@ -1,5 +1,6 @@
 //! Turns the units of one environment into the change to simulate.
 
+use super::dependents;
 use super::pairs::{Pair, is_plain};
 use super::snapshot::Snapshot;
 use crate::change::units::change_units;
@@ -64,6 +65,12 @@ impl Units<'_> {
         }
 
         change.context = context.into_iter().flat_map(|unit| change_units(unit, self.namespace)).collect();
+
+        let current: Vec<&Unit> = self.current().collect();
+        let deployers = dependents::remote_deployers(&current);
+        change.context.extend((!deployers.is_empty()).then(|| ChangeUnit::new(deployers, self.namespace)));
+        change.gaps.extend(dependents::unverified_removals(&change.units, &current));
+
         let origins = Origins::of_change(&self.snapshot.work_tree, self.current(), &self.snapshot.edited);
 
         let old = self.pairs.iter().flat_map(|pair| &pair.old).flat_map(Unit::objects);

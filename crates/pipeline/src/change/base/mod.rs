@@ -1,5 +1,6 @@
 //! The change of `--base`: what the working tree deploys, and a Git revision does not.
 
+mod dependents;
 mod environment;
 mod git;
 mod offline;

@@ -11,7 +11,11 @@ use view::Workload;
 pub(super) fn report(unresolved: &Unresolved<'_>, outcome: Outcome, results: &mut Results) {
     let referrer = ObjectRef::of(unresolved.referrer);
     let is_failure = outcome == Outcome::Fail;
-    if is_failure && !unresolved.lingers && Workload::of(unresolved.referrer).is_some() {
+    if is_failure
+        && unresolved.edge.need == Need::Required
+        && !unresolved.lingers
+        && Workload::of(unresolved.referrer).is_some()
+    {
         results.explained.insert(referrer.clone());
         results.unstartable.insert(referrer.clone());
     }
@@ -84,6 +88,7 @@ fn finding(unresolved: &Unresolved<'_>, outcome: Outcome) -> Finding {
     let why = match edge.need {
         _ if unresolved.lingers => "the target stays in this cluster, but a new installation would lack it",
         Need::Optional => "the object may work without the target, but no longer gets anything from it",
+        Need::Serves if edge.part.is_some() => "whatever uses this key or port stops working",
         Need::Serves => "the object has no effect without its target",
         Need::Required if Workload::of(unresolved.referrer).is_some() => "new pods cannot start without it",
         Need::Required => "the object does not work without its target",

@@ -190,10 +190,12 @@ impl<'a> References<'a> {
             let had = old_edges.iter().filter(is_copy).filter(|other| other.slot(old) == slot).count();
             let has = edges.iter().filter(is_copy).filter(|other| other.slot(referrer) == slot).count();
 
-            match self.base.resolve(replaced).found() {
+            match self.base.resolve(replaced) {
                 _ if has >= had => {}
-                Some(former) => history = History::Redirected(former),
-                None => return Some(History::Elsewhere),
+                Resolution::Found(former) => history = History::Redirected(former),
+                // A generated ConfigMap gets a new name with each edit, but lacks the same key.
+                Resolution::LacksPart(_) if replaced.part == edge.part => return None,
+                Resolution::LacksPart(_) | Resolution::Missing => return Some(History::Elsewhere),
             }
         }
         Some(history)
