@@ -104,6 +104,38 @@ fn a_reference_from_an_unchanged_unit_can_break() {
 
 #[test]
 #[ignore = "needs git"]
+fn a_release_in_another_cluster_needs_its_namespace_and_may_need_more() {
+    const HUB: &str = "\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: tenants, namespace: flux-system}
+spec: {prune: true, path: ./tenants, kubeConfig: {secretRef: {name: edge}}, sourceRef: {kind: GitRepository, name: flux-system}}
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: flux-system}
+spec:
+  targetNamespace: shop
+  kubeConfig: {secretRef: {name: edge}}
+  chart: {spec: {chart: web, sourceRef: {kind: HelmRepository, name: charts}}}
+";
+    let namespace = |name: &str| format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}");
+    let cli = repository(&[
+        ("hub/all.yaml", HUB),
+        ("tenants/shop.yaml", &namespace("shop")),
+        ("tenants/lab.yaml", &namespace("lab")),
+        ("tenants/login.yaml", LOGIN),
+    ]);
+
+    shell(&cli, "rm tenants/login.yaml");
+    trial(&cli, "HEAD", 0, &["the removal of Secret shop/login"]);
+
+    shell(&cli, "rm tenants/shop.yaml");
+    trial(&cli, "HEAD", 1, &["refers to Namespace shop, which the change removes"]);
+}
+
+#[test]
+#[ignore = "needs git"]
 fn flux_prunes_a_directory_that_it_no_longer_deploys() {
     let deploying = |name: &str| {
         format!(
