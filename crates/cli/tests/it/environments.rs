@@ -12,7 +12,7 @@ fn service(protocol: &str) -> String {
     )
 }
 
-/// Returns a repository with the environments `prod` and `staging`, whose Services differ.
+/// Returns a repository with the environments `prod` and `staging`, whose objects have the same names.
 fn repository() -> Cli {
     let cli = crate::common::cli().with_env("PATH", "/nonexistent");
     cli.write("repo/.git/HEAD", "ref: refs/heads/main\n");
@@ -29,6 +29,10 @@ spec:
         );
         cli.write(&format!("repo/apps/{name}.yaml"), application);
         cli.write(&format!("repo/{name}/web.yaml"), service(protocol));
+        cli.write(
+            &format!("repo/{name}/site.yaml"),
+            format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: site}}, data: {{stage: {name}}}}}"),
+        );
     }
     cli
 }
@@ -53,6 +57,17 @@ fn environments_are_checked_apart() {
     expect(&cli, "check -f repo -n shop,argocd", 1, "input repo, namespaces shop, argocd");
     expect(&cli, "check -f repo --environment prod", 0, "other environments");
     expect(&cli, "check -f repo --environment test", 2, "prod, staging");
+}
+
+#[test]
+fn applications_among_the_manifests_of_one_cluster_are_followed_only_on_request() {
+    let cli = repository();
+    std::fs::remove_dir_all(cli.directory().join("repo/staging")).unwrap();
+    cli.write("repo/prod/web.yaml", service("HTTP"));
+
+    expect(&cli, "check -f repo", 1, "Service web MANIFEST_INVALID");
+    expect(&cli, "check -f repo", 1, "Applications were not rendered");
+    expect(&cli, "check -f repo --environment prod", 1, "Service shop/web in environment prod");
 }
 
 #[test]
@@ -112,6 +127,9 @@ fn a_remote_base_is_a_gap() {
 
     expect(&cli, "check -f repo", 0, "1 unit could not be rendered");
     expect(&cli, "check -f repo/remote", 3, "--download");
+
+    // Naming the overlay as a change asks for its bases.
+    expect(&cli, "trial -f repo/prod --with repo/remote", 2, "kubectl is not on the PATH");
 }
 
 #[test]

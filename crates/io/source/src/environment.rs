@@ -101,11 +101,12 @@ impl Environment {
     ) -> Result<(Self, Vec<RenderedPath>), SourceError> {
         let mut shared = Self { paths: paths.to_vec(), ..Self::default() };
         let mut rendered = Vec::new();
+        let follows_applications = options.download || options.environment.is_some();
 
         for path in paths.iter().flat_map(|path| listed(path)) {
             let is_chart = path.join("Chart.yaml").is_file() || is_packaged_chart(&path);
             let is_built = paths_only && repository::is_kustomization(&path);
-            if !is_chart && !is_built && !repository::needs_rendering(&path) {
+            if !is_chart && !is_built && !repository::needs_rendering(&path, follows_applications) {
                 shared.plain.push(path);
                 continue;
             }
@@ -114,6 +115,7 @@ impl Environment {
             let namespace = namespace.filter(|_| is_chart).map(str::to_owned);
             let flags = RenderOptions {
                 download: options.download,
+                download_own_bases: is_built,
                 namespace,
                 paths_only,
                 ..RenderOptions::default()
@@ -158,6 +160,11 @@ impl Environment {
 
     pub fn units(&self) -> impl Iterator<Item = &Unit> {
         self.units.values().flatten()
+    }
+
+    /// Returns the paths that are more than plain files.
+    pub fn rendered_paths(&self) -> impl Iterator<Item = PathBuf> {
+        self.paths.iter().flat_map(|path| listed(path)).filter(|path| !self.plain.contains(path))
     }
 
     /// Returns whether any path is more than plain files.

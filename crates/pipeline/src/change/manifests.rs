@@ -6,9 +6,8 @@ use crate::failure::Failure;
 use crate::repository::duplicate_findings;
 use object::Value;
 use report::{Finding, Gap, ObjectRef};
-use source::repository::{Rendering, Tool, Unit, has_unknown_value, is_kustomization, needs_rendering};
+use source::repository::{Rendering, Tool, Unit, has_unknown_value, is_kustomization};
 use source::{Environment, Origins};
-use std::path::PathBuf;
 use trial::{ChangeUnit, HelmRelease};
 
 pub(super) struct Manifests {
@@ -16,6 +15,8 @@ pub(super) struct Manifests {
     applied: Vec<Value>,
     /// What other tools apply.
     units: Vec<Unit>,
+    /// Whether a path is neither plain files nor an overlay.
+    is_repository: bool,
     findings: Vec<Finding>,
     gaps: Vec<Gap>,
     pub(super) origins: Origins,
@@ -34,6 +35,7 @@ impl Manifests {
         let mut manifests = Self {
             applied: given.objects.into_iter().map(|placed| placed.object).collect(),
             units: Vec::new(),
+            is_repository: environment.rendered_paths().any(|path| !is_kustomization(&path)),
             findings: duplicate_findings(&given.caveats.duplicates),
             gaps: given.caveats.gaps().collect(),
             origins: given.origins,
@@ -71,10 +73,8 @@ impl Manifests {
     }
 
     /// Keeps what `kubectl apply` of the paths would send. An upgrade may send it to a real cluster.
-    pub(super) fn limit_to_kubectl(&mut self, paths: &[PathBuf]) -> Result<(), Failure> {
-        if self.applied.is_empty()
-            || paths.iter().any(|path| !is_kustomization(path) && needs_rendering(path))
-        {
+    pub(super) fn limit_to_kubectl(&mut self) -> Result<(), Failure> {
+        if self.applied.is_empty() || self.is_repository {
             return Err(Failure::usage("an upgrade cannot apply a whole repository").hint(
                 "pass manifests, or the directory that contains a Chart.yaml or a kustomization.yaml",
             ));

@@ -79,7 +79,7 @@ impl Change {
         let mut change = Self::read(options)?;
 
         if let Some(Self { content: Content::Manifests(manifests), .. }) = &mut change {
-            manifests.limit_to_kubectl(&options.paths)?;
+            manifests.limit_to_kubectl()?;
         }
         Ok(change)
     }

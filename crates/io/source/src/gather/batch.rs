@@ -377,6 +377,12 @@ impl File<'_> {
         if installs_objects && !is_stored(&object) {
             self.note(Note::UnrenderedFlux);
         }
+
+        let is_application =
+            object.kind().starts_with("Application") && object.api_version().starts_with("argoproj.io/");
+        if is_application && !is_stored(&object) && object["status"].is_null() {
+            self.note(Note::UnfollowedApplication);
+        }
         self.batch.objects.push(ParsedObject { object, place });
     }
 }

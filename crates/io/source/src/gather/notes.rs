@@ -13,6 +13,7 @@ pub(crate) enum Note {
     InvalidUtf8 { line: usize },
     SkippedLines { count: usize, first: usize, kubectl_message: Option<String> },
     UnrenderedFlux,
+    UnfollowedApplication,
     InferredKind { object: String },
     MissingKind { object: String },
     NoObjects,
@@ -45,6 +46,9 @@ impl Note {
             Self::InferredKind { object } => object.clone(),
             Self::MissingKind { object } => format!("{object} in {file}"),
             Self::NoObjects => file.to_owned(),
+            Self::UnfollowedApplication => {
+                format!("{file}: the sources of Argo CD Applications were not rendered")
+            }
             Self::Discovery => format!("{file}: skipped API discovery data"),
             Self::TalosResources => format!("{file}: skipped resources of Talos Linux"),
             Self::EmptyListOfUnknownKind => format!("{file}: ignored an empty List of unknown kind"),

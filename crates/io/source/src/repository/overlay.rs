@@ -64,7 +64,10 @@ impl Overlay {
         }
 
         if references.error.is_none() && !repository.options.download {
-            let base = references.remote.first().map(|url| not_downloaded(url));
+            let is_named = repository.layout.paths.iter().any(|path| path == parent(file));
+            let is_requested = is_named && repository.options.download_own_bases;
+
+            let base = references.remote.first().filter(|_| !is_requested).map(|url| not_downloaded(url));
             references.error = base
                 .or_else(|| charts.iter().find_map(|it| it.chart.remote()).map(RemoteChart::not_downloaded));
         }

@@ -46,13 +46,22 @@ pub fn root_of(path: &Path) -> PathBuf {
 }
 
 /// Returns whether a directory has a chart, an overlay or a declaration of Flux or Argo CD. Dumps and plain manifests have none.
-pub fn needs_rendering(path: &Path) -> bool {
+///
+/// Applications may be ordinary manifests among others. Unless `follows_applications` is set, they count only if the files
+/// cannot be read as one cluster.
+pub fn needs_rendering(path: &Path, follows_applications: bool) -> bool {
     let Some(directory) = path.canonicalize().ok().filter(|path| path.is_dir()) else { return false };
     let Ok(layout) = Layout::scan(&Tree::new(directory), vec![PathBuf::new()], true) else { return false };
 
-    !layout.charts.is_empty()
-        || !layout.declarations.is_empty()
-        || layout.kustomizations.values().any(is_overlay)
+    let has_flux =
+        layout.declarations.iter().any(|it| it.object["apiVersion"].str().contains(".toolkit.fluxcd.io/"));
+    if has_flux || !layout.charts.is_empty() || layout.kustomizations.values().any(is_overlay) {
+        return true;
+    }
+
+    let is_one_cluster =
+        || crate::read_objects(&[path.to_owned()], None).is_ok_and(|given| given.problems.is_empty());
+    !layout.declarations.is_empty() && (follows_applications || !is_one_cluster())
 }
 
 /// Returns whether a file makes its directory a chart or an overlay.

@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 pub struct RenderOptions {
     /// Whether Helm and Kustomize may download charts and bases.
     pub download: bool,
+    /// Whether Kustomize may download the bases of an overlay that is one of the paths, even without `download`.
+    pub download_own_bases: bool,
     /// Whether to ignore the objects of Flux and Argo CD that deploy the paths from elsewhere in the repository.
     pub paths_only: bool,
     /// The namespace of the units that neither Flux nor Argo CD deploys.

@@ -172,7 +172,7 @@ fn plain_directories_stay_together_unless_they_define_the_same_object() {
     files.write("prod/web/all.yaml", config_map("web", ""));
     files.write("docs/site.yaml", "title: [unfinished");
     assert_eq!(summary(&read(files.path(), ".")), [". | prod/db | db", ". | prod/web | web"]);
-    assert!(!repository::needs_rendering(files.path()));
+    assert!(!repository::needs_rendering(files.path(), true));
 
     files.write("test/web/all.yaml", config_map("web", ""));
     assert_eq!(
