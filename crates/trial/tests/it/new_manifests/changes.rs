@@ -319,7 +319,7 @@ fn the_crds_of_a_chart_are_installed_but_not_upgraded() {
     assert_codes(&check(&[], &[cache(1)], crds()), &[]);
 
     let installed = by_helm(&[core("ConfigMap", "settings")]);
-    assert_codes(&check(&installed, &[cache(1)], crds()), &["ARRIVAL_CRD_NOT_APPLIED", "ARRIVAL_REFUSED"]);
+    assert_codes(&check(&installed, &[cache(1)], crds()), &["ARRIVAL_REFUSED", "ARRIVAL_CRD_NOT_APPLIED"]);
     assert_codes(&check(&[], &[parse(CRD), cache(1)], release(Some(Vec::new()))), &["ARRIVAL_REFUSED"]);
 }
 
