@@ -125,6 +125,9 @@ impl Chart {
                 }
             }
         }
+
+        // A certificate that the chart has just generated is valid only from now on.
+        next.change.today = host::clock::now();
         Ok(next.change)
     }
 
