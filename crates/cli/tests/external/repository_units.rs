@@ -159,7 +159,7 @@ fn results_do_not_depend_on_the_builds_of_the_tools() {
         cli.write("twice/base/a.yaml", KUSTOMIZATION);
         check(&cli, "twice", "is also defined in a.yaml");
         cli.write("twice/base/kustomization.yaml", "nameSufix: a");
-        check(&cli, "twice", "kubectl failed: accumulation of path 'base'");
+        check(&cli, "twice", "kubectl failed: couldn't make target for path 'base'");
         Ok(())
     });
 }

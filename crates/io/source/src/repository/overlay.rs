@@ -214,9 +214,9 @@ impl Overlay {
 
         // For each base on the way to the mistake, Kustomize first explains that the directory is not a file.
         if let RenderError::Failed(message) = &mut error
-            && let Some((_, innermost)) = message.rsplit_once("': recursed ")
+            && let Some(at) = message.rfind("couldn't make target").or_else(|| message.rfind("recursed "))
         {
-            *message = format!("kubectl failed: {innermost}");
+            *message = format!("kubectl failed: {}", message[at..].trim_start_matches("recursed "));
         }
 
         let error =
