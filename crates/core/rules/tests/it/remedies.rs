@@ -241,7 +241,7 @@ fn a_refusal_by_pod_security_is_rolled_back_only_if_the_template_can_cause_it() 
     let refused_after = |previous: &str| {
         let failure = "[{type: ReplicaFailure, status: 'True', message: 'violates PodSecurity'}]";
         let shop = after_rollout(previous, ["@01:00", "@11:58"]).without("Pod").endpoints(&[]);
-        command(&shop.set("Deployment", &[("status.conditions", failure)]))
+        command(&shop.set("Deployment", &[("status", "{}"), ("status.conditions", failure)]))
     };
 
     assert_eq!(refused_after("{name: app, image: 'web:1'}"), "");
