@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-/// Positions take many times the memory of the text, and nobody writes a larger file by hand.
+/// Positions take many times the memory of the text, and a larger file is generated.
 const LIMITS: Limits = Limits { bytes_max: 8 << 20, depth_max: yaml::DEPTH_MAX, nodes_max: 500_000 };
 
 /// The fields in which Kustomize, Flux and Argo CD take YAML as a string.

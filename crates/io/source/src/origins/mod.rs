@@ -46,7 +46,7 @@ struct Entry {
 
 #[derive(Debug)]
 enum ObjectOrigin {
-    /// The fields of an object in a dump are not traced, because nobody edits them there.
+    /// The fields of an object in a dump are not traced, because users do not edit them there.
     Read {
         file: Arc<Path>,
         line: usize,

@@ -19,7 +19,7 @@ impl Pair {
         assign(&mut pairs, &mut left, |old, new| old.name == new.name && old.environment == new.environment);
         assign(&mut pairs, &mut left, |old, new| old.name == new.name && old.directory == new.directory);
 
-        // Files count as a unit of their own while nothing includes them. If only that changes, nobody applies or removes them.
+        // Files count as a unit of their own while nothing includes them. If only that changes, no tool applies or removes them.
         let [old_files, new_files] = [old, new].map(|units| super::inputs_of(units.iter().collect()));
         pairs.retain(|pair| pair.old.is_some() || !is_included(pair.unit(), &old_files));
         left.retain(|unit| !is_included(unit, &new_files));
