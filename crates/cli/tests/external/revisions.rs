@@ -273,3 +273,47 @@ fn a_chart_has_the_values_of_each_revision_and_is_pruned() {
         Ok(())
     });
 }
+
+#[test]
+#[ignore = "needs git"]
+fn a_service_is_compared_with_the_calls_and_node_ports_of_other_directories() {
+    let service = |name: &str, port: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Service, metadata: {{name: {name}, namespace: shop}}, \
+             spec: {{type: NodePort, selector: {{app: {name}}}, ports: [{{{port}}}]}}}}"
+        )
+    };
+    let caller = WEB.replace("envFrom:", "env: [{name: CART_URL, value: 'http://cart:9090'}], envFrom:");
+    let cli = repository(&[
+        ("web/all.yaml", &caller),
+        ("web/service.yaml", &service("web", "port: 80, nodePort: 30000")),
+        ("cart/all.yaml", &service("cart", "port: 9090, nodePort: 30001")),
+    ]);
+
+    for (port, code, text) in [
+        ("port: 80, nodePort: 30001", 1, "would call port 9090"),
+        ("port: 9090, nodePort: 30000", 1, "already allocated"),
+        ("port: 9090, nodePort: 30001, targetPort: 80", 0, "none of its pods ran"),
+    ] {
+        cli.write("cart/all.yaml", service("cart", port));
+        trial(&cli, "HEAD -v", code, &[text]);
+    }
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_port_that_changes_on_one_side_only_is_not_verified() {
+    let web = |passed: u16, declared: u16| {
+        WEB.replace(
+            "envFrom:",
+            &format!("args: [--port={passed}], ports: [{{containerPort: {declared}}}], envFrom:"),
+        )
+    };
+    let cli = repository(&[("web/all.yaml", &web(9898, 9898)), ("web/login.yaml", LOGIN)]);
+
+    for (passed, declared) in [(8080, 9898), (9898, 8080), (8080, 8080)] {
+        cli.write("web/all.yaml", web(passed, declared));
+        let text = trial(&cli, "HEAD -v", 0, &[]);
+        assert_eq!(text.contains("no longer agree on port 9898"), passed != declared, "{text}");
+    }
+}

@@ -1,4 +1,4 @@
-//! Addresses that a change introduces, and that lead to no Service.
+//! Addresses that lead to no Service or port after a change.
 //!
 //! The checks leave most of these open, because an address may be unused. Here, the state before the change tells more.
 
@@ -18,6 +18,19 @@ pub(super) fn check(comparison: &Comparison, references: &References<'_>, result
 
     for (caller, calls) in after {
         let earlier = before.get(caller).copied().unwrap_or_default();
+
+        // The checks see only the callers that are simulated.
+        for call in calls.iter().filter(|call| has_port(call) == Some(false)) {
+            let has_worked = earlier.iter().any(|old| {
+                old.origin == call.origin && old.service() == call.service() && has_port(old) == Some(true)
+            });
+            let was_broken =
+                earlier.iter().any(|old| old.service() == call.service() && has_port(old) == Some(false));
+
+            if has_worked && !was_broken && !is_port_reported(caller, results) {
+                results.findings.push(lost_port(call));
+            }
+        }
 
         for call in calls.iter().filter(|call| matches!(call.server, Server::Missing { .. })) {
             // The removal of a Service that is still called is a finding of its own.
@@ -66,6 +79,37 @@ fn is_reported(call: &Call<'_>, results: &Results) -> bool {
         finding.code == rules::codes::CALL_SERVICE_MISSING
             && objects.iter().all(|it| finding.affected.contains(it))
     })
+}
+
+/// Returns `None` if the ports of a Service do not decide whether a call works.
+fn has_port(call: &Call<'_>) -> Option<bool> {
+    let Server::Service(service) = call.server else { return None };
+    let spec = &service["spec"];
+    let called = i64::from(call.address.effective_port()?);
+
+    let is_proxied = spec["clusterIP"] != "None" && spec["type"] != "ExternalName";
+    is_proxied.then(|| spec["ports"].items().iter().any(|port| port["port"].int() == called))
+}
+
+fn is_port_reported(caller: &ObjectRef, results: &Results) -> bool {
+    results
+        .findings
+        .iter()
+        .any(|finding| finding.code == rules::codes::CALL_PORT_MISSING && finding.object == *caller)
+}
+
+fn lost_port(call: &Call<'_>) -> Finding {
+    let caller = &call.caller.workload;
+    let service = call.service().unwrap_or_default();
+    let port = call.address.effective_port().unwrap_or_default();
+    let title = format!("would call port {port} of {service}, which does not have it");
+
+    Finding::new(rules::codes::CALL_PORT_MISSING, Outcome::Fail, caller.clone(), title)
+        .about([&*caller.to_string(), &service.to_string()])
+        .affecting([caller.clone(), service])
+        .because("the address led to a port of the Service before the change")
+        .remedy(format!("add the port to the Service, or correct the address in {}", call.origin))
+        .remedy(format!("if the address is unused, list it in the annotation {IGNORE_CALLS}"))
 }
 
 fn redirected(old: &Call<'_>, new: &Call<'_>) -> Finding {

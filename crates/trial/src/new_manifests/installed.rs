@@ -41,6 +41,7 @@ impl Change {
 struct Needs {
     objects: BTreeSet<Key>,
     namespaces: BTreeSet<String>,
+    node_ports: BTreeSet<i64>,
     /// The kinds of the manifests, each as `Kind.group`.
     used_kinds: BTreeSet<String>,
     /// The kinds that their CRDs define.
@@ -51,6 +52,7 @@ impl Needs {
     fn add(&mut self, manifest: &Value) {
         self.objects.insert(Key::of(manifest));
         self.namespaces.insert(manifest.namespace().to_owned());
+        self.node_ports.extend(node_ports(manifest));
         self.used_kinds.insert(kind_of(manifest));
         if manifest.kind() == CRD {
             self.defined_kinds.insert(defined_kind(manifest));
@@ -68,10 +70,15 @@ impl Needs {
             "Namespace" => self.namespaces.contains(object.name()),
             "LimitRange" | "ResourceQuota" => self.namespaces.contains(object.namespace()),
             "PersistentVolume" => true,
+            "Service" if node_ports(object).any(|port| self.node_ports.contains(&port)) => true,
             _ => self.defined_kinds.contains(&kind_of(object)),
         };
         is_needed || self.objects.contains(&Key::of(object))
     }
+}
+
+fn node_ports(service: &Value) -> impl Iterator<Item = i64> {
+    service["spec"]["ports"].items().iter().filter_map(|port| port["nodePort"].as_i64())
 }
 
 fn kind_of(object: &Value) -> String {

@@ -144,10 +144,16 @@ fn stray_probes(template: &Value) -> Vec<StrayProbe<'_>> {
 }
 
 fn names_port(container: &Value, port: i64) -> bool {
-    let variables = container["env"].items().iter().map(|variable| &variable["value"]);
-    let texts = variables.chain(container["command"].items()).chain(container["args"].items());
-    let mut numbers = texts.flat_map(|text| text.str().split(|c: char| !c.is_ascii_digit()));
-
     container["ports"].items().iter().any(|declared| declared["containerPort"].int() == port)
-        || numbers.any(|number| number.parse() == Ok(port))
+        || passed_texts(container).flat_map(numbers_in).any(|number| number == port)
+}
+
+/// Returns the variables, the command and the arguments of a container.
+pub(super) fn passed_texts(container: &Value) -> impl Iterator<Item = &Value> {
+    let variables = container["env"].items().iter().map(|variable| &variable["value"]);
+    variables.chain(container["command"].items()).chain(container["args"].items())
+}
+
+pub(super) fn numbers_in(text: &Value) -> impl Iterator<Item = i64> {
+    text.str().split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok())
 }

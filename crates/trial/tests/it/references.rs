@@ -195,3 +195,27 @@ fn a_selector_is_compared_with_the_templates_beside_it() {
     assert!(codes(without(&["Deployment"])).is_empty());
     assert!(codes(edited("selector: {app: cart}", "selector: {app: cart, role: leader}")).is_empty());
 }
+
+#[test]
+fn a_deleted_account_that_the_merged_template_keeps_is_not_verified() {
+    let manifests = |account: &str| {
+        let text = format!(
+            "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, spec: {{selector: {{matchLabels: {{app: web}}}}, \
+             template: {{metadata: {{labels: {{app: web}}}}, spec: {{{account} containers: [{{name: web, image: 'web:1'}}]}}}}}}}}"
+        );
+        yaml::parse_all(&text).unwrap()
+    };
+    let is_still_used = |account: &str| {
+        let mut base = manifests("serviceAccountName: own,");
+        base.push(
+            yaml::parse("{apiVersion: v1, kind: ServiceAccount, metadata: {name: own, namespace: shop}}")
+                .unwrap(),
+        );
+
+        let chapter = check(ChangeUnit { previous: Some(base), ..unit(manifests(account)) }, Vec::new());
+        chapter.gaps.iter().any(|gap| gap.reason.contains("still use it"))
+    };
+
+    assert!(is_still_used(""));
+    assert!(!is_still_used("serviceAccountName: default,"));
+}

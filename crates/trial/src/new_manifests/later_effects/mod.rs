@@ -4,6 +4,7 @@
 
 mod admission;
 mod permissions;
+mod settings;
 mod traffic;
 
 use super::edits::Edit;
@@ -38,7 +39,12 @@ pub(super) fn of(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String> {
         return Some(format!("it belongs to {owner}, whose controller may revert the change"));
     }
     if Workload::of(edit.new).is_some() {
-        return of_deserted_nodes(edit, cluster).or_else(|| traffic::of_workload(edit, cluster));
+        return of_deserted_nodes(edit, cluster)
+            .or_else(|| traffic::of_workload(edit, cluster))
+            .or_else(|| settings::of_workload(edit, cluster));
+    }
+    if edit.new.is_null() {
+        return settings::of_deletion(edit, cluster);
     }
 
     match edit.new.kind() {
@@ -47,6 +53,7 @@ pub(super) fn of(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String> {
         _ if !edit.changes_content() => None,
         "ClusterRole" | "Role" => permissions::of_role(edit, cluster),
         "ClusterRoleBinding" | "RoleBinding" => permissions::of_binding(edit, cluster),
+        "ConfigMap" => settings::of_config_map(edit, cluster),
         "HorizontalPodAutoscaler" => of_autoscaler(edit.new, cluster),
         "LimitRange" => admission::of_limit_range(edit, cluster),
         "PriorityClass" => admission::of_priority_class(edit),

@@ -58,6 +58,18 @@ pub(super) fn of_service(edit: &Edit<'_>, cluster: Cluster<'_>) -> Option<String
         return Some(format!("its field {field} changes, and the requests of its clients are not simulated"));
     }
 
+    let is_kept = |port: &Value| new["ports"].items().iter().any(|other| other["port"] == port["port"]);
+    if let Some(lost) = old["ports"].items().iter().find(|port| !is_kept(port)) {
+        return Some(format!("it loses port {}, which a client may have in its code", lost["port"].int()));
+    }
+
+    let is_redirected = changed.contains("ports") || changed.contains("selector");
+    if is_redirected && selected(edit.new, cluster.after).is_empty() {
+        return Some(
+            "it leads to other ports or pods, and none of its pods ran in the simulation".to_owned(),
+        );
+    }
+
     for pod in selected(edit.new, cluster.after).into_iter().filter(|_| changed.contains("selector")) {
         let workload = rules::workload_of(cluster.after, pod);
         if let Some(server) = other_server(pod, edit.old, edit.new, cluster).filter(|it| *it != workload) {
