@@ -317,3 +317,13 @@ fn a_port_that_changes_on_one_side_only_is_not_verified() {
         assert_eq!(text.contains("no longer agree on port 9898"), passed != declared, "{text}");
     }
 }
+
+#[test]
+#[ignore = "needs git"]
+fn a_directory_that_is_tested_apart_from_shared_ones_is_not_verified() {
+    let cli = repository(&[("web/all.yaml", WEB), ("sample/all.yaml", WEB), ("login/all.yaml", LOGIN)]);
+    cli.write("web/all.yaml", WEB.replace("web:1", "web:2"));
+
+    trial(&cli, "HEAD", 0, &["references between directories"]);
+    assert!(!trial(&cli, "HEAD --with web --with login", 0, &[]).contains("between directories"));
+}

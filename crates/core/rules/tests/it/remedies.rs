@@ -241,10 +241,13 @@ fn a_refusal_by_pod_security_is_rolled_back_only_if_the_template_can_cause_it() 
     let refused_after = |previous: &str| {
         let failure = "[{type: ReplicaFailure, status: 'True', message: 'violates PodSecurity'}]";
         let shop = after_rollout(previous, ["@01:00", "@11:58"]).without("Pod").endpoints(&[]);
-        command(&shop.set("Deployment", &[("status", "{}"), ("status.conditions", failure)]))
+        let shop = shop.set("Deployment", &[("status", "{}"), ("status.conditions", failure)]);
+
+        let results = rules::run_all(&shop.view(), None, &shop.parameters, &["workload-health"]);
+        results[0].findings[0].fix.clone().and_then(|fix| fix.command).unwrap_or_default()
     };
 
-    assert_eq!(refused_after("{name: app, image: 'web:1'}"), "");
+    assert_eq!(refused_after("{name: app, image: 'web:1', ports: [{containerPort: 8080}]}"), "");
     assert!(refused_after("{name: app, securityContext: {runAsUser: 7}}").contains("rollout undo"));
 }
 

@@ -1,9 +1,12 @@
 //! What may depend on a change, although it is not among the manifests of its environment.
 
+use super::Environments;
+use super::pairs::{Pair, is_plain};
 use object::{ObjectExt, Value, value};
 use report::{Gap, GapKind, ObjectRef, abbreviate};
-use source::repository::{Rendering, Unit};
+use source::repository::{Rendering, Unit, is_kustomization};
 use std::collections::BTreeSet;
+use std::path::Path;
 use trial::ChangeUnit;
 
 /// The fields of a Flux or Argo CD object that say what it needs and creates in the cluster to which it deploys.
@@ -71,4 +74,25 @@ pub(super) fn unverified_removals(changed: &[ChangeUnit], units: &[&Unit]) -> Op
     let reason =
         format!("{} could not be rendered, and may depend on what is removed", abbreviate(&users, NAMES_MAX));
     (!removed.is_empty()).then(|| Gap::new(GapKind::NotVerified, subject, reason))
+}
+
+/// Returns a gap if plain directories were split off for defining the same object. The others may run beside any of them.
+pub(super) fn unverified_split(name: &str, environments: &Environments, root: &Path) -> Option<Gap> {
+    const UNASSIGNED: &str = ".";
+
+    let is_directory = |unit: &Unit| is_plain(unit) && !is_kustomization(&root.join(&unit.directory));
+    let mut plain = BTreeSet::new();
+    for (environment, pairs) in environments {
+        if pairs.iter().map(Pair::unit).any(is_directory) {
+            plain.insert(environment.as_str());
+        }
+    }
+
+    let is_split = plain.contains(UNASSIGNED) && plain.remove(name) && !plain.is_empty();
+    let reason = format!(
+        "some directories define the same objects, so environment {name} was tested apart from {}",
+        abbreviate(&plain, NAMES_MAX)
+    );
+    let gap = Gap::new(GapKind::NotVerified, "references between directories", reason);
+    is_split.then(|| gap.remedy("name the directories of one cluster with --with"))
 }

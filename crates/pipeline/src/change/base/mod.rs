@@ -227,13 +227,18 @@ impl Base {
     fn compare(&self, environments: &Environments, namespace: &str, draft: &mut Draft) -> Vec<Environment> {
         let mut changed = Vec::new();
         for (name, pairs) in environments {
-            let Some(environment) = (Units { pairs, snapshot: &self.snapshot, namespace }).compare(name)
+            let Some(mut environment) = (Units { pairs, snapshot: &self.snapshot, namespace }).compare(name)
             else {
                 continue;
             };
 
             if self.options.repository.environment.as_ref().is_none_or(|selected| selected == name) {
                 draft.problems.extend(self.missing_tool(pairs).map(|failure| failure.problem()));
+                environment.change.gaps.extend(dependents::unverified_split(
+                    name,
+                    environments,
+                    &self.snapshot.work_tree,
+                ));
                 changed.push(environment);
             } else {
                 draft.gaps.push(Gap::new(

@@ -42,13 +42,18 @@ fn running_pods<'a>(view: &'a View, namespace: &'a str) -> impl Iterator<Item = 
     view.list_in("pods", namespace).filter(|pod| !pod.is_finished() && !pod.is_deleting())
 }
 
-/// Returns a port that a template both declared and passed to its program, if it now does only one of these.
+/// Returns a port that a container both declared and passed to its program, if it now does only one of these.
 fn diverged_port(old: &Value, new: &Value, namespace: &str, cluster: Cluster<'_>) -> Option<i64> {
-    let old = Ports::of(old, namespace, cluster.before);
-    let new = Ports::of(new, namespace, cluster.after);
+    for container in PodSpec::of_pod(new).long_running_containers() {
+        let before = Ports::of(old, &container["name"], namespace, cluster.before);
+        let after = Ports::of(new, &container["name"], namespace, cluster.after);
 
-    let mut agreed = old.declared.intersection(&old.passed).copied();
-    agreed.find(|port| new.declared.contains(port) != new.passed.contains(port))
+        let mut agreed = before.declared.intersection(&before.passed);
+        if let Some(port) = agreed.find(|port| after.declared.contains(port) != after.passed.contains(port)) {
+            return Some(*port);
+        }
+    }
+    None
 }
 
 #[derive(Default)]
@@ -59,11 +64,11 @@ struct Ports {
 }
 
 impl Ports {
-    fn of(template: &Value, namespace: &str, view: &View) -> Self {
+    fn of(template: &Value, name: &Value, namespace: &str, view: &View) -> Self {
         let spec = PodSpec::of_pod(template);
         let mut ports = Self::default();
 
-        for container in spec.long_running_containers() {
+        for container in spec.long_running_containers().filter(|container| container["name"] == *name) {
             ports.declared.extend(container["ports"].items().iter().map(|port| port["containerPort"].int()));
             ports.passed.extend(passed_texts(container).flat_map(numbers_in));
         }
