@@ -7,7 +7,7 @@ use super::rollouts::WITH_PODS;
 use super::{effects, hooks, limitations};
 use crate::references::Graph;
 use object::{CollectMap, ObjectExt, Time, Value};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome};
+use report::{Chapter, Code, Finding, Fix, ObjectRef, Outcome};
 use rules::codes;
 use rules::{GracePeriods, Parameters};
 use scenario::simulation::{self, RuleComparison, affected_objects};
@@ -108,6 +108,8 @@ pub(super) fn judge(
             results.explained.extend(objects);
         }
 
+        remove_command(&mut finding);
+
         let is_same = |known: &&mut Finding| {
             known.outcome == finding.outcome && limitations::miss_the_same_object(known, &finding)
         };
@@ -137,6 +139,17 @@ pub(super) fn judge(
         }
     }
     chapter.errors.extend(user_rules.take_errors());
+}
+
+/// The command would repair the simulated copy. In the real cluster, which lacks the change, a rollback could do harm.
+fn remove_command(finding: &mut Finding) {
+    let Some(fix) = finding.fix.take_if(|fix| fix.command.is_some()) else { return };
+
+    let steps = fix.steps();
+    finding.remedy.retain(|step| !steps.contains(step));
+
+    let advice = finding.remedy.iter().find(|step| !step.starts_with("kubectl "));
+    finding.fix = advice.map(|text| Fix { text: text.clone(), ..Fix::default() });
 }
 
 /// Returns the findings of all checks. The certificates in the manifests are judged `today`, because a chart may have

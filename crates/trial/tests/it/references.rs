@@ -219,3 +219,19 @@ fn a_deleted_account_that_the_merged_template_keeps_is_not_verified() {
     assert!(is_still_used(""));
     assert!(!is_still_used("serviceAccountName: default,"));
 }
+
+#[test]
+fn a_change_that_was_never_applied_gets_no_rollback_command() {
+    let manifests = |host_network: bool| {
+        let text = format!(
+            "{{apiVersion: v1, kind: Namespace, metadata: {{name: shop, labels: {{pod-security.kubernetes.io/enforce: baseline}}}}}}\n---\n\
+             {{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, spec: {{selector: {{matchLabels: {{app: web}}}}, \
+             template: {{metadata: {{labels: {{app: web}}}}, spec: {{hostNetwork: {host_network}, containers: [{{name: web, image: 'web:1'}}]}}}}}}}}"
+        );
+        yaml::parse_all(&text).unwrap()
+    };
+
+    let chapter = check(ChangeUnit { previous: Some(manifests(false)), ..unit(manifests(true)) }, Vec::new());
+    let findings = format!("{:?}", chapter.findings);
+    assert!(findings.contains("violates PodSecurity") && !findings.contains("rollout undo"), "{findings}");
+}
