@@ -40,6 +40,16 @@ pub fn as_argument(path: &Path) -> PathBuf {
 
 /// Runs a tool and returns its output. Its error message is quoted without the `hidden` texts.
 pub fn run(command: &mut Command, hidden: &[String]) -> Result<String, RenderError> {
+    run_quoting(command, |stderr| quote(stderr, hidden))
+}
+
+/// Runs a tool on a temporary copy. Its path leaves the error before the redaction, which may take a random name for a secret.
+pub(crate) fn run_on_copy(command: &mut Command, root: &Path) -> Result<String, RenderError> {
+    let root = root.display().to_string();
+    run_quoting(command, |stderr| quote(&stderr.replace(&format!("{root}/"), "").replace(&root, "."), &[]))
+}
+
+fn run_quoting(command: &mut Command, quote: impl Fn(&str) -> String) -> Result<String, RenderError> {
     let program = command.get_program().to_string_lossy().into_owned();
 
     let output = host::process::output(command, TIME_MAX).map_err(|error| match error.kind() {
@@ -48,7 +58,7 @@ pub fn run(command: &mut Command, hidden: &[String]) -> Result<String, RenderErr
     })?;
 
     if !output.status.success() {
-        let message = quote(&String::from_utf8_lossy(&output.stderr), hidden);
+        let message = quote(&String::from_utf8_lossy(&output.stderr));
         return Err(match output.status.code() {
             Some(_) => RenderError::Failed(format!("{program} failed: {message}")),
             None => RenderError::NotRun(format!("{program} was stopped ({})", output.status)),

@@ -272,7 +272,7 @@ impl Overlay {
         let protocols = if self.references.remote.is_empty() { "none" } else { "https:http:ssh" };
         kubectl.env("GIT_ALLOW_PROTOCOL", protocols).env("GIT_TERMINAL_PROMPT", "0");
 
-        render::objects(&render::run(&mut kubectl, &[])?)
+        render::objects(&render::run_on_copy(&mut kubectl, &staging.root)?)
     }
 }
 
