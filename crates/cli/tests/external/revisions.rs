@@ -325,5 +325,6 @@ fn a_directory_that_is_tested_apart_from_shared_ones_is_not_verified() {
     cli.write("web/all.yaml", WEB.replace("web:1", "web:2"));
 
     trial(&cli, "HEAD", 0, &["references between directories"]);
+    trial(&cli, "HEAD --with login", 0, &["not verified for the rest of the repository"]);
     assert!(!trial(&cli, "HEAD --with web --with login", 0, &[]).contains("between directories"));
 }

@@ -190,6 +190,12 @@ impl Base {
         Ok(repository::read(root, paths, options, &is_wanted)?)
     }
 
+    /// Returns whether only a part of the repository is compared.
+    fn is_narrowed(&self) -> bool {
+        let mut paths = self.options.paths.iter().filter_map(|path| self.snapshot.relative(path));
+        self.options.repository.environment.is_some() || paths.all(|path| !path.as_os_str().is_empty())
+    }
+
     /// Refuses options that match nothing, because the result would look like that of a harmless change.
     fn check_options(&self, environments: &Environments) -> Result<(), Failure> {
         let ChangeOptions { paths, release, values, set, repository, .. } = &self.options;
@@ -247,6 +253,11 @@ impl Base {
                     "set by --environment",
                 ));
             }
+        }
+
+        if changed.is_empty() && self.is_narrowed() {
+            let reason = "nothing was tested, because the selected manifests have not changed";
+            draft.gaps.push(Gap::new(GapKind::NotVerified, "the rest of the repository", reason));
         }
 
         draft.gaps.extend(unused_edits::gaps(environments, &self.snapshot, &self.options.paths));
