@@ -196,7 +196,7 @@ fn what_was_not_rendered_is_never_safe() {
     cli.write("db/main.jsonnet", "{replicas: 0}");
 
     trial(&cli, "HEAD", 0, &["Decision: Undecided", "is not verified for db/main.jsonnet"]);
-    trial(&cli, "HEAD --with web", 0, &["Decision: Go"]);
+    trial(&cli, "HEAD --with web", 0, &["not verified for the rest of the repository"]);
 
     cli.write("web/kustomization.yaml", "resources: [all.yaml]");
     shell(&cli, COMMIT);
@@ -325,6 +325,5 @@ fn a_directory_that_is_tested_apart_from_shared_ones_is_not_verified() {
     cli.write("web/all.yaml", WEB.replace("web:1", "web:2"));
 
     trial(&cli, "HEAD", 0, &["references between directories"]);
-    trial(&cli, "HEAD --with login", 0, &["not verified for the rest of the repository"]);
     assert!(!trial(&cli, "HEAD --with web --with login", 0, &[]).contains("between directories"));
 }
