@@ -111,7 +111,7 @@ impl Environment {
                 continue;
             }
 
-            let root = repository::root_of(&path);
+            let root = if is_built { repository::root_with_bases(&path) } else { repository::root_of(&path) };
             let namespace = namespace.filter(|_| is_chart).map(str::to_owned);
             let flags = RenderOptions {
                 download: options.download,

@@ -1,8 +1,8 @@
 //! JSON files: one document, an array, or concatenated documents.
 
 use super::large;
-use crate::gather::{Document, File, SyntaxError};
-use object::{Key, Map, Value};
+use crate::gather::{Document, File, SyntaxError, is_stored};
+use object::{Key, Map, Value, json, yaml};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -45,7 +45,13 @@ pub(super) fn read(whole: &str, lines_before: usize, file: &mut File<'_>) {
                 if document.items.is_some() {
                     document.item_lines = large::item_lines(&text[place.at..][..length], document.line);
                 }
+
+                let first = document.items.iter().flatten().next().unwrap_or(&document.head);
+                let is_manifest = !is_stored(first);
                 file.add(document);
+                if is_manifest {
+                    add_duplicate_keys(&whole[place.at..][..length], place.lines_before, file);
+                }
                 place.advance(length);
             }
             Err(error) => {
@@ -57,6 +63,19 @@ pub(super) fn read(whole: &str, lines_before: usize, file: &mut File<'_>) {
                     return;
                 }
             }
+        }
+    }
+}
+
+/// Only the YAML parser knows the names and lines of duplicate keys. It is slow, so it runs only if there are any.
+fn add_duplicate_keys(text: &str, lines_before: usize, file: &mut File<'_>) {
+    if !matches!(json::parse_noting_repeats(text.as_bytes(), json::Limits::default()), Ok((_, true))) {
+        return;
+    }
+
+    for document in yaml::parse_documents(text, yaml::Limits::default()).unwrap_or_default() {
+        for duplicate in document.duplicate_keys {
+            file.add_duplicate_key(duplicate.key, duplicate.line + lines_before);
         }
     }
 }

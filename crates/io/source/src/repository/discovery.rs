@@ -58,6 +58,7 @@ pub(super) fn units(repository: &Repository<'_>) -> Result<Vec<Unit>, SourceErro
 
     let mut directories =
         plain::recipes(repository, layout.loose_files.iter().filter(|file| discovery.is_available(file)));
+    plain::assume_namespaces(&mut directories, &discovery.recipes);
     plain::assign_environments(&mut directories);
     discovery.add(directories)?;
 

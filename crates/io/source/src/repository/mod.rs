@@ -37,7 +37,7 @@ mod variables;
 
 pub use kustomization::{KUSTOMIZATIONS, is_kustomization};
 pub use placeholders::{UNKNOWN_VALUE, has_unknown_value, replace_encrypted};
-pub(crate) use root::configures_tool;
+pub(crate) use root::{configures_tool, root_with_bases};
 pub use root::{needs_rendering, root_of};
 pub use unit::{CrdPolicy, RenderOptions, Rendered, RenderedObject, Rendering, Tool, Unit};
 

@@ -4,6 +4,7 @@ use super::Repository;
 use super::manifests::identity;
 use super::recipe::{Content, Recipe};
 use super::tree::{parent, shown};
+use super::unit::{Tool, UnitError};
 use object::ObjectExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -28,6 +29,31 @@ pub(super) fn recipes<'a>(
         recipes.push(recipe);
     }
     recipes
+}
+
+/// A declaration whose source is unknown may deploy one of the directories. If a directory names only that declaration's
+/// namespace, its other objects go there too. In `default`, their references would seem never to have resolved.
+pub(super) fn assume_namespaces(directories: &mut [Recipe], others: &[Recipe]) {
+    let mut unknown_units = BTreeMap::new();
+    for other in others.iter().filter(|other| other.unit.tool != Tool::Helm && other.own_files.is_empty()) {
+        if let (Some(UnitError::Unknown(_)), Some(namespace)) = (&other.error, &other.unit.namespace) {
+            unknown_units.insert(namespace, &other.unit.name);
+        }
+    }
+
+    for directory in directories.iter_mut().filter(|directory| directory.unit.namespace.is_none()) {
+        let objects = directory.written().filter(|object| object.kind() != "Namespace");
+        let mut named: BTreeSet<String> = objects.map(|object| object.namespace().to_owned()).collect();
+
+        if named.remove("")
+            && let Some(namespace) = named.pop_first()
+            && named.is_empty()
+            && let Some(unit) = unknown_units.get(&namespace)
+        {
+            directory.unit.assumptions.push(format!("it is assumed to have the namespace of {unit}"));
+            directory.unit.namespace = Some(namespace);
+        }
+    }
 }
 
 /// Puts directories into one environment, unless they define the same object. Those are separated where their paths diverge, so

@@ -21,10 +21,22 @@ pub fn root_of(path: &Path) -> PathBuf {
     }
 
     let tree = Tree::new(PathBuf::from("/"));
-    let mut pending = visible_files(&tree, &path).unwrap_or_default();
-    pending.retain(|file| KUSTOMIZATIONS.contains(&file_name(file)) || file_name(file) == CHART_FILE);
+    let mut files = visible_files(&tree, &path).unwrap_or_default();
+    files.retain(|file| KUSTOMIZATIONS.contains(&file_name(file)) || file_name(file) == CHART_FILE);
 
-    let mut root = path;
+    widened(path, &tree, files)
+}
+
+/// Like [`root_of`], for an overlay that the user asks to build. As with `kubectl kustomize`, its bases may be in other checkouts.
+pub(crate) fn root_with_bases(overlay: &Path) -> PathBuf {
+    let tree = Tree::new(PathBuf::from("/"));
+    let file = super::canonical(overlay).ok().and_then(|overlay| kustomization::file_in(&tree, &overlay));
+
+    widened(root_of(overlay), &tree, Vec::from_iter(file))
+}
+
+/// Returns the nearest directory at or above `root` that contains whatever some kustomizations and charts include.
+fn widened(mut root: PathBuf, tree: &Tree, mut pending: Vec<PathBuf>) -> PathBuf {
     let mut seen = BTreeSet::new();
     while let Some(file) = pending.pop() {
         if file.is_symlink() || !seen.insert(file.clone()) {
@@ -32,13 +44,15 @@ pub fn root_of(path: &Path) -> PathBuf {
         }
         while !file.starts_with(&root) && root.pop() {}
 
-        let content = settings(&tree, &file).unwrap_or_default();
+        let content = settings(tree, &file).unwrap_or_default();
         let dependencies = content["dependencies"].items().iter();
         let local =
             dependencies.filter_map(|dependency| dependency["repository"].str().strip_prefix("file://"));
         for reference in included(&content).chain(local) {
             let Ok(directory) = join(parent(&file), reference) else { continue };
-            pending.extend(kustomization::file_in(&tree, &directory));
+            let Ok(directory) = directory.canonicalize() else { continue };
+
+            pending.extend(kustomization::file_in(tree, &directory));
             pending.extend(Some(directory.join(CHART_FILE)).filter(|chart| chart.is_file()));
         }
     }

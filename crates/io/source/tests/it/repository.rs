@@ -2,6 +2,7 @@
 
 use object::{ObjectExt, Value};
 use source::repository::{self, RenderOptions, Rendering, Unit, has_unknown_value};
+use source::{Environment, RepositoryOptions};
 use std::path::Path;
 use testkit::TestDir;
 
@@ -263,4 +264,51 @@ fn remote_clusters_stay_apart_and_a_cycle_of_dependencies_fails() {
         lines[0].contains("failed: hub/prod.yaml: Kustomization prod/apps waits for itself"),
         "{lines:?}"
     );
+}
+
+#[test]
+fn only_an_overlay_that_the_user_builds_may_have_a_base_in_another_checkout() {
+    let files = TestDir::new();
+    files.write("shared/kustomization.yaml", "resources: [web.yaml]");
+    files.write("shared/web.yaml", config_map("web", ""));
+    files.write("team/.git/HEAD", "");
+    files.write("team/prod/kustomization.yaml", "resources: [../../shared]");
+
+    let paths = [files.path().join("team/prod")];
+    let options = RepositoryOptions::default();
+    let objects = |environment: Environment| environment.units().flat_map(Unit::objects).count();
+
+    assert_eq!(objects(Environment::of_change(&paths, &options).unwrap()), 1);
+    assert_eq!(objects(Environment::one(&paths, &options, None).unwrap()), 0);
+}
+
+#[test]
+fn a_directory_gets_the_namespace_of_an_application_whose_source_is_unknown() {
+    let files = TestDir::new();
+    let spec = "source: {repoURL: 'local://shop', path: .}, destination: {namespace: shop}";
+    files.write("apps/shop.yaml", argo("Application", "shop", spec));
+    files.write("shop/all.yaml", config_map("a, namespace: shop", "") + &config_map("b", ""));
+    files.write("bank/all.yaml", config_map("c, namespace: bank", "") + &config_map("d", ""));
+
+    let units = read(files.path(), ".");
+    let unit = |name: &str| units.iter().find(|unit| unit.name == name).unwrap();
+
+    assert_eq!(unit("shop").namespace.as_deref(), Some("shop"));
+    assert_eq!(unit("shop").assumptions, ["it is assumed to have the namespace of Application shop"]);
+    assert_eq!(unit("bank").namespace, None);
+}
+
+#[test]
+fn a_duplicate_key_is_found_in_json() {
+    let files = TestDir::new();
+    let duplicate_lines = |second_key: &str| {
+        let head = r#""apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web"}"#;
+        files.write("web.json", format!("{{{head}, \"data\": {{\"a\": \"1\",\n\"{second_key}\": \"2\"}}}}"));
+
+        let given = source::read_objects(&[files.path().join("web.json")], None).unwrap();
+        given.caveats.duplicates.iter().map(|duplicate| duplicate.line).collect::<Vec<_>>()
+    };
+
+    assert_eq!(duplicate_lines("a"), [Some(2)]);
+    assert_eq!(duplicate_lines("b"), []);
 }
