@@ -6,7 +6,7 @@ use crate::trial::parts;
 use crate::waivers::Accepted;
 use report::{Draft, Fixes, Headline, Report, Source};
 use rules::Parameters;
-use trial::{DemoCluster, DemoError, FixSearch, TrialRun, UpgradeTest};
+use trial::{DemoCluster, DemoError, FixSearch, Retrial, TrialRun, UpgradeTest};
 use view::View;
 
 /// The most trials with patches. It is lower than for `--fixes`, to keep the demo short.
@@ -100,11 +100,14 @@ fn fixes(demo: &DemoCluster, seed: u64, waivers: &Accepted) -> Fixes {
     let mut draft = draft("demo", seed, demo);
     draft.chapters = health(&demo.view);
 
+    let repeat = |view: &View, _: &scenario::InitialState| {
+        Ok(TrialRun { chapters: health(view), runbook: None, hidden: Vec::new() })
+    };
     let search = FixSearch {
         view: &demo.view,
         draft: &draft,
         is_selected: &|_| true,
-        trial: &|view, _| Ok(TrialRun { chapters: health(view), runbook: None, hidden: Vec::new() }),
+        trial: Retrial::Cluster(&repeat),
         trials_max: FIX_TRIALS_MAX,
         destination: None,
         seed,

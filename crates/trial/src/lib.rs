@@ -45,7 +45,9 @@ pub use demo::actions::ActionError;
 pub use demo::run::{DemoCluster, DemoError, RouteResponse, run_demo};
 pub use demo::self_test::{expect_demo_upgrade, self_test_summary, validate_demo};
 pub use demo::{Defect, ExpectedFinding, Lookalike};
-pub use fixes::{Destination, FixSearch, KUSTOMIZATION, NEEDS_DECISION, ObjectChange, PatchFile, TrialRun};
+pub use fixes::{
+    Destination, FixSearch, KUSTOMIZATION, NEEDS_DECISION, ObjectChange, PatchFile, Retrial, TrialRun,
+};
 pub use losses::{LossSelection, test_losses};
 pub use manifests::validate_manifests;
 pub use new_manifests::{

@@ -39,7 +39,7 @@ const DEMO_FLAGS: [&str; 11] = [
 ];
 
 /// The further flags that `--base` accepts without a cluster.
-const BASE_FLAGS: [&str; 22] = [
+const BASE_FLAGS: [&str; 23] = [
     "at",
     "base",
     "config-file",
@@ -47,6 +47,7 @@ const BASE_FLAGS: [&str; 22] = [
     "download",
     "environment",
     "exit-zero",
+    "fixes",
     "from",
     "namespace",
     "notify-logs",
@@ -137,7 +138,7 @@ pub(crate) struct TrialArgs {
     /// the revision, or to a copy of the cluster if you select one. --with limits the test to part of the repository. Node
     /// failures and the upgrade are simulated only with --to or --plan, and report files are written only with -o.
     #[arg(long, value_name = "REV", group = "change", help_heading = "Change")]
-    #[arg(conflicts_with_all = ["fixes", "plan_only", "list", "without", "runbook"])]
+    #[arg(conflicts_with_all = ["plan_only", "list", "without", "runbook"])]
     base: Option<String>,
 
     #[command(flatten)]
@@ -148,7 +149,7 @@ pub(crate) struct TrialArgs {
     /// The patches work with kubectl and Kustomize, and Seaworthy never applies them. Those that change intent, such as more
     /// replicas, go to DIR/needs-decision. The patches of an earlier run are deleted, and other files are kept.
     ///
-    /// If -f or --with reads your manifests, source.diff edits those files.
+    /// If -f, --with or --base reads your manifests, source.diff edits those files.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["binaries", "plan_only"], help_heading = "Output")]
     fixes: Option<PathBuf>,
 
@@ -235,13 +236,15 @@ pub(crate) fn run(
     let options = Options { require_go: args.upgrade.require_go, ..args.health.options(&args.shared) };
     let RunArgs { seed, without, .. } = &args.run;
     let change = args.change.options(&args.shared.source);
+    let fixes = args.fixes.as_deref().map(FixRequest::new);
 
     if let Some(revision) = args.base.as_deref().filter(|_| args.shared.lacks_source()) {
         refuse_cluster_flags(matches, &[&DEMO_FLAGS[..], &BASE_FLAGS[..]].concat())?;
 
         let pipeline = Pipeline::new(options)?;
         let from = args.upgrade.options()?.from;
-        let report = Base::open(revision, change)?.test(&pipeline, from.as_deref(), *seed, console)?;
+        let report =
+            Base::open(revision, change)?.test(&pipeline, from.as_deref(), *seed, fixes.as_ref(), console)?;
         return Ok(CommandOutput::Report(Box::new(report)));
     }
     if args.shared.lacks_source() && !args.health.list {
@@ -283,7 +286,7 @@ pub(crate) fn run(
         upgrade,
         change: if args.base.is_some() { None } else { Change::read(&change)? },
         base: args.base.as_deref().map(|revision| Base::open(revision, change)).transpose()?,
-        fixes: args.fixes.as_deref().map(FixRequest::new),
+        fixes,
         seed,
     };
     args.shared.run(&pipeline, &trial, console)

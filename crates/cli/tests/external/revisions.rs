@@ -327,3 +327,88 @@ fn a_directory_that_is_tested_apart_from_shared_ones_is_not_verified() {
     trial(&cli, "HEAD", 0, &["references between directories"]);
     assert!(!trial(&cli, "HEAD --with web --with login", 0, &[]).contains("between directories"));
 }
+
+const SERVICE: &str = "\
+apiVersion: v1
+kind: Service
+metadata: {name: web, namespace: shop}
+spec:
+  selector: {app: web} # the pods
+  ports: [{port: 80, targetPort: http}]
+";
+
+fn web_with_port(name: &str) -> String {
+    WEB.replace(
+        "envFrom: [{secretRef: {name: login}}]",
+        &format!("ports: [{{name: {name}, containerPort: 80}}]"),
+    )
+}
+
+#[test]
+#[ignore = "needs git"]
+fn the_diff_of_the_fixes_corrects_a_change() {
+    let cli = repository(&[("web/all.yaml", &web_with_port("http")), ("network/all.yaml", SERVICE)]);
+
+    cli.write("network/all.yaml", SERVICE.replace("app: web", "app: webb"));
+    trial(&cli, "HEAD --fixes fixes", 1, &["With this patch 2 problems are gone."]);
+    shell(&cli, "git apply fixes/source.diff");
+    assert_eq!(cli.read("network/all.yaml"), SERVICE);
+
+    // The patches are not part of the change, whether they stay or are deleted.
+    trial(&cli, "HEAD", 0, &["Decision: Go"]);
+    trial(&cli, "HEAD --fixes fixes", 0, &["Decision: Go"]);
+    assert!(!cli.directory().join("fixes/source.diff").exists());
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_refusal_points_to_the_changed_field_that_causes_it() {
+    const DATABASE: &str = "\
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db, namespace: shop}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: db, image: 'db:1'}]}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+";
+    const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {pod-security.kubernetes.io/enforce: baseline}}}";
+    let web = web_with_port("http");
+    let cli = repository(&[("db.yaml", DATABASE), ("web.yaml", &web), ("shop.yaml", NAMESPACE)]);
+
+    cli.write("db.yaml", DATABASE.replace(": 1", ": 2"));
+    cli.write("web.yaml", web.replace("web:1", "web:2") + "      hostPID: true\n");
+    trial(&cli, "HEAD", 1, &["--> db.yaml:12", "--> web.yaml:11"]);
+}
+
+#[test]
+#[ignore = "needs git and kubectl"]
+fn a_fix_edits_a_shared_file_only_if_it_suits_each_environment() {
+    with_tools(|| {
+        let kubectl = kubectls()?.pop().expect("at least one").path;
+        let cli = repository(&[
+            ("base/service.yaml", SERVICE),
+            ("base/kustomization.yaml", "resources: [service.yaml]"),
+            ("prod/web.yaml", &web_with_port("http")),
+            ("prod/kustomization.yaml", "resources: [../base, web.yaml]"),
+            ("staging/web.yaml", &web_with_port("http")),
+            ("staging/kustomization.yaml", "resources: [../base, web.yaml]"),
+        ]);
+        let cli = cli.with_env("PATH", &format!("{}:{PATH}", kubectl.parent().unwrap().display()));
+
+        cli.write("prod/web.yaml", web_with_port("main"));
+        trial(&cli, "HEAD --fixes fixes", 1, &["With this patch"]);
+        assert!(!cli.directory().join("fixes/source.diff").exists());
+
+        cli.write("staging/web.yaml", web_with_port("main"));
+        trial(&cli, "HEAD --fixes fixes", 1, &["For 1 of 1, source.diff"]);
+        shell(&cli, "git apply fixes/source.diff");
+        trial(&cli, "HEAD", 0, &[]);
+        Ok(())
+    });
+}

@@ -75,6 +75,11 @@ fn checksum(text: &str) -> String {
     format!("{:016x}", object::fnv::digest(text.as_bytes()))
 }
 
+/// Returns whether a run with `--fixes` has written a file.
+pub(crate) fn is_written(path: &Path) -> bool {
+    is_unedited(path) == Some(true)
+}
+
 /// Returns whether a written file is as it was written, or `None` for any other file.
 fn is_unedited(path: &Path) -> Option<bool> {
     let is_patch = path.extension().is_some_and(|extension| extension == "yaml" || extension == "diff");

@@ -1,7 +1,7 @@
 //! The patches of `--fixes` as diffs of the user's manifests.
 
 use report::Fixes;
-use source::{Origins, SourceEdits};
+use source::SourceEdits;
 use std::path::Path;
 use trial::{NEEDS_DECISION, ObjectChange, PatchFile};
 
@@ -11,10 +11,9 @@ const FILE_NAME: &str = "source.diff";
 pub(super) fn of(
     fixes: &mut Fixes,
     patch_files: &[PatchFile],
-    origins: &Origins,
+    mut edits: SourceEdits<'_>,
     directory: &Path,
 ) -> Vec<PatchFile> {
-    let mut edits = SourceEdits::new(origins);
     let mut diffs: Vec<PatchFile> = Vec::new();
 
     for needs_decision in [false, true] {

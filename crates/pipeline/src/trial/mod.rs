@@ -17,6 +17,7 @@ use indicatif::ProgressBar;
 use rehearse::Stage;
 use report::{Chapter, Draft, Finding, Headline};
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 pub struct Trial<'a> {
@@ -125,7 +126,7 @@ impl Job for Trial<'_> {
                 let mut simulated = events.run_with(&mut tested, &original)?;
                 origins.locate(std::slice::from_mut(&mut tested.chapter));
                 if let Some(request) = &self.fixes {
-                    request.follow(&tested, &origins);
+                    request.follow(change, &tested, &origins);
                 }
                 simulated.chapters.push(tested.chapter);
                 simulated
@@ -155,7 +156,14 @@ impl Job for Trial<'_> {
 
     fn follow_up(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         let Some(request) = &self.fixes else { return Ok(()) };
-        fixes::add(request, &self.upgrade, self.seed, cluster, draft)
+
+        let found = if self.base.is_some() && !self.upgrade.is_chosen() {
+            request.search_in_change(cluster, None, self.seed, draft)
+        } else {
+            fixes::search_in_cluster(request, &self.upgrade, self.seed, cluster, draft)?
+        };
+        request.write(found, BTreeSet::new(), draft);
+        Ok(())
     }
 }
 

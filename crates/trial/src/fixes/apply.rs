@@ -23,7 +23,7 @@ pub(super) struct Patched {
     pub(super) state: InitialState,
     /// What a new dump of the cluster would contain.
     pub(super) view: View,
-    /// The message of the API server for each object whose patch it rejected.
+    /// The reason for each object whose patch the API server rejected.
     pub(super) rejected: BTreeMap<ObjectRef, String>,
 }
 
@@ -55,7 +55,7 @@ pub(super) fn apply(
 
     let rejected = sent.iter().zip(&run.steps).filter_map(|(patch, step)| {
         let message = step.failure.clone().or_else(|| step.at.is_none().then(|| "timed out".to_owned()))?;
-        Some((patch.target(), message))
+        Some((patch.target(), format!("the API server rejects it: {message}")))
     });
     let rejected = rejected.collect();
 

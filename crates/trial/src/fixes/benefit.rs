@@ -4,7 +4,7 @@ use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise, i
 use super::prove::Attempt;
 use object::CollectMap;
 use report::runbook::Runbook;
-use report::{Chapter, Decision, Draft, RemainingDowntime, Report, Standing, plural};
+use report::{Chapter, Decision, Draft, Outcome, RemainingDowntime, Report, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most Services that the summary names.
@@ -71,9 +71,14 @@ pub(super) fn downtimes(runbook: Option<&Runbook>) -> Vec<RemainingDowntime> {
 }
 
 /// Says what the patches achieve: "With these 3 patches the upgrade is Go, and shop/checkout has no downtime."
-pub(super) fn summary(original: &Draft, control: &Attempt, patched: &Attempt, report: &Report) -> String {
-    let after = report.decision;
-    let before = original.clone().conclude().decision;
+///
+/// The test of a change has no `report`, because it makes no decision on an upgrade.
+pub(super) fn summary(
+    original: &Draft,
+    control: &Attempt,
+    patched: &Attempt,
+    report: Option<&Report>,
+) -> String {
     let count = patched.patches.len();
     let these = if count == 1 { "this patch".to_owned() } else { format!("these {count} patches") };
 
@@ -87,6 +92,14 @@ pub(super) fn summary(original: &Draft, control: &Attempt, patched: &Attempt, re
 
     let are = if resolved.len() == 1 { "is" } else { "are" };
     let gone = format!("{} {are} gone", plural(resolved.len(), "problem"));
+
+    let Some(report) = report else {
+        let fails = findings_of(&patched.run.chapters).any(|it| it.counts() && it.outcome == Outcome::Fail);
+        let rest = if fails { ", but the change still has failures" } else { "" };
+        return format!("With {these} {gone}{rest}.");
+    };
+    let after = report.decision;
+    let before = original.clone().conclude().decision;
 
     let silent =
         resolved.values().filter(|problem| problem.finding.code == rehearse::codes::UPGRADE_SERVICE_SILENT);

@@ -1,5 +1,6 @@
 //! Proposes patches for the findings of a trial, and proves them with further trials of a patched copy.
 
+mod amend;
 mod apply;
 mod benefit;
 mod diff;
@@ -11,12 +12,13 @@ mod prove;
 
 pub use files::{Destination, KUSTOMIZATION, NEEDS_DECISION, ObjectChange, PatchFile};
 
+use crate::Change;
 use edit::{Patch, find};
 use object::{OrderBy, Value};
 use problem::{Key, Problem, findings_of, is_open};
 use propose::Proposer;
 use prove::{Candidate, Proof};
-use rehearse::WorkloadTimes;
+use rehearse::{PlanError, WorkloadTimes};
 use report::runbook::Runbook;
 use report::{Chapter, Draft, Finding, Fixes, Unfixed, UnfixedStatus};
 use scenario::{InitialState, simulation};
@@ -29,11 +31,20 @@ const CANDIDATES_MAX: usize = 200;
 
 /// The result of a trial, after waivers were applied.
 pub struct TrialRun {
-    /// The first is Health.
+    /// In the trial of a cluster, the first is Health.
     pub chapters: Vec<Chapter>,
     pub runbook: Option<Runbook>,
     /// The findings outside the selection. A patch must not cause one of these either.
     pub hidden: Vec<Finding>,
+}
+
+/// How a trial is repeated with patches.
+#[derive(Clone, Copy)]
+pub enum Retrial<'a> {
+    /// The patches are sent to a copy of the cluster, which the function tests.
+    Cluster(&'a dyn Fn(&View, &InitialState) -> Result<TrialRun, PlanError>),
+    /// The patches edit the manifests of a change, which the function tests.
+    Change(&'a Change, &'a dyn Fn(&Change) -> TrialRun),
 }
 
 /// A search for the patches that fix the findings of a trial.
@@ -43,8 +54,7 @@ pub struct FixSearch<'a> {
     pub draft: &'a Draft,
     /// Returns whether an object is in the selection. A finding on many workloads may name others too.
     pub is_selected: &'a dyn Fn(&Value) -> bool,
-    /// Runs the same trial on another state of the cluster.
-    pub trial: &'a dyn Fn(&View, &InitialState) -> Result<TrialRun, String>,
+    pub trial: Retrial<'a>,
     /// The most trials with patches. The control run is one more.
     pub trials_max: usize,
     /// `None` if no files are written.
@@ -92,9 +102,10 @@ impl FixSearch<'_> {
             return Ok(Vec::new());
         };
 
-        let patched = benefit::report(self.draft, &proof.control, passed);
-        fixes.decision = patched.decision;
-        fixes.summary = benefit::summary(self.draft, &proof.control, passed, &patched);
+        let is_of_cluster = matches!(self.trial, Retrial::Cluster(_));
+        let patched = is_of_cluster.then(|| benefit::report(self.draft, &proof.control, passed));
+        fixes.decision = patched.as_ref().and_then(|report| report.decision);
+        fixes.summary = benefit::summary(self.draft, &proof.control, passed, patched.as_ref());
         fixes.downtimes = benefit::downtimes(passed.run.runbook.as_ref());
         fixes.patches = passed.patches.iter().map(|patch| self.describe(patch, &proof.proven)).collect();
         Ok(passed.patches.clone())

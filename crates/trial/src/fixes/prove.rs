@@ -3,12 +3,13 @@
 //! All candidates are tried at once. One that fails is replaced with its next alternative, or rejected, and the rest is tried again.
 //! Only if a new problem points to no candidate are they split into halves. The result has always passed one trial as a whole.
 
+use super::amend::amend;
 use super::apply::apply;
 use super::edit::{Edit, Patch, find};
 use super::problem::{Key, Problem, Problems, errors_of, findings_of, is_noise};
 use super::propose::Alternatives;
-use super::{FixSearch, TrialRun};
-use crate::codes;
+use super::{FixSearch, Retrial, TrialRun};
+use crate::{Change, codes};
 use object::{ObjectExt, OrderBy, Value};
 use report::{Chapter, FindingRef, ObjectRef, Outcome, Unfixed, UnfixedStatus, plural};
 use scenario::InitialState;
@@ -39,13 +40,19 @@ pub(super) struct Attempt {
     pub(super) patches: Vec<Patch>,
     pub(super) run: TrialRun,
     pub(super) problems: Problems,
+    /// Why the patch of an object could not be applied.
     rejected: BTreeMap<ObjectRef, String>,
 }
 
 impl Attempt {
     fn of(search: &FixSearch<'_>, copy: &InitialState, patches: Vec<Patch>) -> Result<Self, String> {
+        let trial = match search.trial {
+            Retrial::Cluster(trial) => trial,
+            Retrial::Change(change, test) => return Ok(Self::of_change(change.clone(), test, patches)),
+        };
+
         let patched = apply(search.view, copy, &patches, search.seed).map_err(|error| error.to_string())?;
-        let mut run = (search.trial)(&patched.view, &patched.state)?;
+        let mut run = trial(&patched.view, &patched.state).map_err(|error| error.to_string())?;
 
         // The copy has stored the manifests, so its trial no longer checks them as such.
         let is_manifest = |object: &Value| {
@@ -58,6 +65,19 @@ impl Attempt {
         let problems = Problems::of(findings_of(&run.chapters).chain(&run.hidden));
 
         Ok(Self { patches, run, problems, rejected: patched.rejected })
+    }
+
+    fn of_change(mut change: Change, test: &dyn Fn(&Change) -> TrialRun, patches: Vec<Patch>) -> Self {
+        let mut rejected = BTreeMap::new();
+        for patch in &patches {
+            if amend(&mut change, patch).is_none() {
+                rejected.insert(patch.target(), "it fits no manifest of the repository".to_owned());
+            }
+        }
+
+        let run = test(&change);
+        let problems = Problems::of(findings_of(&run.chapters).chain(&run.hidden));
+        Self { patches, run, problems, rejected }
     }
 }
 
@@ -217,7 +237,7 @@ impl<'a> Proof<'a> {
         let failure = |candidate: &Candidate| {
             let edits = candidate.edits();
             if let Some(message) = edits.iter().find_map(|edit| attempt.rejected.get(&edit.target())) {
-                return Some(format!("the API server rejects it: {message}"));
+                return Some(message.clone());
             }
             if attempt.problems.contains(&candidate.key) {
                 return Some("the finding remains".to_owned());

@@ -25,6 +25,7 @@ mod previous;
 mod pruning;
 mod reactions;
 mod references;
+mod refused_fields;
 mod removals;
 mod requests;
 mod results;
@@ -136,6 +137,7 @@ fn test(
 
     let downtimes = std::mem::take(&mut results.downtimes);
     let seen = results.report(&mut chapter);
+    refused_fields::mark(plan, &mut chapter.findings);
     claims::settle(plan, comparison.as_ref(), &seen, &mut chapter);
 
     chapter.judge();

@@ -5,7 +5,7 @@ use report::{Chapter, Decision, Draft, Examined, Finding, Fixes, ObjectRef, Outc
 use rules::Parameters;
 use scenario::{InitialState, simulation};
 use std::time::Duration;
-use trial::{FixSearch, TrialRun, UpgradeTest};
+use trial::{FixSearch, Retrial, TrialRun, UpgradeTest};
 use view::View;
 
 type Trial<'a> = &'a dyn Fn(&View, &InitialState) -> TrialRun;
@@ -67,11 +67,12 @@ fn check(view: &View, trial: Trial<'_>, trials_max: usize) -> Fixes {
     draft.chapters = run.chapters;
     draft.runbook = run.runbook;
 
+    let repeat = |view: &View, copy: &InitialState| Ok(trial(view, copy));
     let search = FixSearch {
         view,
         draft: &draft,
         is_selected: &|object| object.name() != "excluded",
-        trial: &|view, copy| Ok(trial(view, copy)),
+        trial: Retrial::Cluster(&repeat),
         trials_max,
         destination: None,
         seed: 1,

@@ -7,7 +7,7 @@ use object::{ObjectExt, Pointer, Value};
 use report::ObjectRef;
 use similar::TextDiff;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
 /// The lines of context to try, until none of them has a secret. `git apply` needs at least one.
@@ -18,6 +18,7 @@ pub struct SourceEdits<'a> {
     origins: &'a Origins,
     files: Files,
     edited: EditedFiles,
+    excluded: BTreeSet<PathBuf>,
 }
 
 type EditedFiles = BTreeMap<Rc<Path>, EditedFile>;
@@ -36,7 +37,13 @@ struct EditedFile {
 
 impl<'a> SourceEdits<'a> {
     pub fn new(origins: &'a Origins) -> Self {
-        Self { origins, files: Files::default(), edited: EditedFiles::new() }
+        Self { origins, files: Files::default(), edited: EditedFiles::new(), excluded: BTreeSet::new() }
+    }
+
+    /// Refuses the changes that would edit one of some files.
+    #[must_use]
+    pub fn excluding(self, excluded: BTreeSet<PathBuf>) -> Self {
+        Self { excluded, ..self }
     }
 
     /// Applies the `add` and `remove` operations of a JSON patch to the documents that set their fields.
@@ -132,6 +139,9 @@ impl<'a> SourceEdits<'a> {
     }
 
     fn open(&self, document: &Document) -> Option<EditedFile> {
+        if self.excluded.contains(&*document.path) {
+            return None;
+        }
         self.edited.get(&document.path).cloned().or_else(|| EditedFile::of(&self.files.get(&document.path)))
     }
 

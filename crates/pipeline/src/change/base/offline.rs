@@ -1,10 +1,11 @@
 //! `--base` without a cluster: the objects of the revision stand in for the cluster of each environment.
 
-use super::Base;
 use super::environment::Environment;
+use super::{Base, Environments};
 use crate::clusters::Part;
 use crate::config::Config;
 use crate::failure::Failure;
+use crate::fixes::{FixRequest, Found};
 use crate::frontend::Frontend;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use object::{ObjectExt, Time, Value, json, value};
@@ -12,6 +13,9 @@ use report::{Draft, GapKind, Headline, Report, Source};
 use schema::{KubernetesVersion, Schema};
 use source::repository::Unit;
 use source::{Loaded, Origins, SharedCrds};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Instant;
 
 impl Base {
@@ -21,11 +25,13 @@ impl Base {
         pipeline: &Pipeline,
         from: Option<&str>,
         seed: u64,
+        fixes: Option<&FixRequest>,
         frontend: &dyn Frontend,
     ) -> Result<Report, Failure> {
         let began = Instant::now();
         let Pipeline { options, config, .. } = pipeline;
         let waivers = options.waivers.read(&config.waivers, &|code| config.has_code(code))?;
+        fixes.map_or(Ok(()), FixRequest::prepare)?;
 
         let version = from.map_or(Ok(KubernetesVersion::LATEST), KubernetesVersion::parse);
         let version = version.map_err(|error| Failure::usage(format!("--from: {error}")))?;
@@ -53,37 +59,58 @@ impl Base {
         bar.set_length(count as u64);
 
         sim::quiet_panics();
+        let mut found = BTreeMap::new();
         for Environment { name, change, origins, old_crds } in changed {
             let change = crate::change::masked(change);
             let installed = cluster_of(installed_objects(&change, &old_crds, &crds), version, now)?;
 
-            let job = OnBase { installed, change, seed };
             let part = (count > 1).then_some(Part::Environment(&name));
+            let job =
+                OnBase { installed, change, origins: &origins, part, seed, fixes, found: OnceLock::new() };
             let mut draft = pipeline.examine(&job, &options.input, part, &waivers, None, frontend)?.0;
             origins.locate(&mut draft.chapters);
             if count > 1 {
                 draft.chapters.iter_mut().for_each(|chapter| chapter.move_to_environment(&name));
             }
             absorb(&mut all, draft);
+            found.extend(job.found.into_inner().map(|patches| (name.clone(), patches)));
             bar.inc(1);
         }
         bar.finish_and_clear();
+
+        if let Some(request) = fixes {
+            request.write_one_of(&found, &self.inputs(&environments), &mut all);
+        }
 
         all.chapters.extend((count == 0).then(|| self.unchanged()));
         all.notes.extend(waivers.unmatched(&all.chapters));
         crate::accepted_gaps::apply(&config.accepted_gaps, &mut all);
         Ok(options.destinations.conclude(all, &options.input, began.elapsed(), frontend))
     }
+
+    /// Returns the files of the working tree that each environment reads.
+    fn inputs<'a>(&self, environments: &'a Environments) -> BTreeMap<&'a String, Vec<PathBuf>> {
+        let mut inputs = BTreeMap::new();
+        for (name, pairs) in environments {
+            let files = pairs.iter().flat_map(|pair| &pair.new).flat_map(|unit| &unit.inputs);
+            inputs.insert(name, files.map(|file| self.snapshot.work_tree.join(file)).collect());
+        }
+        inputs
+    }
 }
 
 /// The test of one environment.
-struct OnBase {
+struct OnBase<'a> {
     installed: Loaded,
     change: trial::Change,
+    origins: &'a Origins,
+    part: Option<Part<'a>>,
     seed: u64,
+    fixes: Option<&'a FixRequest>,
+    found: OnceLock<Found>,
 }
 
-impl Job for OnBase {
+impl Job for OnBase<'_> {
     fn command(&self) -> &'static str {
         "trial"
     }
@@ -102,8 +129,19 @@ impl Job for OnBase {
         draft.chapters.push(if self.change.units.is_empty() {
             super::without_units(&self.change)
         } else {
-            trial::try_change(&cluster.loaded.view, &self.change, parameters, self.seed).chapter
+            let tested = trial::try_change(&cluster.loaded.view, &self.change, parameters, self.seed);
+            if let Some(request) = self.fixes {
+                request.follow(&self.change, &tested, self.origins);
+            }
+            tested.chapter
         });
+        Ok(())
+    }
+
+    fn follow_up(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        if let Some(request) = self.fixes {
+            self.found.get_or_init(|| request.search_in_change(cluster, self.part, self.seed, draft));
+        }
         Ok(())
     }
 }

@@ -49,7 +49,10 @@ impl Snapshot {
         }
 
         for file in git.current_files()? {
-            if !snapshot.unchanged.contains(&file) && snapshot.is_in_work_tree(&file) {
+            if !snapshot.unchanged.contains(&file)
+                && snapshot.is_in_work_tree(&file)
+                && !crate::fixes::is_written(&git.work_tree.join(&file))
+            {
                 snapshot.edited.insert(file);
             }
         }

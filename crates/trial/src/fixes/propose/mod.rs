@@ -103,6 +103,9 @@ impl<'a> Proposer<'a> {
             ) => {
                 self.named_service(finding).map_or(Ok(Vec::new()), |service| self.restore_endpoints(service))
             }
+            Some(codes::ARRIVAL_BREAKS_REFERENCE) if object.kind == "Service" => {
+                find(self.view, object).map_or(Ok(Vec::new()), |service| self.restore_endpoints(service))
+            }
             Some(rules::codes::GATEWAY_PORT_MISSING | rules::codes::ROUTE_PORT_MISSING) => {
                 self.correct_backend_ports(finding)
             }
