@@ -2,7 +2,7 @@
 
 use crate::external::tools::{conda_program, kubectls};
 use std::process::Command;
-use testkit::{Cli, with_tools};
+use testkit::{Cli, HttpReply, HttpServer, Unavailable, with_tools};
 
 const PATH: &str = "/usr/bin:/bin";
 const COMMIT: &str = "git add -A && git -c user.name=a -c user.email=a@example.com commit -qm state";
@@ -270,6 +270,92 @@ fn a_chart_has_the_values_of_each_revision_and_is_pruned() {
 
         shell(&cli, "git checkout -q prod.yaml && rm chart/templates/login.yaml");
         trial(&cli, "HEAD -n shop --values prod.yaml", 1, &["Secret shop/login"]);
+        Ok(())
+    });
+}
+
+/// Returns a repository whose chart has the template [`with_argument`].
+fn chart_repository(file: &str, text: &str) -> Result<Cli, Unavailable> {
+    let helm = conda_program("helm", "kubernetes-helm")?;
+    let cli = repository(&[
+        ("chart/Chart.yaml", "{apiVersion: v2, name: web, version: 1.0.0, appVersion: '1'}"),
+        ("chart/templates/web.yaml", &with_argument("{{ .Values.days }}")),
+        (file, text),
+    ]);
+    Ok(cli.with_env("PATH", &format!("{}:{PATH}", helm.parent().unwrap().display())))
+}
+
+fn with_argument(argument: &str) -> String {
+    WEB.replace(
+        "'web:1'",
+        &["'web:{{ .Values.tag | default .Chart.AppVersion }}', args: ['", argument, "']"].concat(),
+    )
+}
+
+#[test]
+#[ignore = "needs git and helm"]
+fn the_charts_of_both_revisions_are_compared() {
+    const APPLICATION: &str = "\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web}
+spec:
+  destination: {name: in-cluster, namespace: shop}
+  source: {repoURL: shop, path: chart, helm: {valuesObject: {days: 400, tag: 1, phrase: Sesame4Opens}}}
+";
+
+    with_tools(|| {
+        let cli = chart_repository("apps/web.yaml", APPLICATION)?;
+
+        cli.write("chart/templates/web.yaml", with_argument(r#"--days={{ get .Values "days" }}"#));
+        let text = trial(&cli, "HEAD -v", 0, &[]);
+        assert!(!text.contains("VALUES_OUTDATED") && !text.contains("IMAGE_PINNED"), "{text}");
+
+        cli.write("chart/Chart.yaml", "{apiVersion: v2, name: web, version: 2.0.0, appVersion: '2'}");
+        cli.write("chart/templates/web.yaml", with_argument("--new"));
+        trial(&cli, "HEAD -v", 0, &["ignores these values: days", "on the image web:1", "apps/web.yaml:6"]);
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs git and helm"]
+fn lookup_neither_passes_nor_fails_without_a_cluster() {
+    const GUARD: &str =
+        r#"{{ if (lookup "v1" "Secret" "shop" "login") }}{{ fail "migrate first" }}{{ end }}"#;
+
+    with_tools(|| {
+        let cli = chart_repository(".cluster.yaml", LOGIN)?;
+
+        cli.write("chart/templates/guard.yaml", GUARD);
+        trial(&cli, "HEAD -v", 0, &["Decision: Undecided", "`lookup` in chart"]);
+
+        let report =
+            cli.run("trial -f .cluster.yaml --with chart --controllers model --format json".split(' '));
+        let report = object::json::parse(report.stdout.as_bytes()).unwrap();
+        let mut gaps = report["coverage"]["gaps"].items().iter();
+        assert!(gaps.any(|gap| gap["subject"] == "`lookup` in the chart" && gap["prevents_go"].bool()));
+
+        cli.write("chart/templates/guard.yaml", GUARD.replace("if", "if not"));
+        trial(&cli, "HEAD -v", 0, &["Decision: Undecided", "`lookup` finds nothing"]);
+
+        cli.write("chart/templates/guard.yaml", r#"{{ fail "always" }}"#);
+        trial(&cli, "HEAD", 1, &["ARRIVAL_NOT_RENDERED"]);
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs git and helm"]
+fn a_remote_schema_is_not_downloaded_for_a_cluster_either() {
+    with_tools(|| {
+        let cli = chart_repository(".cluster.yaml", LOGIN)?;
+        let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
+
+        cli.write("chart/values.schema.json", format!(r#"{{"$ref": "{}/a.json"}}"#, server.url()));
+        cli.write("chart/values.yaml", "days: 7");
+        trial(&cli, "HEAD -f .cluster.yaml --controllers model -v", 0, &["the values were not validated"]);
+        assert!(server.requests().is_empty());
         Ok(())
     });
 }

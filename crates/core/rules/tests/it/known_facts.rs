@@ -99,6 +99,26 @@ fn every_breaking_change_of_an_add_on_has_a_case() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a new data file must be found without a list")]
+fn the_built_in_changes_of_add_ons_are_frozen() {
+    let mut rows = Vec::new();
+    let mut pending = vec![std::path::PathBuf::from(testkit::in_crate("upgrade-data"))];
+
+    while let Some(path) = pending.pop() {
+        if let Ok(entries) = std::fs::read_dir(&path) {
+            pending.extend(entries.map(|entry| entry.unwrap().path()));
+        } else {
+            let data = yaml::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
+            rows.extend(data["addOnChanges"].items().iter().map(|row| row["name"].str().to_owned()));
+        }
+    }
+    rows.sort();
+
+    let frozen: Vec<&str> = include_str!("../fixtures/known-facts/frozen-rows.txt").lines().collect();
+    assert_eq!(rows, frozen, "rows may only be removed; extend the comparison of charts or CRDs instead");
+}
+
+#[test]
 fn a_rule_that_reads_one_replica_still_lists_every_affected_pod() {
     let pod = |name: &str, image: &str| {
         let owner =

@@ -1,6 +1,7 @@
 //! Renders a chart with `helm template`, or with the dry run of `helm upgrade`.
 
-use super::chart_files::{ChartDirectory, merged};
+use super::contents::merged;
+use super::directory::ChartDirectory;
 use super::output::{chart_objects, of_template};
 use super::{ChartObject, OUTPUT_BYTES_MAX, RenderError, as_argument, generated, run};
 use host::files::PipedFile;

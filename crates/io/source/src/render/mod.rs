@@ -1,11 +1,15 @@
 //! Renders manifests with the user's `helm` or `kubectl`, which run without a shell.
 
-mod chart_files;
+mod archive;
+mod contents;
+mod directory;
 mod generated;
 mod helm;
 mod output;
 
-pub use chart_files::ChartContents;
+pub(crate) use archive::ChartArchive;
+pub use contents::ChartContents;
+pub(crate) use contents::calls_lookup;
 pub use helm::{ChartInput, HelmServer, ValuesFile, chart, chart_metadata, chart_on_server, helm_major};
 pub use output::{ChartObject, objects};
 

@@ -1,20 +1,21 @@
 //! A Helm chart with its release name and values.
 
 use super::chart_files::{CHART_FILE, ChartCopy, ChartFiles};
-use super::download::RemoteChart;
+use super::download::{Downloads, RemoteChart};
 use super::manifests::documents;
 use super::overlay::post_render;
 use super::placeholders::{UNKNOWN_VALUE, replace_encrypted, replace_in_file};
 use super::staging::Staging;
 use super::tree::{Tree, join, shown};
-use super::unit::{RenderedObject, UnitError};
-use super::{Repository, non_empty};
+use super::unit::{Rendered, RenderedObject, Tool, UnitError};
+use super::{RenderedChart, Repository, non_empty};
 use crate::render::{self, ChartInput, ChartObject, ValuesFile};
 use object::yaml::{self, DuplicateKey};
 use object::{ObjectExt, Value, value};
 use schema::{KubernetesVersion, Schema};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The kind of the only object of a chart that takes the place of a missing dependency.
 const MISSING_KIND: &str = "SeaworthyMissingDependency";
@@ -121,13 +122,20 @@ impl Chart {
     pub(super) fn render(
         &self,
         repository: &Repository<'_>,
+        tool: Tool,
         assumptions: &mut Vec<String>,
-    ) -> Result<Vec<RenderedObject>, UnitError> {
-        let ChartCopy { staging, lacks_schema, .. } = self.copy(repository)?;
+    ) -> Result<Rendered, UnitError> {
+        let Repository { tree, downloads, .. } = repository;
+        let ChartCopy { mut staging, lacks_schema, .. } = self.copy(tree, downloads.as_deref())?;
+        if downloads.is_none() {
+            self.add_substitutes(&mut staging)?;
+        }
+
         let input = self.complete_input(repository, &staging)?;
+        let mut output = self.template(repository, tool, &input, &staging)?;
 
         let mut objects = Vec::new();
-        for rendered in self.template(repository, &input, &staging)? {
+        for rendered in &mut output {
             // Only `helm test` creates a test hook, whose name is often random.
             if !matches!(
                 rendered.object.annotation("helm.sh/hook"),
@@ -135,7 +143,10 @@ impl Chart {
             ) {
                 assumptions.extend(rendered.unknown_fields());
             }
-            objects.push(self.located(rendered));
+
+            // The text is needed only here, and would double the memory of a unit.
+            let text = std::mem::take(&mut rendered.text);
+            objects.push(self.located(ChartObject { text, ..rendered.clone() }));
         }
         objects.retain(|it| !(self.skips_crds && it.is_in_crds));
         if lacks_schema {
@@ -149,40 +160,48 @@ impl Chart {
                 .partition(|it| it.is_in_crds || it.object.annotation("helm.sh/hook").is_some());
             objects = [exempt, post_render(&templates, edits, &self.file)?].concat();
         }
-        Ok(objects)
+
+        let chart = RenderedChart {
+            objects: output,
+            chart: Self { input, ..self.clone() },
+            root: tree.root.clone(),
+            downloads: downloads.clone(),
+        };
+        Ok(Rendered { objects, charts: vec![Arc::new(chart)], ..Rendered::default() })
     }
 
-    fn copy(&self, repository: &Repository<'_>) -> Result<ChartCopy, UnitError> {
-        let Repository { tree, downloads, options, .. } = repository;
-        if let Some(remote) = self.remote().filter(|_| !options.download) {
-            return Err(remote.not_downloaded());
-        }
-
+    pub(super) fn copy(&self, tree: &Tree, downloads: Option<&Downloads>) -> Result<ChartCopy, UnitError> {
         let mut copy =
             ChartCopy { staging: Staging::new()?, skips_schema: self.skips_schema, lacks_schema: false };
         match &self.archive {
             Some(Archive::Local(path)) => copy.add_archive(Path::new(""), &tree.bytes(path)?, 0)?,
-            Some(Archive::Remote(remote)) => copy.add_archive(Path::new(""), &downloads.get(remote)?, 0)?,
+            Some(Archive::Remote(remote)) => {
+                let downloads = downloads.ok_or_else(|| remote.not_downloaded())?;
+                copy.add_archive(Path::new(""), &downloads.get(remote)?, 0)?;
+            }
             None => {}
         }
         for (path, source) in &self.files.sources {
             copy.add_file(path, &tree.bytes(source)?, 0)?;
         }
 
-        for (index, (directory, dependency)) in self.files.missing.iter().enumerate() {
-            if options.download {
+        if let Some(downloads) = downloads {
+            for (directory, dependency) in &self.files.missing {
                 copy.add_archive(directory, &downloads.get(dependency)?, 0)?;
-                continue;
             }
-
-            // Helm requires even a disabled dependency. A substitute lets Helm itself evaluate the conditions and tags.
-            let metadata = value!({"apiVersion": "v2", "name": &dependency.name, "version": lowest_version(&dependency.version)});
-            let marker = value!({"apiVersion": "v1", "kind": MISSING_KIND, "metadata": {"name": "missing"}, "index": index});
-            copy.staging.write(&directory.join(CHART_FILE), yaml::to_string(&metadata).as_bytes())?;
-            copy.staging
-                .write(&directory.join("templates/marker.yaml"), yaml::to_string(&marker).as_bytes())?;
         }
         Ok(copy)
+    }
+
+    /// Helm requires even a disabled dependency. A substitute lets Helm itself evaluate the conditions and tags.
+    pub(super) fn add_substitutes(&self, staging: &mut Staging) -> Result<(), UnitError> {
+        for (index, (directory, dependency)) in self.files.missing.iter().enumerate() {
+            let metadata = value!({"apiVersion": "v2", "name": &dependency.name, "version": lowest_version(&dependency.version)});
+            let marker = value!({"apiVersion": "v1", "kind": MISSING_KIND, "metadata": {"name": "missing"}, "index": index});
+            staging.write(&directory.join(CHART_FILE), yaml::to_string(&metadata).as_bytes())?;
+            staging.write(&directory.join("templates/marker.yaml"), yaml::to_string(&marker).as_bytes())?;
+        }
+        Ok(())
     }
 
     fn complete_input(
@@ -221,7 +240,10 @@ impl Chart {
     /// Returns the name in `Chart.yaml`.
     pub(super) fn name(&self, repository: &Repository<'_>) -> Result<String, UnitError> {
         let text = match self.archive {
-            Some(_) => Tree::new(self.copy(repository)?.staging.root.clone()).text(Path::new(CHART_FILE))?,
+            Some(_) => {
+                let copy = self.copy(&repository.tree, repository.downloads.as_deref())?;
+                Tree::new(copy.staging.root.clone()).text(Path::new(CHART_FILE))?
+            }
             None => repository.tree.text(&self.file)?,
         };
         Ok(yaml::parse(&text).unwrap_or_default()["name"].str().to_owned())
@@ -230,6 +252,7 @@ impl Chart {
     fn template(
         &self,
         repository: &Repository<'_>,
+        tool: Tool,
         input: &ChartInput,
         staging: &Staging,
     ) -> Result<Vec<ChartObject>, UnitError> {
@@ -237,6 +260,11 @@ impl Chart {
             Ok(objects) => return self.require_dependencies(&objects).map(|()| objects),
             Err(error) => staging.error(&self.file, error),
         };
+
+        // With Argo CD and Kustomize, `lookup` never finds anything.
+        if tool == Tool::Helm && may_need_lookup(&error, staging) {
+            return Err(error.possibly_because("`lookup` finds nothing without a cluster"));
+        }
 
         // A template may have failed because it uses a missing dependency. Without the templates, Helm shows if one is enabled.
         if !self.files.missing.is_empty() && !repository.options.download {
@@ -275,6 +303,19 @@ impl Chart {
             duplicate_keys: duplicates.map(|duplicate| DuplicateKey { line: 0, ..duplicate }).collect(),
         }
     }
+}
+
+/// Returns whether Helm failed while it executed a template that calls `lookup`.
+fn may_need_lookup(error: &UnitError, staging: &Staging) -> bool {
+    let UnitError::Failed(problem) = error else { return false };
+    let is_executing = ["execution error", "executing"].iter().any(|words| problem.message.contains(words));
+
+    // Helm's paths start with the name of the chart.
+    let copy = Tree::new(staging.root.clone());
+    let mut files = problem.message.split([' ', '(', '"', ':']).filter_map(|word| word.split_once('/'));
+
+    is_executing
+        && files.any(|(_, file)| copy.text(Path::new(file)).is_ok_and(|text| render::calls_lookup(&text)))
 }
 
 /// Returns a version that satisfies a range such as `^1.2.3` or `2.x.x`.

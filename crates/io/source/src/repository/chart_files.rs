@@ -4,12 +4,11 @@ use super::download::RemoteChart;
 use super::manifests::settings;
 use super::scalar_text;
 use super::staging::Staging;
-use super::tree::{Tree, file_name, has_extension, is_hidden, join, parent, shown};
+use super::tree::{Tree, file_name, has_extension, is_hidden, join, parent};
 use super::unit::UnitError;
-use flate2::read::GzDecoder;
+use crate::render::ChartArchive;
 use object::Value;
 use std::collections::BTreeMap;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 pub(super) const CHART_FILE: &str = "Chart.yaml";
@@ -135,24 +134,13 @@ impl ChartCopy {
         if depth > DEPTH_MAX {
             return Err(too_large());
         }
-        let invalid =
-            |error: io::Error| UnitError::Unknown(format!("cannot unpack a chart archive: {error}"));
 
-        let mut archive = tar::Archive::new(GzDecoder::new(bytes));
-        for entry in archive.entries().map_err(invalid)? {
-            let mut entry = entry.map_err(invalid)?;
-            self.staging.reserve(entry.size() as usize)?;
-            if !entry.header().entry_type().is_file() {
-                continue;
-            }
+        let archive = ChartArchive::unpack(bytes)
+            .map_err(|error| UnitError::Unknown(format!("cannot unpack a chart archive: {error}")))?;
+        self.staging.reserve(archive.bytes as usize)?;
 
-            // The first directory is the name of the chart.
-            let path = join(Path::new(""), &shown(&entry.path().map_err(invalid)?))?;
-            let within: PathBuf = path.iter().skip(1).collect();
-
-            let mut content = Vec::new();
-            entry.read_to_end(&mut content).map_err(invalid)?;
-            self.add_file(&target.join(within), &content, depth)?;
+        for (path, content) in archive.files {
+            self.add_file(&target.join(path), &content, depth)?;
         }
         Ok(())
     }

@@ -28,6 +28,7 @@ mod overlay;
 mod placeholders;
 mod plain;
 mod recipe;
+mod rendered_chart;
 mod root;
 mod source_ignore;
 mod staging;
@@ -37,6 +38,7 @@ mod variables;
 
 pub use kustomization::{KUSTOMIZATIONS, is_kustomization};
 pub use placeholders::{UNKNOWN_VALUE, has_unknown_value, replace_encrypted};
+pub use rendered_chart::{OpenChart, RenderedChart};
 pub(crate) use root::{configures_tool, root_with_bases};
 pub use root::{needs_rendering, root_of};
 pub use unit::{CrdPolicy, RenderOptions, Rendered, RenderedObject, Rendering, Tool, Unit};
@@ -45,12 +47,14 @@ use crate::SourceError;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// What all steps of one call of [`read`] share.
 struct Repository<'a> {
     tree: tree::Tree,
     layout: layout::Layout,
-    downloads: download::Downloads,
+    /// `None` unless the user allows downloads.
+    downloads: Option<Arc<download::Downloads>>,
     options: &'a RenderOptions,
     is_wanted: &'a (dyn Fn(&BTreeSet<PathBuf>) -> bool + Sync),
 }
@@ -83,7 +87,7 @@ pub fn read(
     let units = discovery::units(&Repository {
         tree,
         layout,
-        downloads: download::Downloads::default(),
+        downloads: options.download.then(Arc::default),
         options,
         is_wanted,
     })?;

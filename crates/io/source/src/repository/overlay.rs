@@ -244,7 +244,7 @@ impl Overlay {
         for (file, kustomization) in &self.references.kustomizations {
             let mut inflated = Vec::new();
             for entry in self.charts.iter().filter(|entry| entry.kustomization == *file) {
-                inflated.extend(entry.chart.render(repository, assumptions)?);
+                inflated.extend(entry.chart.render(repository, Tool::Kubectl, assumptions)?.objects);
             }
 
             let mut kustomization = kustomization.clone();

@@ -227,7 +227,11 @@ impl Recipe {
         for content in &self.contents {
             let objects = match content {
                 Content::Overlay(overlay) => overlay.render(repository, self.unit.tool, assumptions)?,
-                Content::Chart(chart) => chart.render(repository, assumptions)?,
+                Content::Chart(chart) => {
+                    let of_chart = chart.render(repository, self.unit.tool, assumptions)?;
+                    rendered.charts.extend(of_chart.charts);
+                    of_chart.objects
+                }
                 Content::Files(files) => {
                     let mut objects = Vec::new();
                     for manifests in files.iter().map(|file| repository.tree.manifests(file)) {

@@ -1,5 +1,6 @@
 //! A unit, and the result of rendering it.
 
+use super::RenderedChart;
 use super::tree::shown;
 use crate::LoadProblem;
 use crate::render::RenderError;
@@ -8,6 +9,7 @@ use object::{FieldPath, Value};
 use report::ObjectRef;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 #[derive(Clone, Debug, Default)]
 pub struct RenderOptions {
@@ -72,6 +74,13 @@ impl Unit {
         }
     }
 
+    pub fn charts(&self) -> &[Arc<RenderedChart>] {
+        match &self.rendering {
+            Rendering::Done(rendered) => &rendered.charts,
+            _ => &[],
+        }
+    }
+
     /// Returns the objects, or nothing if the unit was not rendered.
     pub fn objects(&self) -> &[RenderedObject] {
         match &self.rendering {
@@ -117,6 +126,8 @@ pub struct Rendered {
     /// Secrets have their values.
     pub objects: Vec<RenderedObject>,
     pub problems: Vec<LoadProblem>,
+    /// Without those that a kustomization includes.
+    pub charts: Vec<Arc<RenderedChart>>,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -1,12 +1,12 @@
 //! Turns the units of one environment into the change to simulate.
 
-use super::dependents;
 use super::pairs::{Pair, is_plain};
 use super::snapshot::Snapshot;
+use super::{charts, dependents};
 use crate::change::units::change_units;
 use object::Value;
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
-use source::repository::{Rendered, Rendering, Unit};
+use source::repository::{Rendered, RenderedChart, Rendering, Unit};
 use source::{Duplicate, LoadProblem, Origins};
 use std::path::Path;
 use trial::ChangeUnit;
@@ -40,6 +40,8 @@ impl Units<'_> {
                 context.extend(&pair.new);
                 continue;
             }
+
+            charts::compare(pair, self.snapshot, &mut change);
 
             let is_usable = match &pair.new {
                 Some(new) => self.check_files(pair.old.as_ref(), new, &mut change),
@@ -78,10 +80,10 @@ impl Units<'_> {
         Some(Environment { name: name.to_owned(), change, origins, old_crds })
     }
 
-    /// Returns the directory of the chart, if the environment is one chart that stands alone.
-    pub(super) fn chart(&self) -> Option<&Path> {
+    /// Returns the chart, if the environment is one chart that stands alone.
+    pub(super) fn chart(&self) -> Option<&RenderedChart> {
         let [Pair { new: Some(unit), .. }] = self.pairs else { return None };
-        super::is_lone_chart(unit).then_some(unit.directory.as_path())
+        unit.charts().first().filter(|_| super::is_lone_chart(unit)).map(|chart| &**chart)
     }
 
     fn current(&self) -> impl Iterator<Item = &Unit> {

@@ -1,5 +1,6 @@
 //! The change of `--base`: what the working tree deploys, and a Git revision does not.
 
+mod charts;
 mod dependents;
 mod environment;
 mod git;
@@ -18,9 +19,10 @@ use pairs::Pair;
 use report::claims::{Claims, Event};
 use report::{Chapter, Draft, Gap, GapKind};
 use snapshot::Snapshot;
-use source::repository::{self, RenderOptions, Rendering, Tool, Unit};
+use source::repository::{self, RenderOptions, RenderedChart, Rendering, Tool, Unit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use trial::codes;
 use view::View;
 
 /// The revision with which the working tree is compared.
@@ -100,20 +102,34 @@ impl Base {
             snapshot: &self.snapshot,
             namespace: &namespace,
         };
-        if let Some(directory) = units.chart().filter(|_| !environment.change.units.is_empty()) {
-            let options = ChangeOptions {
-                paths: vec![self.snapshot.work_tree.join(directory)],
-                ..self.options.clone()
-            };
-            let chart = Change::read(&options)?.expect("there is a path");
+        if let Some(chart) = units.chart().filter(|_| !environment.change.units.is_empty()) {
+            // The chart is compared again, with that release.
+            let compared = [codes::ARRIVAL_IMAGE_PINNED, codes::ARRIVAL_VALUES_OUTDATED];
+            let mut findings = std::mem::take(&mut environment.change.findings);
+            findings.retain(|finding| !compared.into_iter().any(|code| finding.code == code));
 
-            let findings = std::mem::take(&mut environment.change.findings);
-            environment.change = chart.render(view, &input, cluster.frontend)?;
+            environment.change = self.next_revision(chart, cluster)?;
             environment.change.findings.extend(findings);
         } else if self.options.server_dry_run {
             super::dry_run::send(&mut environment.change, view, &input, cluster.frontend)?;
         }
         Ok(Some(environment))
+    }
+
+    /// Renders a chart for the release in a cluster. Helm gets a copy, which has the dependencies and refers to nothing else.
+    fn next_revision(&self, chart: &RenderedChart, cluster: &Cluster<'_>) -> Result<trial::Change, Failure> {
+        let copy = chart.open_for_other_values();
+        let copy = copy.ok_or_else(|| Failure::unchecked("cannot make a temporary copy of the chart"))?;
+        let options = ChangeOptions { paths: vec![copy.input.chart.clone()], ..self.options.clone() };
+
+        let chart = Change::read(&options)?.expect("there is a path");
+        let mut change = chart.render(&cluster.loaded.view, &cluster.target_input(), cluster.frontend)?;
+
+        if copy.lacks_schema {
+            let reason = "it is invalid or refers to other files, so the values were not validated";
+            change.gaps.push(Gap::new(GapKind::NotVerified, "values.schema.json", reason));
+        }
+        Ok(change)
     }
 
     /// Returns the chapter for a working tree that deploys the same as the revision.

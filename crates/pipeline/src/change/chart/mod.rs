@@ -5,6 +5,7 @@ mod installed;
 mod values;
 
 pub(super) use capabilities::{api_versions, kube_version};
+pub(super) use values::Comparison;
 
 use super::ChangeOptions;
 use crate::failure::Failure;
@@ -20,7 +21,6 @@ use source::{Origins, StoredRelease};
 use std::path::Path;
 use std::sync::OnceLock;
 use trial::{ChangeUnit, HelmRelease, InstalledRelease, Tool};
-use values::Comparison;
 use view::View;
 
 const VALUES_BYTES_MAX: u64 = 16 << 20;
@@ -164,12 +164,6 @@ impl Chart {
             ..self.given.clone()
         }
     }
-
-    fn uses_lookup(&self) -> bool {
-        ["lookup \"", "lookup $", "lookup .", "lookup ("]
-            .iter()
-            .any(|call| self.contents.templates.contains(call))
-    }
 }
 
 /// The revision that the chart would become.
@@ -267,12 +261,14 @@ impl NextRevision<'_> {
         }
     }
 
+    fn uses_lookup(&self) -> bool {
+        self.chart.contents.uses_lookup(&self.input.merged_values())
+    }
+
     /// A template may fail only because `lookup` finds nothing.
     fn is_refused_offline(&self, error: &RenderError) -> bool {
         let message = error.to_string();
-        self.input.is_upgrade
-            && is_about_chart(&message)
-            && !(self.chart.uses_lookup() && is_in_template(&message))
+        self.input.is_upgrade && is_about_chart(&message) && !(self.uses_lookup() && is_in_template(&message))
     }
 
     fn refuse(&mut self, error: &str) {
@@ -299,13 +295,8 @@ impl NextRevision<'_> {
             self.change.gaps.push(gap.about(name).remedy("test the chart against the live cluster"));
         }
 
-        if self.chart.uses_lookup() {
-            let gap = Gap::new(
-                GapKind::NotSimulated,
-                "`lookup` in the chart",
-                "it finds nothing without a cluster",
-            );
-            self.change.gaps.push(gap.affecting_no_claim());
+        if self.uses_lookup() {
+            self.change.gaps.push(lookup_gap("the chart"));
         }
         self.accept(objects);
     }
@@ -333,6 +324,12 @@ impl NextRevision<'_> {
             .into_iter()
             .find_map(|namespace| self.view.snapshot().get(&resource, namespace, manifest.name()))
     }
+}
+
+/// With what `lookup` finds, a chart may render any other objects, or refuse the upgrade.
+pub(super) fn lookup_gap(chart: &str) -> Gap {
+    Gap::new(GapKind::NotSimulated, format!("`lookup` in {chart}"), "it finds nothing without a cluster")
+        .remedy("test the chart against the live cluster, with --with and without --base")
 }
 
 fn release_of(input: &ChartInput) -> ObjectRef {

@@ -1,9 +1,10 @@
-//! Compares the installed chart with the new one, to find the values that no longer fit. Findings name only their keys.
+//! Compares two versions of a chart, to find the values that no longer fit. Findings name only their keys.
 
 use super::release_of;
 use object::{FieldPath, ObjectExt, Pointer, Value};
 use report::{Finding, Impact, Outcome};
 use source::render::{self, ChartContents, ChartInput, ChartObject};
+use source::repository::UNKNOWN_VALUE;
 use trial::codes;
 use view::PodSpec;
 
@@ -14,12 +15,12 @@ const KEYS_SHOWN_MAX: usize = 10;
 const PROGRAM_FIELDS: [&str; 5] = ["command", "args", "startupProbe", "readinessProbe", "livenessProbe"];
 const PROBE_ACTIONS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
 
-pub(super) struct Comparison<'a> {
-    pub(super) input: &'a ChartInput,
-    pub(super) old: &'a ChartContents,
-    pub(super) new: &'a ChartContents,
-    pub(super) old_objects: &'a [Value],
-    pub(super) new_objects: &'a [ChartObject],
+pub(in crate::change) struct Comparison<'a> {
+    pub input: &'a ChartInput,
+    pub old: &'a ChartContents,
+    pub new: &'a ChartContents,
+    pub old_objects: &'a [Value],
+    pub new_objects: &'a [ChartObject],
 }
 
 /// One of the user's values, at any depth.
@@ -29,7 +30,7 @@ struct Setting<'a> {
 }
 
 impl Comparison<'_> {
-    pub(super) fn findings(&self) -> Vec<Finding> {
+    pub(in crate::change) fn findings(&self) -> Vec<Finding> {
         let values = self.input.merged_values();
         let mut settings = Vec::new();
         collect(&FieldPath::default(), &values, &mut settings);
@@ -78,7 +79,7 @@ impl Comparison<'_> {
         )
     }
 
-    /// Returns whether only the installed chart declares or mentions a value that the user has changed.
+    /// Returns whether only the old chart declares or mentions a value that the user has changed.
     fn is_dropped(&self, setting: &Setting<'_>) -> bool {
         // A copy has only the metadata of the installed chart.
         let was_known = if self.old.templates.is_empty() && self.old.defaults.is_empty() {
@@ -98,6 +99,12 @@ impl Comparison<'_> {
         input.set.extend(
             settings.iter().map(|setting| format!("{}={}", setting.path, replacement(setting.value))),
         );
+
+        // Helm applies `--set-string` after `--set`.
+        input.set_string.retain(|argument| {
+            let path = FieldPath::parse(argument.split('=').next().unwrap_or_default());
+            !settings.iter().any(|setting| path.0.starts_with(&setting.path.0))
+        });
         let Ok(objects) = render::chart(&input) else { return false };
 
         objects.len() == self.new_objects.len()
@@ -183,9 +190,13 @@ impl Comparison<'_> {
             return false;
         }
 
+        // A tag such as `latest` does not say how old the image is.
         let expected = default_version(self.new, &setting.path);
-        expected != default_version(self.old, &setting.path)
-            && (is_digest || numbers(tag(image)) < numbers(expected))
+        let version = numbers(tag(image));
+        let is_older =
+            !version.is_empty() && !tag(image).contains(UNKNOWN_VALUE) && version < numbers(expected);
+
+        expected != default_version(self.old, &setting.path) && (is_digest || is_older)
     }
 }
 
