@@ -70,7 +70,7 @@ impl FixRequest {
     pub(crate) fn write(&self, found: Found, excluded: BTreeSet<PathBuf>, draft: &mut Draft) {
         let Found { mut fixes, mut files, origins } = found;
         let edits = SourceEdits::new(&origins).excluding(excluded);
-        let diffs = source_diffs::of(&mut fixes, &files, edits, &self.directory.path);
+        let diffs = source_diffs::of(&mut fixes, &files, &edits, &self.directory.path);
         files.extend(diffs);
 
         // The trial itself is still worth reporting.

@@ -81,6 +81,6 @@ impl FixRequest {
 
     fn diffs_of(&self, found: &Found) -> Vec<PatchFile> {
         let edits = SourceEdits::new(&found.origins);
-        source_diffs::of(&mut found.fixes.clone(), &found.files, edits, &self.directory.path)
+        source_diffs::of(&mut found.fixes.clone(), &found.files, &edits, &self.directory.path)
     }
 }

@@ -1,7 +1,8 @@
 //! The patches of `--fixes` as diffs of the user's manifests.
 
-use report::Fixes;
+use report::{Fixes, ObjectRef};
 use source::SourceEdits;
+use std::collections::BTreeSet;
 use std::path::Path;
 use trial::{NEEDS_DECISION, ObjectChange, PatchFile};
 
@@ -9,6 +10,28 @@ const FILE_NAME: &str = "source.diff";
 
 /// Returns a diff for the patches that keep the intent and one for the others, and names them in the report.
 pub(super) fn of(
+    fixes: &mut Fixes,
+    patch_files: &[PatchFile],
+    edits: &SourceEdits<'_>,
+    directory: &Path,
+) -> Vec<PatchFile> {
+    // Half of a fix was never tested, so a patch that is left out takes those with it that the same findings need.
+    let mut omitted = BTreeSet::new();
+    loop {
+        let diffs = without(&omitted, fixes, patch_files, edits.clone(), directory);
+
+        let count = omitted.len();
+        for patch in fixes.patches.iter().filter(|patch| patch.source_diff.is_none()) {
+            omitted.extend(patch.together_with.iter().cloned());
+        }
+        if omitted.len() == count {
+            return diffs;
+        }
+    }
+}
+
+fn without(
+    omitted: &BTreeSet<ObjectRef>,
     fixes: &mut Fixes,
     patch_files: &[PatchFile],
     mut edits: SourceEdits<'_>,
@@ -27,6 +50,7 @@ pub(super) fn of(
             }
 
             let edited = match change {
+                _ if omitted.contains(&patch.object) => None,
                 ObjectChange::Patch(operations) => edits.patch(&patch.object, operations),
                 ObjectChange::Create { object, workload } => edits.create(object, workload),
                 ObjectChange::Delete => edits.delete(&patch.object),

@@ -16,7 +16,7 @@ const LIMITS: Limits = Limits { bytes_max: 8 << 20, depth_max: yaml::DEPTH_MAX, 
 const EMBEDDING_FIELDS: [&str; 2] = ["patch", "values"];
 
 /// Reads each file once.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Files(RefCell<HashMap<PathBuf, Rc<File>>>);
 
 pub(super) struct File {

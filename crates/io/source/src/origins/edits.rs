@@ -14,6 +14,7 @@ use std::rc::Rc;
 const CONTEXT_LINES: [usize; 3] = [3, 2, 1];
 
 /// Edits in memory. A change is made completely, or not at all if its place is uncertain or its diff would show a secret.
+#[derive(Clone)]
 pub struct SourceEdits<'a> {
     origins: &'a Origins,
     files: Files,
@@ -238,8 +239,10 @@ fn hidden_lines(file: &File) -> BTreeSet<String> {
     for document in &file.documents {
         let shown = redact::field(&document.value, &[], &document.value);
         visit(&document.value, &mut |path, node| {
-            let is_generated_secret = path[0] == "secretGenerator";
-            let is_hidden = is_scalar(node) && (is_generated_secret || node_at(&shown, path) != Some(node));
+            // An inline patch is one string, in which the fields of a Secret are not masked.
+            let is_embedded = node.str().contains('\n') && path.iter().any(|key| key.starts_with("patch"));
+            let may_be_secret = is_embedded || path[0] == "secretGenerator";
+            let is_hidden = is_scalar(node) && (may_be_secret || node_at(&shown, path) != Some(node));
             *nodes.entry(document.line(path)).or_default() |= is_hidden;
         });
     }
