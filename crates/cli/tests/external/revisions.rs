@@ -84,7 +84,7 @@ fn only_changed_units_are_simulated_and_the_checkout_stays_as_it_is() {
         &cli,
         "HEAD",
         0,
-        &["Decision: Undecided", "1 of 1 workload stays up", "Deployment shop/web changed"],
+        &["Decision: Undecided; at best Go, if", "1 of 1 workload stays up", "Deployment shop/web changed"],
     );
     assert_eq!(files(), before);
     assert!(!cli.directory().join("ran").exists());

@@ -55,13 +55,17 @@ impl Report {
     /// Splits [`Report::decision_words`] so that each condition can have its own line.
     pub(crate) fn decision_clauses(&self) -> Vec<String> {
         let decision = self.decision.unwrap_or(Decision::Unknown);
-        if decision != Decision::Go || self.assumptions.is_empty() {
-            return vec![decision.words().to_owned()];
-        }
+        let has_conditions = !self.assumptions.is_empty();
+        let opening = match decision {
+            Decision::Go if has_conditions => "Go,",
+            // Without a cluster, this is the usual result of a good change.
+            Decision::Unknown if has_conditions && self.change().is_some() => "Undecided; at best Go,",
+            _ => return vec![decision.words().to_owned()],
+        };
 
         let mut clauses = Vec::new();
         for (at, assumption) in self.assumptions.iter().enumerate() {
-            let start = if at == 0 { "Go," } else { "and" };
+            let start = if at == 0 { opening } else { "and" };
             let end = if at + 1 < self.assumptions.len() { ";" } else { "" };
             clauses.push(format!("{start} if {assumption}{end}"));
         }

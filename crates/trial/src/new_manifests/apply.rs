@@ -5,7 +5,7 @@ use super::plan::Plan;
 use super::requests::{self, CRD, Item};
 use super::results::{Doubt, Results};
 use super::retries::{Retries, Retry};
-use super::{Tool, rollouts};
+use super::{Tool, limitations, rollouts};
 use apiserver::Request;
 use object::{ObjectExt, OrderBy, Value};
 use rehearse::WorkloadTimes;
@@ -357,8 +357,8 @@ impl<'a> Simulation<'a> {
             if failure.is_wait && self.unplaced.contains_key(&name) {
                 continue;
             }
-            if failure.is_wait && self.lacks_nodes(&name) {
-                results.doubt(Doubt::NotSimulated, name, "the input has no Nodes");
+            if failure.is_wait && rollouts::lacks_nodes(&self.state, &name) {
+                results.doubt(Doubt::NotSimulated, name, limitations::NO_NODES);
                 self.pending.push((delete(failure.item), None));
                 continue;
             }
@@ -388,15 +388,6 @@ impl<'a> Simulation<'a> {
                 self.pending.push((delete(hook), None));
             }
         }
-    }
-
-    /// Returns whether a pod of a workload does not fit on the nodes that stand in for unknown ones.
-    fn lacks_nodes(&self, workload: &ObjectRef) -> bool {
-        let view = self.state.view();
-        let mut pods = view.list_in("pods", &workload.namespace);
-
-        self.state.made_nodes() > 0
-            && pods.any(|pod| pod.node_name().is_empty() && rules::workload_of(&view, pod) == *workload)
     }
 
     /// Creates or updates an ordinary object.

@@ -3,9 +3,9 @@
 //! The simulated copy itself will not do: while it ran, Jobs finished and other problems of the cluster may have gone.
 
 use super::apply::Comparison;
-use super::limitations::is_custom_version;
 use super::plan::Plan;
 use super::requests::essence;
+use crate::references::is_custom_version;
 use object::{ObjectExt, Value};
 use rules::harm::{by_workload, object_of};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! What a change does to a cluster: the objects that it creates, changes and deletes, the restarts and the downtime.
 
 use super::apply::Comparison;
-use super::limitations;
+use super::missing;
 use super::plan::Plan;
 use super::requests::{Item, essence};
 use super::results::{CausedOutage, Doubt, Results};
@@ -223,7 +223,9 @@ fn add_pods(
             .get_mut(&name)
             .filter(|row| matches!(row.effect, Effect::Created | Effect::Changed | Effect::Replaced))
         {
-            if comparison.unplaced.contains_key(&name) {
+            let is_in_doubt = is_stuck && results.is_unverified(&name) && !results.explained.contains(&name);
+
+            if is_in_doubt || comparison.unplaced.contains_key(&name) {
                 row.pods = "not verified".to_owned();
             } else if is_stuck {
                 row.pods = "rollout stuck".to_owned();
@@ -239,7 +241,7 @@ fn cannot_start(workload: &ObjectRef, results: &Results) -> bool {
         || results.findings.iter().any(|finding| {
             let mut objects = finding.affected.iter().chain(&finding.owner).chain([&finding.object]);
             finding.outcome == Outcome::Fail
-                && limitations::misses_object(finding)
+                && missing::misses_object(finding)
                 && objects.any(|it| it == workload)
         })
 }

@@ -4,7 +4,7 @@ use super::apply::Comparison;
 use super::plan::Plan;
 use super::results::{Doubt, Results};
 use super::rollouts::WITH_PODS;
-use super::{effects, hooks, limitations};
+use super::{effects, hooks, limitations, missing};
 use crate::references::Graph;
 use object::{CollectMap, ObjectExt, Time, Value};
 use report::{Chapter, Code, Finding, Fix, ObjectRef, Outcome};
@@ -54,7 +54,7 @@ pub(super) fn judge(
         }
 
         // Pods may run for months without an object that they need only to start.
-        let blocks_restart = limitations::misses_object(&finding)
+        let blocks_restart = missing::misses_object(&finding)
             && objects.iter().any(|object| reached.contains(object) && replaced.contains_key(object));
         let is_known = known.get(&finding.identity).is_some_and(|before| *before >= finding.outcome);
 
@@ -78,9 +78,10 @@ pub(super) fn judge(
         let is_new = objects.iter().all(|object| rules::harm::object_of(control, object).is_none());
         let subject = finding.owner.clone().unwrap_or_else(|| finding.object.clone());
 
-        if let Some(reason) =
-            limitations::limitation(&finding, &manifests, &graph, changed.made_nodes() == 0, is_new)
-        {
+        let lacking = limitations::not_simulated(&finding, &manifests, changed.made_nodes() == 0);
+        let provided = || limitations::provided_at_run_time(&finding, &graph, is_new);
+
+        if let Some(reason) = lacking.map(str::to_owned).or_else(provided) {
             let workloads =
                 objects.into_iter().filter(|object| is_failure && WITH_PODS.contains(&object.kind.as_str()));
             for object in workloads.chain([subject]) {
@@ -111,7 +112,7 @@ pub(super) fn judge(
         remove_command(&mut finding);
 
         let is_same = |known: &&mut Finding| {
-            known.outcome == finding.outcome && limitations::miss_the_same_object(known, &finding)
+            known.outcome == finding.outcome && missing::miss_the_same_object(known, &finding)
         };
         match results.findings.iter_mut().find(is_same) {
             Some(known) => known.affected.push(finding.owner.unwrap_or(finding.object)),
@@ -204,7 +205,7 @@ fn depends_on_placement(finding: &Finding, objects: &BTreeSet<ObjectRef>, compar
     let is_not_serving = NOT_SERVING.iter().any(|code| finding.code == *code);
     let namespaces = ["", finding.object.namespace.as_str()];
 
-    !limitations::misses_object(finding)
+    !missing::misses_object(finding)
         && comparison.unplaced.keys().any(|workload| {
             objects.contains(workload)
                 || is_not_serving

@@ -3,12 +3,13 @@
 //! Upstream: `pkg/action/hooks.go` of Helm, <https://helm.sh/docs/topics/charts_hooks/>, and Argo CD's pages "Sync Phases and
 //! Waves" and "Helm".
 
+use super::Tool;
 use super::helm::{HOOK, install_order};
 use super::plan::Plan;
 use super::requests::{CRD, Item};
 use super::units::Unit;
-use super::{Tool, limitations};
 use crate::codes;
+use crate::references::{Graph, Target};
 use object::{ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, Outcome};
 use steps::Condition;
@@ -189,7 +190,8 @@ pub(super) fn missing_dependency(
             return Some(failure(hook, phase, Some(&cause)).remedy(remedy));
         }
 
-        let is_created = earlier.iter().any(may_create) || limitations::has_creator(&plan.given, &object);
+        let is_created = earlier.iter().any(may_create)
+            || Graph::of(&plan.given).producer(&Target::named(kind, namespace, name)).is_some();
         (is_pruned || is_listed && !is_created).then(|| {
             let cause = format!("it needs {object}, which does not exist");
             failure(hook, phase, Some(&cause)).remedy(format!("create {object} first, or correct the name"))

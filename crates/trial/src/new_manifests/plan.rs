@@ -3,12 +3,12 @@
 use super::helm::{self, Release};
 use super::hooks::{self, Phase};
 use super::kinds::{Disposition, Kinds, rank};
-use super::limitations::is_custom_version;
 use super::requests::{CRD, CRDS, Item, Key};
 use super::results::{Doubt, Results};
 use super::units::Unit;
-use super::{Change, Tool, retries};
+use super::{Change, Tool, precedents, retries};
 use crate::codes;
+use crate::references::is_custom_version;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use report::{Finding, ObjectRef, Outcome, plural};
 use schema::Schema;
@@ -259,7 +259,10 @@ impl<'a> Plan<'a> {
             Disposition::NotTried(_) if self.is_unchanged(manifest) => {}
             Disposition::NotTried(reason) => match self.invalid_metadata(manifest) {
                 Some(message) => results.reject(name, message, "correct the manifest"),
-                None => results.doubt(Doubt::NotSimulated, name, reason),
+                None => {
+                    results.findings.extend(precedents::check(self, manifest));
+                    results.doubt(Doubt::NotSimulated, name, reason);
+                }
             },
         }
     }

@@ -4,7 +4,8 @@ use super::plan::Plan;
 use super::results::{Doubt, Results};
 use super::retries::{Retries, Retry};
 use super::units::{controller_of, is_applied_by};
-use super::{Tool, limitations, merge, previous};
+use super::{Tool, merge, previous};
+use crate::references::is_custom_version;
 use apiserver::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value};
 use report::claims::Assumption;
@@ -34,8 +35,7 @@ pub(super) struct Key(ObjectRef);
 impl Key {
     pub(super) fn new(api_version: &str, kind: &str, namespace: &str, name: &str) -> Self {
         // Built-in kinds have moved between groups.
-        let group =
-            if limitations::is_custom_version(api_version) { split_api_version(api_version).0 } else { "" };
+        let group = if is_custom_version(api_version) { split_api_version(api_version).0 } else { "" };
         Self(ObjectRef::new(group, kind, namespace, name))
     }
 

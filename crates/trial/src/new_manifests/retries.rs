@@ -2,6 +2,7 @@
 //! assumption. The simulation is then repeated with another request for the object.
 
 use super::KINDS_WITH_DATA;
+use super::edits::changed_fields;
 use super::plan::Plan;
 use super::requests::Item;
 use super::results::{Doubt, Results};
@@ -61,7 +62,13 @@ impl Retries {
         let unit = plan.unit_of(&item.name());
 
         let is_in_base = of_base.is_some_and(|old| adds_no_problem(message, old));
-        let unknown = unknown_cause(plan, copy, item, message);
+        let unknown = unknown_cause(plan, copy, item, message).or_else(|| {
+            let accepted = plan.in_base(object).filter(|_| of_base.is_none()).unwrap_or(&Value::Null);
+            let is_unknown = unit.source.has_unknown_values?;
+
+            (is_unknown(&Value::from(message)) || changes_unknown(accepted, object, is_unknown))
+                .then_some("one of its values")
+        });
         let can_replace = unit.forces(object)
             && item.find(plan.cluster).is_some()
             && !KINDS_WITH_DATA.contains(&object.kind())
@@ -129,9 +136,21 @@ fn unknown_cause(plan: &Plan<'_>, copy: &InitialState, item: &Item, message: &st
             return Some("the storage of the cluster");
         }
     }
+    None
+}
 
-    let has_unknown_values = plan.unit_of(&item.name()).source.has_unknown_values?;
-    has_unknown_values(object).then_some("one of its values")
+/// Returns whether a manifest differs from an accepted one in a value that is unknown on either side.
+fn changes_unknown(old: &Value, new: &Value, is_unknown: fn(&Value) -> bool) -> bool {
+    match (old, new) {
+        _ if old == new => false,
+        (Value::Map(_), Value::Map(_)) => changed_fields(old, new, &[])
+            .into_iter()
+            .any(|key| is_unknown(&Value::from(key)) || changes_unknown(&old[key], &new[key], is_unknown)),
+        (Value::List(_), Value::List(_)) if old.items().len() == new.items().len() => {
+            old.items().iter().zip(new.items()).any(|(old, new)| changes_unknown(old, new, is_unknown))
+        }
+        _ => is_unknown(old) || is_unknown(new),
+    }
 }
 
 /// Records that a manifest is rejected in the base too. That leaves the change undecided if it edits the manifest.

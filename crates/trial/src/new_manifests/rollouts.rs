@@ -1,13 +1,15 @@
 //! Whether the rollouts of a change complete, as `kubectl rollout status` and `helm --wait` see it.
 
 use super::apply::Comparison;
+use super::limitations::NO_NODES;
 use super::plan::Plan;
 use super::requests::Item;
 use super::results::{Doubt, Results};
 use crate::codes;
 use object::{ObjectExt, Selector, Value};
 use rehearse::WorkloadTimes;
-use report::{Chapter, Finding, Observation, ObservationKind, Outcome, Table, plural};
+use report::{Chapter, Finding, ObjectRef, Observation, ObservationKind, Outcome, Table, plural};
+use scenario::InitialState;
 use std::time::Duration;
 use view::{Replicas, View, Workload};
 
@@ -66,6 +68,15 @@ pub(super) fn is_progressing(item: &Item, view: &View, times: &WorkloadTimes<'_>
     is_becoming_available || pods_of(item, view).into_iter().any(is_starting)
 }
 
+/// Returns whether a pod of a workload does not fit on the nodes that stand in for unknown ones.
+pub(super) fn lacks_nodes(state: &InitialState, workload: &ObjectRef) -> bool {
+    let view = state.view();
+    let mut pods = view.list_in("pods", &workload.namespace);
+
+    state.made_nodes() > 0
+        && pods.any(|pod| pod.node_name().is_empty() && rules::workload_of(&view, pod) == *workload)
+}
+
 fn pods_of<'a>(item: &Item, view: &'a View) -> Vec<&'a Value> {
     if item.object.kind() == "Pod" {
         return Vec::from_iter(item.find(view));
@@ -96,11 +107,12 @@ pub(super) fn judge(plan: &Plan<'_>, comparison: &Comparison, results: &mut Resu
         // Manifests do not show the nodes, volumes and operators that such a workload may have in its cluster.
         if was_stuck && item.find(plan.cluster).is_some_and(|old| !apiserver::was_stored(old)) {
             if !is_same {
-                results.doubt(
-                    Doubt::NotSimulated,
-                    name,
-                    "its pods do not become Ready without the change either",
-                );
+                let reason = if lacks_nodes(&comparison.changed, &name) {
+                    NO_NODES
+                } else {
+                    "its pods do not become Ready without the change either"
+                };
+                results.doubt(Doubt::NotSimulated, name, reason);
             }
             continue;
         }

@@ -23,6 +23,8 @@ const SIMULATED: [&str; 8] = [
 /// The fields of a workload whose effect only a rollout shows.
 const ROLLOUT: [&str; 4] = ["minReadySeconds", "progressDeadlineSeconds", "strategy", "updateStrategy"];
 
+pub(super) const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
+
 /// Returns the pod template of a workload, or a pod itself.
 pub(super) fn template_of(workload: &Value) -> &Value {
     if workload.kind() == "Pod" { workload } else { PodTemplate::in_spec(&workload["spec"]).value }
@@ -130,7 +132,7 @@ fn stray_probes(template: &Value) -> Vec<StrayProbe<'_>> {
     let mut stray = Vec::new();
 
     for container in containers.clone().filter(|container| !container["ports"].is_empty()) {
-        for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+        for probe in PROBES {
             let port = container[probe].entries().find_map(|(_, handler)| handler["port"].as_i64());
 
             if let Some(port) = port
@@ -143,7 +145,7 @@ fn stray_probes(template: &Value) -> Vec<StrayProbe<'_>> {
     stray
 }
 
-fn names_port(container: &Value, port: i64) -> bool {
+pub(super) fn names_port(container: &Value, port: i64) -> bool {
     container["ports"].items().iter().any(|declared| declared["containerPort"].int() == port)
         || passed_texts(container).flat_map(numbers_in).any(|number| number == port)
 }

@@ -2,7 +2,7 @@
 
 use super::built_in::template_of;
 use super::producers::{self, Product};
-use super::{By, Edge, Part, Target, destination_of, is_custom, namespace_of};
+use super::{By, Edge, Part, Target, destination_of, is_custom, is_idle, namespace_of};
 use object::{ObjectExt, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::{BackendPort, PodSpec};
@@ -149,25 +149,31 @@ impl<'a> Graph<'a> {
         operated
     }
 
-    /// Returns a workload that can start without a Secret, and whose role allows it to create one.
-    pub(crate) fn allowed_to_create(&self, secret: &Target<'_>) -> Option<&'a Value> {
-        let mut accounts = BTreeSet::new();
+    /// Returns the workloads whose roles allow them to create a resource, in a namespace or, if that is empty, in any.
+    pub(crate) fn allowed_to_create(&self, resource: &'static str, namespace: &str) -> Vec<&'a Value> {
+        let mut accounts = Vec::new();
 
-        for binding in
-            ["ClusterRoleBinding", "RoleBinding"].iter().flat_map(|kind| self.all(kind, secret.namespace))
+        for binding in ["ClusterRoleBinding", "RoleBinding"].iter().flat_map(|kind| self.all(kind, namespace))
         {
             let role = &binding["roleRef"];
             let role = self.find(&Target::named(role.kind(), binding.namespace(), role["name"].str()));
-            if role.is_some_and(|role| producers::may_create(role, "secrets")) {
-                accounts.extend(binding["subjects"].items().iter().map(|subject| subject["name"].str()));
+            if !role.is_some_and(|role| producers::may_create(role, resource)) {
+                continue;
+            }
+
+            for subject in binding["subjects"].items() {
+                let namespace = subject["namespace"].as_str().unwrap_or(binding.namespace());
+                accounts.push(Target::named(subject.kind(), namespace, subject["name"].str()));
             }
         }
 
-        self.all("Pod", "").into_iter().find(|workload| {
-            let Some(spec) = PodSpec::of(workload) else { return false };
-            let needs_it = spec.configuration().any(|it| Some(it.name) == secret.name() && !it.is_optional());
-            !needs_it && accounts.contains(spec.value["serviceAccountName"].as_str().unwrap_or("default"))
-        })
+        let mut workloads = self.all("Pod", "");
+        workloads.retain(|&workload| {
+            let Some(spec) = PodSpec::of(workload).filter(|_| !is_idle(workload)) else { return false };
+            let name = spec.value["serviceAccountName"].as_str().unwrap_or("default");
+            accounts.contains(&Target::named("ServiceAccount", workload.namespace(), name))
+        });
+        workloads
     }
 
     /// Returns the objects that are or create one of a kind, in a namespace or, if that is empty, in all.
@@ -235,6 +241,7 @@ impl Node<'_> {
                     .iter()
                     .any(|it| it["protocol"].as_str().unwrap_or("TCP") == protocol);
             }
+            Part::Listener(name) => return spec["listeners"].items().iter().any(|it| it["name"] == name),
             Part::Port(port) => port,
         };
 

@@ -3,6 +3,7 @@
 //! [`Edge::all_of`] finds the references of one object, and a [`Graph`] resolves them among some objects. Neither needs a CRD or
 //! a running pod, and neither claims that what it does not find is absent from the cluster.
 
+mod annotations;
 mod built_in;
 mod graph;
 mod producers;
@@ -57,6 +58,8 @@ pub(crate) enum By<'a> {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Part<'a> {
     Key(&'a str),
+    /// A listener of a Gateway.
+    Listener(&'a str),
     Port(BackendPort<'a>),
     /// The protocol of a port, if the pods declare that port.
     Protocol(BackendPort<'a>, &'a str),
@@ -79,6 +82,7 @@ impl<'a> Edge<'a> {
         let mut found = Edges { object, edges: Vec::new() };
 
         built_in::add(&mut found);
+        annotations::add(&mut found);
         if is_custom(object) {
             shapes::add(&mut found);
         }
@@ -117,6 +121,12 @@ impl<'a> Target<'a> {
     pub(crate) fn named(kind: impl Into<Cow<'a, str>>, namespace: &'a str, name: &'a str) -> Self {
         let kind = kind.into();
         Self { namespace: scope(&kind, namespace), kind, by: By::Name(name) }
+    }
+
+    /// Reads `NAMESPACE/NAME`, or a name in the given namespace.
+    fn qualified(kind: &'a str, namespace: &'a str, text: &'a str) -> Self {
+        let (namespace, name) = text.split_once('/').unwrap_or((namespace, text));
+        Self::named(kind, namespace, name)
     }
 
     /// `selector` is a `LabelSelector` or a map of labels.
@@ -207,6 +217,7 @@ impl fmt::Display for Part<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Key(key) => write!(f, "key {key:?}"),
+            Self::Listener(name) => write!(f, "listener {name:?}"),
             Self::Port(port) => write!(f, "port {port}"),
             Self::Protocol(port, protocol) => write!(f, "port {port}/{protocol}"),
         }
@@ -226,9 +237,12 @@ impl<'a> Edges<'a> {
 
     fn add_part(&mut self, pointer: String, target: &Target<'a>, part: Option<Part<'a>>, need: Need) {
         let is_given = match part {
-            Some(Part::Key(text) | Part::Protocol(_, text) | Part::Port(BackendPort::Name(text))) => {
-                is_literal(text)
-            }
+            Some(
+                Part::Key(text)
+                | Part::Listener(text)
+                | Part::Protocol(_, text)
+                | Part::Port(BackendPort::Name(text)),
+            ) => is_literal(text),
             Some(Part::Port(BackendPort::Number(number))) => number != 0,
             None => false,
         };
@@ -267,7 +281,11 @@ pub(crate) fn is_idle(object: &Value) -> bool {
 }
 
 pub(crate) fn is_custom(object: &Value) -> bool {
-    let group = schema::split_api_version(object.api_version()).0;
+    is_custom_version(object.api_version())
+}
+
+pub(crate) fn is_custom_version(api_version: &str) -> bool {
+    let group = schema::split_api_version(api_version).0;
     let built_in = schema::Schema::for_version(schema::KubernetesVersion::LATEST);
 
     group.contains('.')

@@ -142,6 +142,10 @@ fn add_name<'a>(found: &mut Edges<'a>, field: &Field<'a>, name: &'a str) {
         found.add(pointer, &Target::named(*kind, field.namespace, name), field.need);
     } else if field.name == "secrets" && field.depth == 2 {
         found.add(pointer, &Target::named("Secret", field.namespace, name), field.need);
+    } else if field.name == "gateways" && name != "mesh" && !name.contains('.') {
+        found.add(pointer, &Target::qualified("Gateway", field.namespace, name), field.need);
+    } else if pointer == "/spec/project" && found.object.kind() == "Application" && name != "default" {
+        found.add(pointer, &Target::named("AppProject", "", name), field.need);
     } else if let Some(class) = field.name.strip_suffix("Name").filter(|stem| stem.ends_with("Class")) {
         found.add(pointer, &Target::named(capitalized(class), "", name), Need::Optional);
     }
@@ -172,6 +176,10 @@ fn add_object<'a>(found: &mut Edges<'a>, field: &Field<'a>) {
             for key in ["key", "valuesKey"] {
                 found.add_part(format!("{pointer}/{key}"), &target, value[key].as_str().map(Part::Key), need);
             }
+        }
+        "Gateway" => {
+            let listener = value["sectionName"].as_str().map(Part::Listener);
+            found.add_part(format!("{pointer}/sectionName"), &target, listener, need);
         }
         "Service" => found.add_part(format!("{pointer}/port"), &target, Part::port(&value["port"]), need),
         _ => {}

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use trial::{Change, ChangeUnit};
 use view::{Unread, View};
 
+mod evidence;
+
 const APPLICATION: &str = include_str!("../fixtures/references.yaml");
 
 fn application() -> Vec<Value> {

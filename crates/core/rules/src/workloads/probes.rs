@@ -28,11 +28,7 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
     let name = container["name"].str();
     for probe in PROBES {
         for kind in ["httpGet", "tcpSocket"] {
-            let Some(port) = container[probe][kind]["port"].as_str() else { continue };
-            let is_declared = container["ports"].items().iter().any(|has| has["name"] == port);
-            if is_declared || port.parse::<u16>().is_ok() {
-                continue;
-            }
+            let Some(port) = undefined_port(container, probe, kind) else { continue };
             let title = format!(
                 "the {probe} of container {name:?} uses port {port:?}, which the container does not \
                  define"
@@ -40,6 +36,11 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
             let labels = Selector::from_map(template.labels);
             let mut pods = context.indexes().pods(workload.namespace(), &labels);
             pods.retain(|pod| crate::workload::of_pod(context.view(), pod) == ObjectRef::of(workload));
+
+            // The pods of an earlier revision may not have the mistake.
+            let has_it = |own: &Value| own["name"] == name && undefined_port(own, probe, kind).is_some();
+            pods.retain(|pod| pod["spec"]["containers"].items().iter().any(has_it));
+
             let finding = context
                 .finding(codes::PROBE_PORT_MISSING, workload, title)
                 .about([workload.kind(), workload.namespace(), workload.name(), name, probe])
@@ -51,6 +52,13 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
             context.report(finding.remedy(kubectl("describe", &ObjectRef::of(workload))));
         }
     }
+}
+
+fn undefined_port<'a>(container: &'a Value, probe: &str, kind: &str) -> Option<&'a str> {
+    let port = container[probe][kind]["port"].as_str()?;
+    let is_declared = container["ports"].items().iter().any(|has| has["name"] == port);
+
+    (!is_declared && port.parse::<u16>().is_err()).then_some(port)
 }
 
 /// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.

@@ -4,6 +4,7 @@
 //! better evidence.
 
 mod describe;
+mod ports;
 mod revisions;
 
 pub(super) use describe::link_outages;
@@ -96,7 +97,13 @@ impl<'a> References<'a> {
             let edges = Edge::all_of(referrer);
 
             for edge in edges.iter().filter(|edge| is_touched || namespaces.contains(edge.target.namespace)) {
-                let Some(unresolved) = self.examine(referrer, edge, &edges) else { continue };
+                let Some(mut unresolved) = self.examine(referrer, edge, &edges) else { continue };
+
+                if self.leaves_probed_port(&unresolved) {
+                    unresolved.edge.need = Need::Required;
+                    describe::report(&unresolved, Outcome::Fail, results);
+                    continue;
+                }
 
                 match self.outcome(&unresolved) {
                     Some(outcome) => describe::report(&unresolved, outcome, results),

@@ -100,4 +100,8 @@ fn a_role_that_may_create_a_secret_excuses_only_a_new_workload_beside_a_possible
     assert_eq!(decision(&check(&[], &manifests, None)), Decision::Unknown);
     assert_eq!(decision(&check(&[], &manifests[..3], None)), Decision::NoGo);
     assert_eq!(decision(&check(&[by_kubectl(&web(""))], &manifests, None)), Decision::NoGo);
+
+    let mut for_another = manifests;
+    for_another[2].set(&["subjects"], parse("[{kind: ServiceAccount, name: default, namespace: other}]"));
+    assert_eq!(decision(&check(&[], &for_another, None)), Decision::NoGo);
 }
