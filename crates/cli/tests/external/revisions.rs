@@ -436,7 +436,7 @@ fn the_diff_of_the_fixes_corrects_a_change() {
     let cli = repository(&[("web/all.yaml", &web_with_port("http")), ("network/all.yaml", SERVICE)]);
 
     cli.write("network/all.yaml", SERVICE.replace("app: web", "app: webb"));
-    trial(&cli, "HEAD --fixes fixes", 1, &["With this patch 2 problems are gone."]);
+    trial(&cli, "HEAD --fixes fixes", 1, &["With this patch 1 problem is gone."]);
     shell(&cli, "git apply fixes/source.diff");
     assert_eq!(cli.read("network/all.yaml"), SERVICE);
 
@@ -444,6 +444,12 @@ fn the_diff_of_the_fixes_corrects_a_change() {
     trial(&cli, "HEAD", 0, &["Decision: Go"]);
     trial(&cli, "HEAD --fixes fixes", 0, &["Decision: Go"]);
     assert!(!cli.directory().join("fixes/source.diff").exists());
+
+    // The patch is for a unit that the change has not touched.
+    cli.write("web/all.yaml", web_with_port("main"));
+    trial(&cli, "HEAD --fixes fixes", 1, &["For 1 of 1, source.diff"]);
+    shell(&cli, "git apply fixes/source.diff");
+    trial(&cli, "HEAD", 0, &[]);
 }
 
 #[test]
@@ -497,4 +503,15 @@ fn a_fix_edits_a_shared_file_only_if_it_suits_each_environment() {
         trial(&cli, "HEAD", 0, &[]);
         Ok(())
     });
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_change_to_plain_manifests_gets_a_diff_without_a_revision() {
+    let manifests = format!("{}---\n{SERVICE}", web_with_port("http"));
+    let cli = repository(&[("old.yaml", &manifests), ("new.yaml", &manifests.replace("web} #", "webb} #"))]);
+
+    cli.run("trial -f old.yaml --with new.yaml --fixes fixes".split(' ')).exits(1);
+    shell(&cli, "git apply fixes/source.diff");
+    assert_eq!(cli.read("new.yaml"), manifests);
 }

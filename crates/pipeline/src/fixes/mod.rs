@@ -6,6 +6,7 @@ mod of_cluster;
 mod source_diffs;
 
 pub(crate) use directory::is_written;
+pub(crate) use of_change::Offline;
 pub(crate) use of_cluster::search_in_cluster;
 
 use crate::failure::Failure;
@@ -31,7 +32,7 @@ pub struct FixRequest {
     change: Mutex<Option<AppliedChange>>,
 }
 
-struct AppliedChange {
+pub(crate) struct AppliedChange {
     change: Change,
     /// The cluster afterwards, or `None` if the change was not applied as it is written.
     view: Option<View>,
@@ -58,7 +59,7 @@ impl FixRequest {
         *self.change.lock().unwrap_or_else(PoisonError::into_inner) = Some(applied);
     }
 
-    fn take_change(&self) -> Option<AppliedChange> {
+    pub(crate) fn take_change(&self) -> Option<AppliedChange> {
         self.change.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 

@@ -2,44 +2,50 @@
 
 use super::{AppliedChange, FixRequest, Found, NOT_APPLIED, TRIALS_MAX, source_diffs};
 use crate::clusters::{self, Part};
+use crate::failure::Failure;
 use crate::stages::Cluster;
-use report::{Draft, Fixes};
-use source::SourceEdits;
+use object::ObjectExt;
+use report::{Chapter, Draft, Examined, Fixes};
+use source::{Loaded, SourceEdits};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use trial::{FixSearch, PatchFile, Retrial, TrialRun};
+use trial::{Change, ChangeUnit, FixSearch, PatchFile, Retrial, TrialRun};
+
+/// An environment that is tested without a cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct Offline<'a> {
+    /// Set if it is one of several.
+    pub(crate) part: Option<Part<'a>>,
+    /// Returns the objects that exist before a change. A patch to an unchanged unit adds to them.
+    pub(crate) install: &'a (dyn Fn(&Change) -> Result<Loaded, Failure> + Sync),
+}
 
 impl FixRequest {
     /// Searches for the patches that fix what a change causes.
     pub(crate) fn search_in_change(
         &self,
+        applied: Option<AppliedChange>,
         cluster: &Cluster<'_>,
-        part: Option<Part<'_>>,
+        offline: Option<Offline<'_>>,
         seed: u64,
         draft: &Draft,
-    ) -> Found {
-        let Some(AppliedChange { change, view, origins }) = self.take_change() else {
-            return Found::not_tested("no manifest was applied");
+    ) -> Result<Found, Failure> {
+        let Some(AppliedChange { change, view, origins }) = applied else {
+            return Ok(Found::not_tested("no manifest was applied"));
         };
-        let Some(view) = &view else { return Found::not_tested(NOT_APPLIED) };
-
-        let before = &cluster.loaded.view;
-        let test = |patched: &trial::Change| {
-            let mut chapter =
-                trial::try_change(before, patched, &cluster.pipeline.config.parameters, seed).chapter;
-            let (hidden, _) = cluster.review(&mut chapter, before, host::clock::now());
-            if let Some(part) = part {
-                clusters::qualify(&mut chapter, part);
-            }
-            TrialRun { chapters: vec![chapter], runbook: None, hidden }
-        };
-
         let mut unpatched = draft.clone();
         unpatched.chapters.retain(|chapter| chapter.id == report::change::CHAPTER);
 
+        let view = match (view, offline) {
+            (None, _) => return Ok(Found::not_tested(NOT_APPLIED)),
+            (Some(view), None) => view,
+            (Some(_), Some(offline)) => (offline.install)(&deployed(&change, &unpatched.chapters))?.view,
+        };
+        let test = |patched: &Change| repeat(patched, cluster, offline, seed);
+
         let destination = self.destination(cluster.input);
         let search = FixSearch {
-            view,
+            view: &view,
             draft: &unpatched,
             is_selected: &|object| cluster.scope.has_object(object),
             trial: Retrial::Change(&change, &test),
@@ -48,7 +54,7 @@ impl FixRequest {
             seed,
         };
         let (fixes, files) = search.run();
-        Found { fixes, files, origins }
+        Ok(Found { fixes, files, origins })
     }
 
     /// Writes the patches of one environment. `inputs` has the files of all environments, including the unchanged ones.
@@ -83,4 +89,44 @@ impl FixRequest {
         let edits = SourceEdits::new(&found.origins);
         source_diffs::of(&mut found.fixes.clone(), &found.files, &edits, &self.directory.path)
     }
+}
+
+fn repeat(change: &Change, cluster: &Cluster<'_>, offline: Option<Offline<'_>>, seed: u64) -> TrialRun {
+    let mut chapter = match offline.map(|offline| (offline.install)(change)).transpose() {
+        Ok(installed) => {
+            let before = &installed.as_ref().unwrap_or(cluster.loaded).view;
+            trial::try_change(before, change, &cluster.pipeline.config.parameters, seed).chapter
+        }
+        Err(failure) => {
+            let mut failed = Chapter::new(report::change::CHAPTER, "", Examined::NOTHING);
+            failed.errors.push(failure.message);
+            failed
+        }
+    };
+
+    let (hidden, _) = cluster.review(&mut chapter, &cluster.loaded.view, host::clock::now());
+    if let Some(part) = offline.and_then(|offline| offline.part) {
+        clusters::qualify(&mut chapter, part);
+    }
+    TrialRun { chapters: vec![chapter], runbook: None, hidden }
+}
+
+/// Returns a change whose base is the working tree. It includes the unchanged units in the namespaces of the findings, because a
+/// Service and its pods may be in different units.
+fn deployed(change: &Change, chapters: &[Chapter]) -> Change {
+    let findings = chapters.iter().flat_map(Chapter::unranked_findings);
+    let namespaces: BTreeSet<&str> =
+        findings.map(|it| it.object.namespace.as_str()).filter(|name| !name.is_empty()).collect();
+    let is_near = |unit: &&ChangeUnit| {
+        namespaces.contains(unit.namespace.as_str())
+            || unit.manifests.iter().any(|it| namespaces.contains(it.namespace()))
+    };
+
+    let mut deployed = change.clone();
+    deployed.units.extend(change.context.iter().filter(is_near).cloned());
+    for unit in &mut deployed.units {
+        unit.previous = Some(unit.manifests.clone());
+        unit.previous_namespace = None;
+    }
+    deployed
 }

@@ -127,5 +127,9 @@ pub(crate) fn search_in_cluster(
     let (fixes, files) = search.run();
     bar.finish_and_clear();
 
+    // Among manifests, some faults show only in the comparison with the state before the change.
+    if change.is_some() && fixes.patches.is_empty() && fixes.unfixed.is_empty() && plan.is_none() {
+        return request.search_in_change(change, cluster, None, seed, draft);
+    }
     Ok(Found { fixes, files, origins })
 }

@@ -158,7 +158,7 @@ impl Job for Trial<'_> {
         let Some(request) = &self.fixes else { return Ok(()) };
 
         let found = if self.base.is_some() && !self.upgrade.is_chosen() {
-            request.search_in_change(cluster, None, self.seed, draft)
+            request.search_in_change(request.take_change(), cluster, None, self.seed, draft)?
         } else {
             fixes::search_in_cluster(request, &self.upgrade, self.seed, cluster, draft)?
         };

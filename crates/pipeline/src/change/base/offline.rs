@@ -5,7 +5,7 @@ use super::{Base, Environments};
 use crate::clusters::Part;
 use crate::config::Config;
 use crate::failure::Failure;
-use crate::fixes::{FixRequest, Found};
+use crate::fixes::{FixRequest, Found, Offline};
 use crate::frontend::Frontend;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use object::{ObjectExt, Time, Value, json, value};
@@ -62,11 +62,15 @@ impl Base {
         let mut found = BTreeMap::new();
         for Environment { name, change, origins, old_crds } in changed {
             let change = crate::change::masked(change);
-            let installed = cluster_of(installed_objects(&change, &old_crds, &crds), version, now)?;
+            let install = |change: &trial::Change| {
+                cluster_of(installed_objects(change, &old_crds, &crds), version, now)
+            };
+            let installed = install(&change)?;
 
             let part = (count > 1).then_some(Part::Environment(&name));
+            let offline = Offline { part, install: &install };
             let job =
-                OnBase { installed, change, origins: &origins, part, seed, fixes, found: OnceLock::new() };
+                OnBase { installed, change, origins: &origins, offline, seed, fixes, found: OnceLock::new() };
             let mut draft = pipeline.examine(&job, &options.input, part, &waivers, None, frontend)?.0;
             origins.locate(&mut draft.chapters);
             if count > 1 {
@@ -104,7 +108,7 @@ struct OnBase<'a> {
     installed: Loaded,
     change: trial::Change,
     origins: &'a Origins,
-    part: Option<Part<'a>>,
+    offline: Offline<'a>,
     seed: u64,
     fixes: Option<&'a FixRequest>,
     found: OnceLock<Found>,
@@ -140,7 +144,14 @@ impl Job for OnBase<'_> {
 
     fn follow_up(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
         if let Some(request) = self.fixes {
-            self.found.get_or_init(|| request.search_in_change(cluster, self.part, self.seed, draft));
+            let found = request.search_in_change(
+                request.take_change(),
+                cluster,
+                Some(self.offline),
+                self.seed,
+                draft,
+            )?;
+            self.found.get_or_init(|| found);
         }
         Ok(())
     }
