@@ -321,6 +321,9 @@ impl<'a> References<'a> {
         let operated = self.head.operated_in(target.namespace).into_iter();
         candidates.extend(operated.filter(|object| self.revisions.is_new(object)));
 
+        // A custom resource that was renamed does not create its former self.
+        candidates.retain(|object| object.kind() != target.kind);
+
         // The objects of a release that was rendered are known.
         let is_rendered = |object: &Value| {
             let name = object["spec"]["releaseName"].as_str().unwrap_or(object.name());
