@@ -347,6 +347,18 @@ fn lookup_neither_passes_nor_fails_without_a_cluster() {
 
 #[test]
 #[ignore = "needs git and helm"]
+fn the_summary_says_that_the_base_cannot_be_rendered() {
+    with_tools(|| {
+        let cli = chart_repository("chart/templates/broken.yaml", "{{ end }}")?;
+
+        cli.write("chart/templates/broken.yaml", LOGIN);
+        trial(&cli, "HEAD", 0, &["chart cannot be rendered in the base"]);
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs git and helm"]
 fn a_remote_schema_is_not_downloaded_for_a_cluster_either() {
     with_tools(|| {
         let cli = chart_repository(".cluster.yaml", LOGIN)?;

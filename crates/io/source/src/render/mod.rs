@@ -86,6 +86,8 @@ fn quote(stderr: &str, hidden: &[String]) -> String {
     // kubectl prints warnings first too. It may log its error with a timestamp, which would differ between two revisions.
     let error =
         error.or_else(|| stderr.split_once(r#""command failed" err=""#)?.1.trim_end().strip_suffix('"'));
+    let error =
+        error.or_else(|| stderr.split_once(r#""command failed" err=<"#)?.1.trim_end().strip_suffix('>'));
     let error = error.or_else(|| Some(stderr.split_once("\nerror: ")?.1));
     let mut text = error.unwrap_or(stderr).replace("Use --debug flag to render out invalid YAML", "");
 
@@ -95,4 +97,15 @@ fn quote(stderr: &str, hidden: &[String]) -> String {
 
     let words: Vec<&str> = text.split_whitespace().collect();
     redact::free_text(&words.join(" ")).chars().take(MESSAGE_CHARS_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_logged_error_is_quoted_without_its_time_and_process() {
+        for error in ["\"cannot read\"", "<\n\tcannot\n\tread\n >"] {
+            let stderr = format!("E0101 16:25:09.507137 11356 run.go:72] \"command failed\" err={error}\n");
+            assert_eq!(super::quote(&stderr, &[]), "cannot read");
+        }
+    }
 }

@@ -112,7 +112,12 @@ impl Units<'_> {
         };
 
         if old.is_some_and(|old| !is_rendered(old)) {
-            let reason = "it cannot be rendered, so the change was tested as a first installation";
+            let cause = match old.map(|old| &old.rendering) {
+                Some(Rendering::Failed(problem)) => problem.to_string(),
+                Some(Rendering::Unknown(reason)) => reason.clone(),
+                _ => "it was not rendered".to_owned(),
+            };
+            let reason = format!("the change was tested as a first installation: {cause}");
             change.gaps.push(Gap::new(
                 GapKind::NotVerified,
                 format!("{} in the base", new.shown_name()),

@@ -277,6 +277,17 @@ impl Base {
         }
 
         draft.gaps.extend(unused_edits::gaps(environments, &self.snapshot, &self.options.paths));
+
+        // A summary may have no room for the gaps of these units, which explain all their other results.
+        let pairs = changed.iter().flat_map(|environment| &environments[&environment.name]);
+        let repaired: Vec<&str> =
+            pairs.filter(|pair| pair.is_repaired()).map(|pair| pair.unit().shown_name()).collect();
+        if !repaired.is_empty() {
+            draft.next.push(format!(
+                "{} cannot be rendered in the base, so a first installation was tested; pass the deployed revision to --base",
+                sample(&repaired)
+            ));
+        }
         if self.is_ahead {
             draft.next.push(format!(
                 "{} has commits that your branch lacks, which were tested as if you reverted them; merge it, or pass the \

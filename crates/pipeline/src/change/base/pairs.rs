@@ -48,6 +48,15 @@ impl Pair {
         self.old.iter().chain(&self.new)
     }
 
+    /// Returns whether only the new version can be rendered.
+    pub(super) fn is_repaired(&self) -> bool {
+        let (Some(old), Some(new)) = (&self.old, &self.new) else { return false };
+        matches!(
+            (&old.rendering, &new.rendering),
+            (Rendering::Failed(_) | Rendering::Unknown(_), Rendering::Done(_))
+        )
+    }
+
     /// Returns whether both versions deploy the same, or `None` if they were not rendered.
     pub(super) fn deploys_the_same(&self) -> Option<bool> {
         let (Some(old), Some(new)) = (&self.old, &self.new) else { return Some(false) };
