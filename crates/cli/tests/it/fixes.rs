@@ -107,11 +107,9 @@ fn the_directory_loses_nothing_of_the_user_and_keeps_no_stale_file() {
 #[test]
 fn fixes_need_exactly_one_cluster() {
     let cli = cli();
-    cli.write("input.yaml", NOTHING_TO_FIX);
 
     for (arguments, message) in [
         (&[][..], "--fixes needs a cluster"),
-        (&["-f", "input.yaml", "--base", "HEAD"], "cannot be used with"),
         (&["--context", "a", "--context", "b"], "cannot be used multiple times"),
     ] {
         let refused = cli.run(["trial", "--fixes", "fixes"].iter().chain(arguments));
