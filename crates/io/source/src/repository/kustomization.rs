@@ -1,6 +1,6 @@
 //! Finds everything that Kustomize would read, download or run for a kustomization, without running it.
 
-use super::manifests::{documents, settings};
+use super::manifests::{documents, missing_path, settings};
 use super::tree::{Tree, join, outside, parent, shown};
 use super::unit::UnitError;
 use object::{ObjectExt, Value, yaml};
@@ -176,7 +176,12 @@ impl References {
         let path = self.note(join(parent(from), reference))?;
         if !tree.exists(&path) {
             self.files.insert(path);
-            return self.note(Err(UnitError::failed(from, format!("{reference} does not exist"))));
+            return self.note(Err(missing_path(
+                tree,
+                from,
+                reference,
+                format!("{reference} does not exist"),
+            )));
         }
 
         let real = self.note(tree.resolve(&path));

@@ -6,7 +6,7 @@ use super::chart_files::CHART_FILE;
 use super::declaration::{Kind, may_declare};
 use super::download::shown_url;
 use super::kustomization::KUSTOMIZATIONS;
-use super::manifests::{EXTENSIONS, settings};
+use super::manifests::{EXTENSIONS, missing_path, settings};
 use super::placeholders::UNKNOWN_VALUE;
 use super::tree::{Tree, file_name, has_extension, is_hidden, join, parent};
 use super::unit::UnitError;
@@ -181,7 +181,7 @@ impl Layout {
     pub(super) fn existing(&self, tree: &Tree, path: &str, from: &Path) -> Result<PathBuf, UnitError> {
         let located = self.locate(tree, path)?;
         if !tree.exists(&located) {
-            return Err(UnitError::failed(from, format!("the path {path} does not exist")));
+            return Err(missing_path(tree, from, path, format!("the path {path} does not exist")));
         }
         tree.resolve(&located)
     }

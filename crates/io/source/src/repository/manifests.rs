@@ -113,6 +113,20 @@ pub(super) fn identity(object: &Value) -> String {
     format!("{}.{group} {}{}", object.kind(), object.full_name(), object["metadata"]["generateName"].str())
 }
 
+/// Returns the error for a path that the file `from` names, at the line that has it.
+pub(super) fn missing_path(tree: &Tree, from: &Path, path: &str, message: String) -> UnitError {
+    let text = tree.text(from).unwrap_or_default();
+    let has_path = |line: &str| {
+        let code = line.split('#').next().unwrap_or(line);
+        code.split([' ', '=', '"', '\'', ',', '[', ']', '}']).any(|word| word == path)
+    };
+
+    match text.lines().position(has_path) {
+        Some(index) => failed_at(from, index + 1, message),
+        None => UnitError::failed(from, message),
+    }
+}
+
 fn failed_at(file: &Path, line: usize, message: String) -> UnitError {
     UnitError::Failed(LoadProblem { file: shown(file), line: Some(line), message, ..LoadProblem::default() })
 }

@@ -139,7 +139,7 @@ fn applications_are_rendered_only_from_the_working_tree() {
 
     let expected = [
         "prod | Application flat | a b",
-        "prod | Application gone | failed: argo/gone.yaml: the path gone does not exist",
+        "prod | Application gone | failed: argo/gone.yaml:2: the path gone does not exist",
         "prod | Application other | unknown: its source library is another repository",
         "prod | Application pinned | unknown: it deploys revision v1.2.0, and not the working tree",
         "prod | Application plugin | unknown: it needs an Argo CD plugin, and plugins are never run",
@@ -269,10 +269,10 @@ fn remote_clusters_stay_apart_and_a_cycle_of_dependencies_fails() {
 #[test]
 fn only_an_overlay_that_the_user_builds_may_have_a_base_in_another_checkout() {
     let files = TestDir::new();
-    files.write("shared/kustomization.yaml", "resources: [web.yaml]");
-    files.write("shared/web.yaml", config_map("web", ""));
+    files.write("common/kustomization.yaml", "resources: [web.yaml]");
+    files.write("common/web.yaml", config_map("web", ""));
     files.write("team/.git/HEAD", "");
-    files.write("team/prod/kustomization.yaml", "resources: [../../shared]");
+    files.write("team/prod/kustomization.yaml", "resources: [../../common]");
 
     let paths = [files.path().join("team/prod")];
     let options = RepositoryOptions::default();
