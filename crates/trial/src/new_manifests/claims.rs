@@ -11,7 +11,7 @@ use crate::codes;
 use object::CollectMap;
 use report::claims::{Assumption, ClaimResult, Claims, Event, Proof};
 use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome};
-use rules::harm::{Harm, RunningWorkload};
+use rules::harm::{Harm, RunningWorkload, object_of};
 use scenario::simulation::claims::{self as pods, Reach, Unproven};
 use scenario::simulation::{self, affected_objects};
 use std::collections::{BTreeMap, BTreeSet};
@@ -173,8 +173,39 @@ impl Evidence<'_> {
         for (workload, why) in unproven {
             self.leave_open(&workload, why.reason());
         }
+        self.doubt_unstarted(plan, comparison, &edited);
+
         for (object, assumption) in &self.seen.assumptions {
             self.assume(object, [assumption.clone()]);
+        }
+    }
+
+    /// A workload that is down in a cluster has nothing to lose. One that is only a manifest may well run there, and if it does
+    /// not in the simulation, nothing shows what the change does to it.
+    fn doubt_unstarted(&mut self, plan: &Plan<'_>, comparison: &Comparison, edited: &BTreeSet<&ObjectRef>) {
+        let mut doubted: BTreeSet<ObjectRef> = self.gaps.iter().flat_map(Gap::objects).cloned().collect();
+        doubted.extend(edited.iter().copied().cloned());
+
+        for claim in self.claims.iter().filter(|claim| claim.result() == Some(ClaimResult::Untouched)) {
+            let name = &claim.object;
+            let Some(workload) = object_of(&comparison.after, name).and_then(Workload::of) else { continue };
+            if doubted.contains(name) || object_of(plan.cluster, name).is_none_or(apiserver::was_stored) {
+                continue;
+            }
+
+            let Replicas { desired, ready, .. } = workload.replicas();
+            let is_skipped =
+                !comparison.reached.contains(name) && plan.objects.iter().any(|it| it.name() == *name);
+            let reason = if is_skipped {
+                "its manifest is rejected in the base too, so it is unknown what runs in its place"
+            } else if !workload.kind.is_batch() && desired > 0 && ready == 0 {
+                "none of its pods becomes Ready in the simulation, with or without the change"
+            } else {
+                continue;
+            };
+            self.gaps.push(
+                Gap::new(GapKind::NotSimulated, format!("the pods of {name}"), reason).about(name.clone()),
+            );
         }
     }
 

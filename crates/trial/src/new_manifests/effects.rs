@@ -10,6 +10,7 @@ use crate::codes;
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use rehearse::{Downtime, DurationRange, WorkloadTimes};
 use report::change::{PRUNED, RESTARTS};
+use report::claims::Assumption;
 use report::{Chapter, Figure, Finding, Impact, ObjectRef, Outcome, Table, plural};
 use rules::harm::{Harm, Outage};
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,6 +111,11 @@ pub(super) fn describe(
             Some(workload) if cannot_start(workload, results) => "no recovery".to_owned(),
             Some(workload) if !outage.recovers && is_stuck_in_doubt(workload, plan, comparison, results) => {
                 "not verified".to_owned()
+            }
+            Some(workload) if outage.recovers && rolls_over_unknown_nodes(workload, comparison) => {
+                let assumption = Assumption::new("several nodes run", workload.to_string());
+                results.seen.assumptions.insert((workload.clone(), assumption));
+                continue;
             }
             _ => {
                 let range = outage.recovers.then(|| range(outage, workload.as_ref(), times));
@@ -257,6 +263,16 @@ fn is_stuck_in_doubt(
     let rollout = item.and_then(|item| Rollout::of(item, &comparison.after));
 
     results.is_unverified(workload) && rollout.is_some_and(|rollout| !rollout.is_complete)
+}
+
+/// Returns whether a DaemonSet is down only because one node stands in for all.
+fn rolls_over_unknown_nodes(workload: &ObjectRef, comparison: &Comparison) -> bool {
+    let Some(daemons) = rules::harm::object_of(&comparison.after, workload) else { return false };
+
+    workload.kind == "DaemonSet"
+        && comparison.changed.made_nodes() == 1
+        && !comparison.replaced.contains(workload)
+        && daemons["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] != "100%"
 }
 
 /// Returns whether the change scales a workload to zero.

@@ -41,7 +41,10 @@ pub(super) fn judge(
         }
     }
 
-    for mut finding in with_new_certificates(after, &manifests, today, parameters) {
+    let findings = with_new_certificates(after, &manifests, today, parameters);
+    let not_simulated = limitations::not_simulated(&findings, &manifests, changed.made_nodes() == 0);
+
+    for mut finding in findings {
         let objects = affected_objects(after, &finding);
         let mut evidence = finding.evidence.iter().filter_map(|evidence| evidence.object.as_ref());
         let is_about_change =
@@ -78,7 +81,7 @@ pub(super) fn judge(
         let is_new = objects.iter().all(|object| rules::harm::object_of(control, object).is_none());
         let subject = finding.owner.clone().unwrap_or_else(|| finding.object.clone());
 
-        let lacking = limitations::not_simulated(&finding, &manifests, changed.made_nodes() == 0);
+        let lacking = not_simulated.get(&finding.identity).copied();
         let provided = || limitations::provided_at_run_time(&finding, &graph, is_new);
 
         if let Some(reason) = lacking.map(str::to_owned).or_else(provided) {

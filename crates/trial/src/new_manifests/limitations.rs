@@ -5,6 +5,7 @@ use crate::references::{Edge, Graph, Need, is_custom, is_custom_version};
 use object::{ObjectExt, Value};
 use report::{Code, Finding, ObjectRef};
 use rules::codes;
+use std::collections::BTreeMap;
 
 /// Findings about missing pods.
 pub(super) const PODS_MISSING: [Code; 4] = [
@@ -35,12 +36,31 @@ pub(super) fn needs_operator(finding: &Finding) -> bool {
         && finding.evidence.iter().any(|evidence| evidence.path.starts_with("/status"))
 }
 
-/// Returns the part of a real cluster that a finding depends on, if the simulation lacks it.
+/// Returns why findings may occur only in the simulation, by their identity. A symptom has the reason of its cause.
 pub(super) fn not_simulated(
-    finding: &Finding,
+    findings: &[Finding],
     manifests: &[Value],
     has_real_nodes: bool,
-) -> Option<&'static str> {
+) -> BTreeMap<String, &'static str> {
+    let mut reasons: BTreeMap<String, &'static str> = BTreeMap::new();
+
+    loop {
+        let known = reasons.len();
+        for finding in findings {
+            let of_cause = finding.caused_by.as_ref().and_then(|cause| reasons.get(cause)).copied();
+
+            if let Some(reason) = lacking_part(finding, manifests, has_real_nodes).or(of_cause) {
+                reasons.insert(finding.identity.clone(), reason);
+            }
+        }
+        if reasons.len() == known {
+            return reasons;
+        }
+    }
+}
+
+/// Returns the part of a real cluster that a finding depends on, if the simulation lacks it.
+fn lacking_part(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<&'static str> {
     Some(match Code::parse(&finding.code)? {
         code if STATUS_MISSING.contains(&code) => NO_CONTROLLER,
         codes::AUTOSCALER_STUCK if is_custom(&manifest(finding, manifests)?["spec"]["scaleTargetRef"]) => {
@@ -49,7 +69,9 @@ pub(super) fn not_simulated(
         codes::AUTOSCALER_NO_METRICS if has_other_metrics(finding, manifests) => {
             "its metrics are not simulated"
         }
-        codes::CLAIM_PENDING if !has_real_nodes => "its provisioner does not run in the simulation",
+        codes::CLAIM_PENDING if !has_real_nodes => {
+            "it needs a volume whose provisioner does not run in the simulation"
+        }
         codes::POD_UNSCHEDULABLE | codes::NODE_FULL | codes::ROLLOUT_NO_ROOM if !has_real_nodes => NO_NODES,
         _ => return None,
     })

@@ -1,5 +1,6 @@
 //! What the user's tool would do with each manifest, and in which order.
 
+use super::edits::changed_fields;
 use super::helm::{self, Release};
 use super::hooks::{self, Phase};
 use super::kinds::{Disposition, Kinds, rank};
@@ -191,7 +192,10 @@ impl<'a> Plan<'a> {
                     Tool::ArgoCd => format!("Argo CD does not apply the hook {events} in a successful sync"),
                     _ => format!("Helm creates this object only for the hook {events}"),
                 };
-                results.doubt(Doubt::NotApplied, name, reason);
+                let differs = |old| !changed_fields(old, manifest, &["metadata"]).is_empty();
+                let is_edited = self.in_base(manifest).is_some_and(differs);
+
+                results.doubt(if is_edited { Doubt::NotSimulated } else { Doubt::NotApplied }, name, reason);
                 continue;
             }
 

@@ -89,7 +89,7 @@ impl Results {
         chapter.gaps.extend(self.gaps);
 
         for ((message, remedy), objects) in self.rejected {
-            let title = format!("would be rejected: {message}");
+            let title = format!("would be rejected: {}", without_template(&message));
             let finding = Finding::new(codes::ARRIVAL_REFUSED, Outcome::Fail, objects[0].clone(), title)
                 .at_rejected_field(message)
                 .because("kubectl apply or Helm would fail at this object and leave the change incomplete")
@@ -120,4 +120,14 @@ impl Results {
         }
         self.seen
     }
+}
+
+/// Leaves out the pod template that the API server quotes when that of a Job changes.
+fn without_template(message: &str) -> String {
+    if let Some((start, quoted)) = message.split_once("spec.template: Invalid value: ")
+        && let Some((_, end)) = quoted.split_once("}: field is immutable")
+    {
+        return format!("{start}spec.template: field is immutable{end}");
+    }
+    message.to_owned()
 }

@@ -131,3 +131,61 @@ fn pods_that_need_unknown_nodes_are_not_called_stuck_and_old_ones_are_not_blamed
     let findings = format!("{:?}", edit(&base, "name: http", "name: web").findings);
     assert!(findings.contains("PROBE_PORT_MISSING") && !findings.contains("same problem"), "{findings}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_workload_whose_volume_is_not_simulated_is_unknown() {
+    let database = "---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: kubernetes.io/aws-ebs}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db, namespace: shop}
+spec:
+  selector: {matchLabels: {app: db}}
+  template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: 'db:1'}]}}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---";
+
+    for chapter in [edit(WEB, "---", database), edit(&WEB.replace("---", database), "web:1", "web:2")] {
+        let has_gap =
+            |name: &str| chapter.gaps.iter().flat_map(report::Gap::objects).any(|it| it.name == name);
+
+        assert_none(&chapter);
+        assert!(has_gap("db") && !has_gap("web"), "{:#?}", chapter.gaps);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_daemon_set_on_unknown_nodes_is_down_only_if_all_its_pods_restart_at_once() {
+    let daemons = |strategy| WEB.replace("Deployment", "DaemonSet").replace("replicas: 2", strategy);
+    assert_none(&edit(&daemons(""), "web:1", "web:2"));
+
+    let at_once = daemons("updateStrategy: {rollingUpdate: {maxUnavailable: 100%}}");
+    assert_one(&edit(&at_once, "web:1", "web:2"), Outcome::Warn, "no Ready pod");
+}
+
+const JOB: &str = "
+apiVersion: batch/v1
+kind: Job
+metadata: {name: once, namespace: shop, annotations: {}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: once, image: 'once:1'}]}}}
+";
+
+#[test]
+#[ignore = "slow"]
+fn the_rejection_of_a_job_does_not_quote_its_template() {
+    assert_one(&edit(JOB, "once:1", "once:2"), Outcome::Fail, "spec.template: field is immutable");
+}
+
+#[test]
+fn a_hook_that_does_not_run_is_unknown_if_it_is_edited() {
+    let hook = JOB.replace("{}", "{helm.sh/hook: test, chart: old}");
+    let is_open = |old, new| edit(&hook, old, new).gaps.iter().any(|gap| !gap.objects().is_empty());
+
+    assert!(is_open("once:1", "once:2"));
+    assert!(!is_open("chart: old", "chart: new"));
+}
