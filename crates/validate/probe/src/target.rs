@@ -73,7 +73,7 @@ pub struct Target {
     /// The query string of an HTTP URL, still percent-encoded.
     pub(crate) url_query: String,
     /// The known options by their main name, from the connection string or the environment.
-    options: BTreeMap<&'static str, String>,
+    pub(crate) options: BTreeMap<&'static str, String>,
     /// The names of the other options.
     unknown_options: Vec<String>,
     /// The contents of the files that options name.

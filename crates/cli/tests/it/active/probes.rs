@@ -34,9 +34,11 @@ spec: {ports: [{name: tcp-redis, port: 7000}, {name: statsd, port: 8125, protoco
 
 /// Runs the command of a probe pod for one address on this machine, and returns its result.
 fn probe_from_pod(cli: &Cli, scheme: &str, port: u16) -> Value {
-    let call =
-        json!({"scheme": scheme, "host": "127.0.0.1", "port": port, "variable": "URL", "prefix": "CALLER0_"});
-    let ran = cli.run(["canary", "calls", &json!({"calls": [call]}).to_string()]);
+    let call = json!({"scheme": scheme, "host": "127.0.0.1", "port": port, "container": "app"});
+    let part = json!({"calls": [call], "spec": {"containers": [{"name": "app", "prefix": "CALLER0_", "root": "mounts"}]}});
+
+    // Two callers with the same credentials must cause only one connection.
+    let ran = cli.run(["canary", "calls", &json!({"parts": [part, part]}).to_string()]);
 
     assert!(!ran.transcript().contains(PASSWORD), "{}", ran.transcript());
     serde_json::from_str::<Value>(ran.exits(0)).unwrap()["results"][0].take()
@@ -111,16 +113,31 @@ fn a_demand_to_log_in_fails_only_with_the_callers_password() {
 }
 
 #[test]
-fn a_pod_reports_the_addresses_in_secrets_and_nothing_else() {
-    let cli = cli()
-        .with_env("CALLER0_DATABASE_URL", &format!("postgres://app:{PASSWORD}@db.data/orders"))
-        .with_env("CALLER0_API_KEY", "abcdef:1234")
-        .with_env("OTHER_URL", "http://other");
-    let ran = cli.run(["canary", "calls", r#"{"search": ["CALLER0_"]}"#]);
+fn a_pod_logs_in_with_a_mounted_password() {
+    let port = failing_redis("WRONGPASS in {}");
+    let cli = cli().with_env("CALLER0_CACHE_PASSWORD_FILE", "/run/secrets/cache");
+    cli.write("mounts/etc/app.yaml", format!("cache:\n  host: 127.0.0.1\n  port: {port}\n"));
+    cli.write("mounts/run/secrets/cache", PASSWORD);
 
-    let expected =
-        json!([[{"variable": "DATABASE_URL", "scheme": "postgres", "host": "db.data", "port": 0}]]);
-    assert_eq!(serde_json::from_str::<Value>(ran.exits(0)).unwrap()["found"], expected);
+    assert_eq!(probe_from_pod(&cli, "redis", port)["findings"][0]["code"], "SERVER_LOGIN");
+}
+
+#[test]
+fn a_pod_reports_only_the_addresses_in_secrets_and_stays_in_the_cluster() {
+    let cli = cli()
+        .with_env("CALLER0_DATABASE_URL", &format!("postgres://app:{PASSWORD}@db.shop.invalid/orders"))
+        .with_env("CALLER0_API_KEY", "abcdef:1234")
+        .with_env("OTHER_URL", "http://other.invalid");
+    let container = json!({"name": "app", "prefix": "CALLER0_", "search": true});
+    let request = json!({"parts": [{"spec": {"containers": [container]}}]});
+    let ran = cli.run(["canary", "calls", &request.to_string()]);
+
+    let found = json!({
+        "container": "app", "source": "variables", "setting": "DATABASE_URL", "portSetting": null, "expected": true,
+        "scheme": "postgres", "host": "db.shop.invalid", "port": null,
+    });
+    let expected = json!({"parts": [{"calls": [], "found": [found]}], "results": []});
+    assert_eq!(serde_json::from_str::<Value>(ran.exits(0)).unwrap(), expected);
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! The addresses in one word: a URL, a DSN, `host:port`, or a list of those.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::Ipv4Addr;
 
 /// Stands for a part of a text that is only known when the container runs.
-pub(super) const UNKNOWN: &str = "*";
+pub(super) const UNKNOWN: &str = "\u{fffd}";
 
 /// The authority of these URLs is a bucket, a path or an identity, not a server.
 const SCHEMES_WITHOUT_SERVER: [&str; 18] = [
@@ -57,6 +57,13 @@ impl Address {
         self.scheme.as_deref().is_some_and(|scheme| scheme.starts_with("http"))
     }
 
+    /// Returns whether it leads to the pod itself or to its node.
+    pub(super) fn is_local(&self) -> bool {
+        self.host
+            .parse::<Ipv4Addr>()
+            .is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified() || ip.is_link_local())
+    }
+
     /// Parses `host` or `host:port`.
     fn parse(scheme: Option<&str>, text: &str) -> Option<Self> {
         let (host, port) = text.split_once(':').map_or((text, None), |(host, port)| (host, Some(port)));
@@ -69,7 +76,7 @@ impl Address {
 
         let (scheme, port) = match port {
             // The default port of the scheme does not apply either.
-            Some(port) if port.contains(UNKNOWN) => (None, None),
+            Some(port) if port.contains(UNKNOWN) || port.contains('$') => (None, None),
             Some(port) => (scheme, Some(parse_port(port)?)),
             None => (scheme, None),
         };
@@ -104,11 +111,10 @@ pub(super) fn parse_port(text: &str) -> Option<u16> {
     text.parse().ok().filter(|port| *port > 0 && text.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// Returns whether a text names another machine. Uppercase is valid in DNS, but here it is the sign of a placeholder.
+/// Returns whether a text names a machine. Uppercase is valid in DNS, but here it is the sign of a placeholder.
 fn is_host(text: &str) -> bool {
-    if let Ok(ip) = text.parse::<IpAddr>() {
-        let is_link_local = matches!(ip, IpAddr::V4(ip) if ip.is_link_local());
-        return !(ip.is_loopback() || ip.is_unspecified() || is_link_local);
+    if text.parse::<Ipv4Addr>().is_ok() {
+        return true;
     }
 
     let is_label = |label: &str| {
@@ -126,8 +132,13 @@ fn is_host(text: &str) -> bool {
         && !["localhost", "true", "false", "none", "null"].contains(&last)
 }
 
+/// Returns the addresses of other machines in an entry of an annotation.
+pub(super) fn in_entry(entry: &str) -> Vec<Address> {
+    all_in_word(entry, true).into_iter().filter(|address| !address.is_local()).collect()
+}
+
 /// Returns the addresses in a word. A name without a port counts only if `expects_host`, or if it is that of a Service.
-pub(super) fn in_word(word: &str, expects_host: bool) -> Vec<Address> {
+pub(super) fn all_in_word(word: &str, expects_host: bool) -> Vec<Address> {
     // Most words are plain, and only their key could make them an address.
     if !expects_host && !word.bytes().any(|byte| matches!(byte, b'.' | b':' | b'@')) {
         return Vec::new();

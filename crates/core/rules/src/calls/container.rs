@@ -2,21 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::rc::Rc;
 
 use base64ct::{Base64, Encoding};
-use object::{ObjectExt, Value};
+use object::{ObjectExt, OrderBy, Value};
 use view::{PodSpec, Reference, ReferenceKind, View};
 
-use super::address::{Address, UNKNOWN};
-use super::resolve::Resolver;
-use super::settings::{Found, holds_host, in_text, in_variables};
+use super::address::UNKNOWN;
+use super::configuration::{Found, TEXT_BYTES_MAX, Tree, Variables, holds_host, is_configuration};
 
-/// A longer file or variable is data, such as a dashboard, rather than configuration.
-const TEXT_BYTES_MAX: usize = 256 << 10;
-/// Files with these extensions are content or program code. The addresses in them are links and examples.
-const NOT_CONFIGURATION: [&str; 11] =
-    [".crt", ".css", ".html", ".js", ".key", ".lua", ".md", ".pem", ".py", ".sql", ".tmpl"];
 /// What `source` leaves of a Secret's value that has no address.
 const REDACTED: &str = "redacted";
 
@@ -57,7 +50,7 @@ pub enum Origin<'a> {
     /// `command` or `args`.
     Argument { flag: String },
     /// A mounted file.
-    File { holder: Holder<'a>, key: &'a str },
+    File { holder: Holder<'a>, key: String },
     /// The annotation [`CALLS`](super::CALLS).
     Annotation,
 }
@@ -95,11 +88,11 @@ impl fmt::Display for Origin<'_> {
     }
 }
 
-/// The configuration of one container.
-#[derive(Default)]
-pub(super) struct Configuration<'a> {
-    /// Each address, its origin and its key.
-    pub(super) addresses: Vec<(Address, Origin<'a>, String)>,
+/// What the view has of one container's configuration.
+pub(super) struct Addresses<'a> {
+    pub(super) found: Vec<(Found, Origin<'a>)>,
+    /// The mounted Secrets that may have further addresses, but were not read.
+    pub(super) unread_files: BTreeSet<Holder<'a>>,
     /// The objects that may have further addresses for its variables, but were not read.
     pub(super) unread: BTreeSet<Holder<'a>>,
 }
@@ -107,7 +100,7 @@ pub(super) struct Configuration<'a> {
 /// The variables of a container, as far as they are known.
 #[derive(Default)]
 struct Environment<'a> {
-    values: BTreeMap<String, String>,
+    variables: Variables,
     /// The object of each variable, and whether it was imported whole.
     holders: BTreeMap<String, (Holder<'a>, bool)>,
     unread: BTreeSet<Holder<'a>>,
@@ -116,13 +109,12 @@ struct Environment<'a> {
 /// Reads containers. It remembers the files, because many workloads may mount the same ones.
 pub(super) struct Reader<'a> {
     view: &'a View,
-    resolver: Rc<Resolver<'a>>,
     files: BTreeMap<(&'a str, Holder<'a>, &'a str), Vec<Found>>,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(view: &'a View, resolver: Rc<Resolver<'a>>) -> Self {
-        Self { view, resolver, files: BTreeMap::new() }
+    pub(super) fn new(view: &'a View) -> Self {
+        Self { view, files: BTreeMap::new() }
     }
 
     pub(super) fn read(
@@ -130,38 +122,43 @@ impl<'a> Reader<'a> {
         namespace: &'a str,
         spec: &'a Value,
         container: &'a Value,
-    ) -> Configuration<'a> {
-        let Environment { values, holders, unread } = self.environment(namespace, container);
-        let mut addresses = Vec::new();
+    ) -> Addresses<'a> {
+        let Environment { variables, holders, unread } = self.environment(namespace, container);
+        let mut addresses = Addresses { found: Vec::new(), unread_files: BTreeSet::new(), unread };
 
-        for Found { address, key, port_key } in in_variables(&values) {
-            let holder = holders.get(&key);
+        for found in Tree::of_variables(&variables).addresses() {
+            let holder = holders.get(&found.key);
             let origin = Origin::Variable {
-                name: key.clone(),
-                port_variable: port_key,
+                name: found.key.clone(),
+                port_variable: found.port_key.clone(),
                 holder: holder.map(|(holder, _)| *holder),
                 is_imported: holder.is_some_and(|(_, is_imported)| *is_imported),
             };
-            addresses.push((address, origin, key));
+            addresses.found.push((found, origin));
         }
 
-        let words = container["command"].items().iter().chain(container["args"].items());
-        let command = words.map(Value::str).collect::<Vec<_>>().join(" ");
-        for Found { address, key, .. } in in_text("", &expand(&command, &values, true)) {
-            addresses.push((address, Origin::Argument { flag: key.clone() }, key));
+        for found in Tree::of_command(container, &variables).addresses() {
+            let origin = Origin::Argument { flag: found.key.clone() };
+            addresses.found.push((found, origin));
         }
 
-        for (holder, key) in self.mounted_files(namespace, spec, container) {
-            for Found { mut address, key: setting, port_key } in self.file(namespace, holder, key, &values) {
-                // Without the structure of the file, a port beside a host may belong to something else.
-                if port_key.is_some() && self.resolver.lacks_port(namespace, spec, &address) {
-                    address.port = None;
+        for mount in mounts(spec, container) {
+            let holder = mount.holder;
+            let Some(object) = self.object(namespace, holder) else {
+                let may_hide =
+                    holder.is_secret && mount.may_have_configuration() && self.is_unread(namespace, holder);
+                addresses.unread_files.extend(may_hide.then_some(holder));
+                continue;
+            };
+
+            for key in keys(object).filter(|key| is_configuration(key) && mount.path_of(key).is_some()) {
+                for found in self.file(namespace, holder, key, &variables) {
+                    addresses.found.push((found, Origin::File { holder, key: key.to_owned() }));
                 }
-                addresses.push((address, Origin::File { holder, key }, setting));
             }
         }
 
-        Configuration { addresses, unread }
+        addresses
     }
 
     /// Resolves the variables in the kubelet's order: `envFrom` first, and then `env`, where each can use the earlier ones.
@@ -174,6 +171,7 @@ impl<'a> Reader<'a> {
             };
             let Some(object) = self.object(namespace, holder) else {
                 environment.unread.extend(self.is_unread(namespace, holder).then_some(holder));
+                environment.variables.is_partial = true;
                 continue;
             };
 
@@ -202,7 +200,7 @@ impl<'a> Reader<'a> {
                     Some(object) => environment.set(name, text(object, key), Some((holder, false))),
                 }
             } else if from.is_null() {
-                let value = expand(variable["value"].str(), &environment.values, false);
+                let value = environment.variables.expand(variable["value"].str());
                 environment.set(name, Some(value), None);
             } else {
                 let is_namespace = from["fieldRef"]["fieldPath"] == "metadata.namespace";
@@ -224,61 +222,23 @@ impl<'a> Reader<'a> {
             || self.view.get(holder.resource(), namespace, holder.name).is_some()
     }
 
-    fn mounted_files(
-        &self,
-        namespace: &str,
-        spec: &'a Value,
-        container: &'a Value,
-    ) -> Vec<(Holder<'a>, &'a str)> {
-        let references: Vec<_> = references(spec).collect();
-        let mut files = Vec::new();
-
-        for mount in container["volumeMounts"].items() {
-            let Some(volume) =
-                spec["volumes"].items().iter().position(|volume| volume["name"] == mount["name"])
-            else {
-                continue;
-            };
-
-            for reference in references.iter().filter(|reference| reference.volume() == Some(volume)) {
-                let holder = Holder::of(reference);
-                let items = reference.items();
-                let Some(object) = self.object(namespace, holder) else { continue };
-
-                let path = |key: &'a str| match items {
-                    [] => Some(key),
-                    _ => items.iter().find(|item| item["key"] == key).map(|item| item["path"].str()),
-                };
-                let is_mounted =
-                    |key: &&'a str| path(key).is_some_and(|path| path.starts_with(mount["subPath"].str()));
-                let is_configuration = |key: &&str| !NOT_CONFIGURATION.iter().any(|end| key.ends_with(end));
-
-                files.extend(
-                    keys(object).filter(is_mounted).filter(is_configuration).map(|key| (holder, key)),
-                );
-            }
-        }
-
-        files
-    }
-
     fn file(
         &mut self,
         namespace: &'a str,
         holder: Holder<'a>,
         key: &'a str,
-        values: &BTreeMap<String, String>,
+        variables: &Variables,
     ) -> Vec<Found> {
         if let Some(found) = self.files.get(&(namespace, holder, key)) {
             return found.clone();
         }
 
         let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
-        let expanded = expand(&content, values, true);
-        let found = in_text(key, &expanded);
+        let tree = Tree::of_file(key, &content, variables);
+        let found = tree.addresses();
 
         // What a file with variables means depends on the container.
-        if !content.contains('$') {
+        if !tree.has_references {
             self.files.insert((namespace, holder, key), found.clone());
         }
         found
@@ -296,8 +256,73 @@ impl<'a> Environment<'a> {
             Some(holder) => self.holders.insert(name.clone(), holder),
             None => self.holders.remove(&name),
         };
-        self.values.insert(name, value.unwrap_or_else(|| UNKNOWN.to_owned()));
+        self.variables.values.insert(name, value.unwrap_or_else(|| UNKNOWN.to_owned()));
     }
+}
+
+/// A ConfigMap or Secret in a volume that a container mounts.
+struct Mount<'a> {
+    holder: Holder<'a>,
+    items: &'a [Value],
+    path: &'a str,
+    sub_path: &'a str,
+}
+
+impl Mount<'_> {
+    /// Returns the path at which the container has a key, if the object has that key.
+    fn path_of(&self, key: &str) -> Option<String> {
+        let in_volume = match self.items {
+            [] => key,
+            items => items.iter().find(|item| item["key"] == key)?["path"].str(),
+        };
+        let rest = in_volume.strip_prefix(self.sub_path)?;
+
+        let parts = self.path.split('/').chain(rest.split('/')).filter(|part| !["", "."].contains(part));
+        Some(parts.map(|part| format!("/{part}")).collect())
+    }
+
+    /// Returns false if the names show that it has only keys and certificates, which a probe pod should not get without need.
+    fn may_have_configuration(&self) -> bool {
+        let last_word = self.holder.name.rsplit('-').next().unwrap_or_default();
+
+        !["ca", "cert", "certs", "tls"].contains(&last_word)
+            && is_configuration(self.sub_path)
+            && (self.items.is_empty() || self.items.iter().any(|item| is_configuration(item["path"].str())))
+    }
+}
+
+fn mounts<'a>(spec: &'a Value, container: &'a Value) -> Vec<Mount<'a>> {
+    let references: Vec<_> = references(spec).collect();
+    let mut mounts = Vec::new();
+
+    for mount in container["volumeMounts"].items() {
+        let is_mounted = |volume: usize| spec["volumes"][volume]["name"] == mount["name"];
+
+        for reference in references.iter().filter(|reference| reference.volume().is_some_and(is_mounted)) {
+            mounts.push(Mount {
+                holder: Holder::of(reference),
+                items: reference.items(),
+                path: mount["mountPath"].str(),
+                sub_path: mount["subPath"].str(),
+            });
+        }
+    }
+    mounts
+}
+
+/// Returns the origin of a file in a container. Of the objects in a projected volume that could have it, a Secret is preferred.
+pub(super) fn origin_of_file<'a>(spec: &'a Value, container: &'a Value, path: &str) -> Option<Origin<'a>> {
+    let mut mounts = mounts(spec, container);
+    mounts
+        .order_by_key(|mount| (mount.items.is_empty() && mount.sub_path.is_empty(), !mount.holder.is_secret));
+
+    mounts.iter().find_map(|mount| {
+        let listed = mount.items.iter().map(|item| item["key"].str());
+        let mut keys = listed.chain([mount.sub_path]).chain(path.rsplit('/').next());
+
+        let key = keys.find(|key| mount.path_of(key).as_deref() == Some(path))?;
+        Some(Origin::File { holder: mount.holder, key: key.to_owned() })
+    })
 }
 
 /// Returns the names of the ConfigMaps and Secrets in which the containers of a pod may be given addresses.
@@ -329,36 +354,4 @@ fn text(object: &Value, key: &str) -> Option<String> {
     };
 
     (text != REDACTED).then_some(text)
-}
-
-/// Replaces `$(NAME)` as the kubelet does, and with `as_shell` also `$NAME` and `${NAME}`, as a shell or the program does.
-/// Any other reference becomes [`UNKNOWN`].
-fn expand(text: &str, values: &BTreeMap<String, String>, as_shell: bool) -> String {
-    let mut parts = text.split('$');
-    let mut expanded = parts.next().unwrap_or_default().to_owned();
-
-    for part in parts {
-        let (name, rest, is_expanded) = match part.as_bytes().first() {
-            Some(b'(') => {
-                part[1..].split_once(')').map_or(("", part, false), |(name, rest)| (name, rest, true))
-            }
-            Some(b'{') => {
-                part[1..].split_once('}').map_or(("", part, false), |(name, rest)| (name, rest, as_shell))
-            }
-            _ => {
-                let end = part.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-                let (name, rest) = part.split_at(end.unwrap_or(part.len()));
-                (name, rest, as_shell)
-            }
-        };
-
-        // The OpenTelemetry Collector writes `${env:NAME}`, and a default may follow the name.
-        let name = name.trim_start_matches("env:").split(':').next().unwrap_or_default();
-        let value = values.get(name).filter(|_| is_expanded && expanded.len() < TEXT_BYTES_MAX);
-
-        expanded.push_str(value.map_or(UNKNOWN, String::as_str));
-        expanded.push_str(rest);
-    }
-
-    expanded
 }

@@ -5,14 +5,13 @@
 
 mod address;
 mod affected;
+mod configuration;
 mod container;
 mod resolve;
-mod settings;
 mod table;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
 
 use object::{ObjectExt, OrderBy, Value};
 use report::ObjectRef;
@@ -21,11 +20,11 @@ use view::View;
 use crate::workload::{self, DesiredState, is_live};
 pub use address::Address;
 pub use affected::Affected;
-use container::Reader;
+pub use configuration::{Configuration, Connection, Found, Settings, Source, addresses_only, is_placeholder};
+use container::{Addresses, Reader};
 pub use container::{Holder, Origin, holders};
 pub(crate) use resolve::uses_cluster_dns;
 pub use resolve::{Resolver, Server};
-pub use settings::{Found, addresses_only, in_variables};
 
 /// The annotation of a workload or its pods that lists further addresses.
 pub const CALLS: &str = "seaworthy.dev/calls";
@@ -69,6 +68,11 @@ impl<'a> Caller<'a> {
         &self.metadata["labels"]
     }
 
+    /// Returns its containers, and then its init containers.
+    pub fn containers(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+        self.spec["containers"].items().iter().chain(self.spec["initContainers"].items())
+    }
+
     /// Returns whether a Service sends its traffic to the caller's pods.
     pub fn is_behind(&self, service: &Value) -> bool {
         let selector = &service["spec"]["selector"];
@@ -85,14 +89,14 @@ impl<'a> Caller<'a> {
                 let is_host = format!("{}.", address.host).starts_with(&format!("{}.", listed.host));
                 is_host && listed.port.is_none_or(|port| address.effective_port() == Some(port))
             };
-            entry == "*" || entry == key || address::in_word(entry, true).iter().any(is_address)
+            entry == "*" || entry == key || address::in_entry(entry).iter().any(is_address)
         };
 
         self.annotated(IGNORE_CALLS).any(is_meant)
     }
 
     /// Returns the entries of an annotation, which commas or spaces separate.
-    fn annotated(&self, annotation: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    pub fn annotated(&self, annotation: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         let texts = [&self.object["metadata"], self.metadata]
             .map(|metadata| metadata["annotations"][annotation].str());
         let entries = texts
@@ -162,18 +166,21 @@ impl Call<'_> {
     }
 }
 
-/// A container whose variables may have addresses that are not in the view, usually because Secrets were not read.
+/// A container whose variables or files may have addresses that are not in the view, usually because Secrets were not read.
 #[derive(Clone, Debug)]
 pub struct UnreadVariables<'a> {
     pub caller: Caller<'a>,
     pub container: &'a Value,
+    /// The objects of its variables.
     pub holders: BTreeSet<Holder<'a>>,
+    /// The Secrets that it mounts.
+    pub mounted: BTreeSet<Holder<'a>>,
 }
 
 /// The calls of all workloads in a view.
 pub struct CallGraph<'a> {
     view: &'a View,
-    resolver: Rc<Resolver<'a>>,
+    resolver: Resolver<'a>,
     callers: Vec<Caller<'a>>,
     /// The index of each caller.
     by_workload: BTreeMap<ObjectRef, usize>,
@@ -187,7 +194,7 @@ impl<'a> CallGraph<'a> {
     pub fn of(view: &'a View) -> Self {
         let mut graph = Self {
             view,
-            resolver: Rc::new(Resolver::of(view)),
+            resolver: Resolver::of(view),
             callers: Vec::new(),
             by_workload: BTreeMap::new(),
             calls: Vec::new(),
@@ -196,7 +203,7 @@ impl<'a> CallGraph<'a> {
             reverse: OnceCell::new(),
         };
 
-        let mut reader = Reader::new(view, graph.resolver.clone());
+        let mut reader = Reader::new(view);
         for caller in callers(view) {
             graph.add(&mut reader, &caller);
             graph.by_workload.insert(caller.workload.clone(), graph.callers.len());
@@ -228,26 +235,44 @@ impl<'a> CallGraph<'a> {
         &self.invalid
     }
 
-    /// Returns the call to an address that was found in variables which the view does not have.
-    pub fn found_later(&self, unread: &UnreadVariables<'a>, found: Found) -> Option<Call<'a>> {
-        let Found { address, key, port_key } = found;
-        let origin =
-            Origin::Variable { name: key.clone(), port_variable: port_key, holder: None, is_imported: false };
+    /// Returns the call to an address that a probe pod has found in what the view does not have.
+    pub fn found_later(
+        &self,
+        caller: &Caller<'a>,
+        container: &'a Value,
+        source: &Source,
+        found: &Found,
+    ) -> Option<Call<'a>> {
+        let name = found.key.clone();
+        let origin = match source {
+            Source::Variables => {
+                Origin::Variable { name, port_variable: None, holder: None, is_imported: false }
+            }
+            Source::Command => Origin::Argument { flag: name },
+            Source::File(path) => container::origin_of_file(caller.spec, container, path)?,
+        };
 
-        let call = self.call_to(&unread.caller, unread.container, address, origin, &key)?;
+        let call = self.call_to(caller, container, found, origin)?;
         Some(Call { has_secret: true, ..call })
     }
 
-    /// Returns the call to an address that a container has under `key`, or `None` if that is ignored, is the workload's own
-    /// address, or only looks like one.
+    /// Returns the call to an address of a container, or `None` if that is ignored, is the workload's own address, or only looks like one.
     fn call_to(
         &self,
         caller: &Caller<'a>,
         container: &'a Value,
-        mut address: Address,
+        found: &Found,
         origin: Origin<'a>,
-        key: &str,
     ) -> Option<Call<'a>> {
+        let key = &found.key;
+        let mut address = found.address.clone();
+
+        // In a file without sections, a port beside a host may belong to something else.
+        let is_port_guessed = found.port_key.is_some() && matches!(origin, Origin::File { .. });
+        if is_port_guessed && self.resolver.lacks_port(caller.namespace(), caller.spec, &address) {
+            address.port = None;
+        }
+
         // A URL without a port in a file or an imported object is often only the start of an address.
         let may_be_start = address.port.is_none() && address.is_http() && origin.imported_from().is_some();
         if may_be_start && self.resolver.lacks_port(caller.namespace(), caller.spec, &address) {
@@ -257,7 +282,7 @@ impl<'a> CallGraph<'a> {
         let is_init =
             caller.spec["initContainers"].items().iter().any(|init| init["name"] == container["name"]);
 
-        let letters = settings::letters(key);
+        let letters = configuration::letters(key);
         let mut unlisted_port = None;
         if let Some(port) = address::usual_port(&letters).filter(|_| address.effective_port().is_none()) {
             let usual = Address { port: Some(port), ..address.clone() };
@@ -283,36 +308,39 @@ impl<'a> CallGraph<'a> {
         };
 
         let is_declared = call.origin == Origin::Annotation;
-        (is_declared || is_plausible(&call, key) && !caller.ignores(&call.address, key)).then_some(call)
+        (is_declared || is_plausible(&call, found) && !caller.ignores(&call.address, key)).then_some(call)
     }
 
     fn add(&mut self, reader: &mut Reader<'a>, caller: &Caller<'a>) {
         let spec = caller.spec;
-        let containers = || spec["containers"].items().iter().chain(spec["initContainers"].items());
-        let Some(first) = containers().next() else { return };
+        let Some(first) = caller.containers().next() else { return };
         let mut calls = Vec::new();
 
         for entry in caller.annotated(CALLS) {
-            let addresses = address::in_word(entry, true);
+            let addresses = address::in_entry(entry);
             self.invalid.extend(addresses.is_empty().then(|| caller.workload.clone()));
 
             for address in addresses {
-                calls.extend(self.call_to(caller, first, address, Origin::Annotation, ""));
+                let found = Found { address, key: String::new(), port_key: None, is_expected: true };
+                calls.extend(self.call_to(caller, first, &found, Origin::Annotation));
             }
         }
 
-        for container in containers().filter(|_| caller.annotated(IGNORE_CALLS).all(|entry| entry != "*")) {
-            let configuration = reader.read(caller.namespace(), spec, container);
+        for container in
+            caller.containers().filter(|_| caller.annotated(IGNORE_CALLS).all(|entry| entry != "*"))
+        {
+            let Addresses { found, unread, unread_files } = reader.read(caller.namespace(), spec, container);
 
-            for (address, origin, key) in configuration.addresses {
-                calls.extend(self.call_to(caller, container, address, origin, &key));
+            for (found, origin) in found {
+                calls.extend(self.call_to(caller, container, &found, origin));
             }
 
-            if !configuration.unread.is_empty() {
+            if !unread.is_empty() || !unread_files.is_empty() {
                 self.unread.push(UnreadVariables {
                     caller: caller.clone(),
                     container,
-                    holders: configuration.unread,
+                    holders: unread,
+                    mounted: unread_files,
                 });
             }
         }
@@ -322,12 +350,15 @@ impl<'a> CallGraph<'a> {
 }
 
 /// Returns false for a word that only looks like an address, and for the workload's own address.
-fn is_plausible(call: &Call<'_>, key: &str) -> bool {
+fn is_plausible(call: &Call<'_>, found: &Found) -> bool {
     let address = &call.address;
     let is_in_file = matches!(call.origin, Origin::File { .. });
-    let is_expected = address.scheme.is_some() || settings::holds_host(key);
+    let is_expected = address.scheme.is_some() || found.is_expected;
+    let is_for_browser = found.address.is_http()
+        && matches!(&call.origin, Origin::File { key, .. } if key.rsplit('.').next() == Some("js"));
 
     match &call.server {
+        _ if is_for_browser => false,
         Server::Service(service) => !call.caller.is_behind(service),
         Server::Missing { .. } if address.names_service() => true,
         // Files are full of links, and of names that the file itself defines, such as an upstream of nginx.

@@ -1,225 +1,315 @@
-//! Finds the credentials and TLS settings of a call in the caller's environment.
+//! Turns a connection in the caller's configuration into the target of a probe.
 
 use super::Callee;
-use crate::target::{HostPort, Target, TargetError};
+use crate::error::ProbeError;
+use crate::target::{HostPort, Target, TargetError, TlsMode};
+use host::http::ConnectError;
+use host::tls::HandshakeError;
 use host::url::escape;
 use redact::Secret;
-use std::collections::BTreeMap;
+use rules::calls::{Configuration, Connection, Settings, Source, is_placeholder};
 
-/// The options that are taken from the caller's URL. Others could write, read files or name another address.
-const OPTIONS: [&str; 11] = [
+/// The options that are taken from the caller. Others could write, or name another address.
+const OPTIONS: [&str; 14] = [
     "channel_binding",
     "requireSSL",
     "sasl",
     "ssl_cert_reqs",
+    "sslcert",
     "sslfactory",
+    "sslkey",
     "sslmode",
     "sslnegotiation",
+    "sslrootcert",
     "target_session_attrs",
     "tls_first",
     "useSSL",
     "verifyServerCertificate",
 ];
 
-/// The endings of the variables in a family such as `DB_HOST`, `DB_USER` and `DB_PASSWORD`, each in the order of preference.
-const ADDRESS: [&str; 14] = [
-    "BOOTSTRAP_SERVERS",
-    "CONNECTION_STRING",
-    "JDBC_URL",
-    "HOSTNAME",
-    "HOST",
-    "ADDRESS",
-    "ADDR",
-    "SERVER",
-    "SERVICE",
-    "ENDPOINT",
-    "BROKERS",
-    "URL",
-    "URI",
-    "DSN",
-];
-const USER: [&str; 2] = ["USER", "USERNAME"];
-const PASSWORD: [&str; 4] = ["PASSWORD", "PASSWD", "PASS", "PWD"];
-const DATABASE: [&str; 5] = ["DATABASE", "DBNAME", "DB_NAME", "NAME", "DB"];
-const TLS: [&str; 6] = ["SSLMODE", "SSL_MODE", "SSL", "TLS", "USE_SSL", "TLS_ENABLED"];
-
-/// A password that starts like this is replaced by the application or by an injector.
-const PLACEHOLDERS: [&str; 4] = ["${", "$(", "ENC(", "vault:"];
+/// Where libpq and the JDBC driver look for CA certificates.
+const DEFAULT_ROOT_CERTIFICATE: &str = "~/.postgresql/root.crt";
 
 /// The user of a login without a password. A failed login must not count against the caller's account.
 const STRANGER: &str = "seaworthy";
 
-/// Returns the target for a call. It has the callee's address whatever the variables say, and no HTTP path, which may be a webhook.
-pub(super) fn target(callee: &Callee, variables: &BTreeMap<String, String>) -> Result<Target, TargetError> {
+/// Why a probe does not log in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Obstacle {
+    #[error("the probe has no credentials that it can use")]
+    NoCredentials,
+    #[error("the configuration does not say with certainty which credentials the workload uses")]
+    Uncertain,
+    #[error("the file of its setting {0} is not in a mounted Secret or ConfigMap")]
+    MissingFile(&'static str),
+    #[error("the workload has a TLS mode that probes do not support")]
+    TlsMode,
+    #[error("the server's certificate cannot be verified")]
+    Unverified,
+    #[error("the server has recently rejected it, and another attempt could lock the account")]
+    Rejected,
+}
+
+/// How a caller connects to a server.
+#[derive(Clone)]
+pub(super) struct Login {
+    /// It has the callee's address whatever the configuration says, and no HTTP path, which may be a webhook.
+    pub target: Target,
+    /// Why the target has no password.
+    pub obstacle: Option<Obstacle>,
+    /// Whether the configuration leaves no doubt that the caller verifies the server's certificate.
+    verifies: bool,
+}
+
+impl Login {
+    pub(super) fn find(callee: &Callee, configuration: &Configuration) -> Result<Self, TargetError> {
+        let mut connections = Vec::new();
+        if callee.may_log_in() {
+            connections = configuration.connections(&callee.host, callee.port);
+        }
+
+        let mut logins = Vec::new();
+        for connection in &connections {
+            logins.push(Self::of(callee, connection, configuration)?);
+        }
+
+        let is_usable = |login: &Self| login.obstacle.is_none();
+        let mut login = match logins.iter().position(is_usable) {
+            // Files often have the settings of several environments, of which only one is in use.
+            Some(at)
+                if matches!(connections[at].source, Source::File(_))
+                    && logins.iter().any(|other| is_usable(other) && !other.has_account_of(&logins[at])) =>
+            {
+                logins.swap_remove(at).without_password(Obstacle::Uncertain)
+            }
+            Some(at) => logins.swap_remove(at),
+            None if logins.is_empty() => {
+                Self { target: target_with(callee, &[])?, obstacle: None, verifies: false }
+                    .without_password(Obstacle::NoCredentials)
+            }
+            None => logins.swap_remove(0),
+        };
+
+        if !callee.via.is_empty() {
+            login.target.connect_to(&callee.via)?;
+        }
+        Ok(if callee.skips_login { login.without_password(Obstacle::Rejected) } else { login })
+    }
+
+    fn of(
+        callee: &Callee,
+        connection: &Connection,
+        configuration: &Configuration,
+    ) -> Result<Self, TargetError> {
+        let bare = target_with(callee, &[])?;
+        let own = &connection.settings;
+        let written =
+            Target::parse(&connection.written).and_then(|url| url.into_secret(own.get("password").is_some()));
+
+        // In a list of URLs, the credentials may be those of another server.
+        let is_for_callee = |url: &Target| {
+            std::ptr::eq(url.protocol, bare.protocol) && url.hosts.iter().any(|own| own.host == callee.host)
+        };
+        let written = written.ok().filter(is_for_callee).unwrap_or_else(|| bare.clone());
+
+        // libpq, and the drivers that imitate it, take what a connection omits from `PGSSLMODE` and the like.
+        let is_libpq = bare.protocol.is_postgres() && !connection.written.starts_with("jdbc:");
+        let of_libpq = if is_libpq {
+            configuration.family("PG", &callee.host, callee.port)
+        } else {
+            Settings::default()
+        };
+
+        let mut obstacle = None;
+        let mut options = Vec::new();
+        for known in bare
+            .protocol
+            .options
+            .iter()
+            .chain(crate::COMMON_OPTIONS)
+            .filter(|known| OPTIONS.contains(&known.name))
+        {
+            let name = known.name;
+            let Some(value) = written.option(name).or(own.get(name)).or(of_libpq.get(name)) else { continue };
+
+            // Of several hosts, only one needs to have the role that the caller asks for.
+            let applies = name != "target_session_attrs" || !connection.written.contains(',');
+            if applies && target_with(callee, &[(name, value)]).is_ok() {
+                options.push((name, value));
+            } else if name == "sslmode" {
+                obstacle = Some(Obstacle::TlsMode);
+            }
+        }
+
+        let mut target = target_with(callee, &options)?;
+        obstacle = obstacle.or(read_files(&mut target, configuration).err());
+
+        let has_authorities = target.file("sslrootcert").is_some();
+        let verifies = target.verifies_certificates()
+            && match target.tls_mode() {
+                TlsMode::Required => is_libpq && has_authorities,
+                mode if mode < TlsMode::Required => false,
+                _ => {
+                    has_authorities || target.option("sslmode").is_some_and(|mode| mode.starts_with("verify"))
+                }
+            };
+
+        // The variables of libpq and of the server's image name no server, so they count only if there is no other.
+        let mut families = vec![own.clone()];
+        if configuration.is_only_server(&callee.host, callee.port, &callee.scheme) {
+            let image =
+                ["postgres", "mysql", "redis"].into_iter().find(|image| callee.scheme.starts_with(image));
+            families.push(of_libpq);
+            families.extend(image.map(|image| configuration.family(image, &callee.host, callee.port)));
+        }
+        obstacle = obstacle.or(set_credentials(&mut target, &written, &families).err());
+
+        let login = Self { target, obstacle, verifies };
+        Ok(match obstacle {
+            Some(obstacle) => login.without_password(obstacle),
+            None => login,
+        })
+    }
+
+    /// Removes the password. The server's certificate is then verified only if the caller certainly does that.
+    pub(super) fn without_password(self, obstacle: Obstacle) -> Self {
+        // Unlike a clone, the result of `at` does not share the TLS configuration, which is built on first use.
+        let mut target = self.target.at(self.target.clone());
+
+        // PostgreSQL may trust the user without a password, and does not count the attempt if it asks for one.
+        let keeps_user = target.protocol.is_postgres() && !target.user.is_empty();
+        if !keeps_user {
+            target.user = if is_sql(&target) { STRANGER.to_owned() } else { String::new() };
+        }
+
+        target.password = None;
+        if !self.verifies || obstacle == Obstacle::Unverified {
+            target.skip_verification();
+        }
+        Self { target, obstacle: self.obstacle.or(Some(obstacle)), verifies: self.verifies }
+    }
+
+    /// Returns whether an error is about a certificate that the caller rejects too.
+    pub(super) fn rejects_certificate(&self, error: &ProbeError) -> bool {
+        let ProbeError::InvalidCertificate(error) = error.without_phase() else { return false };
+        let ConnectError::Tls(cause) = ConnectError::from_error(error) else { return false };
+
+        self.verifies
+            && match cause {
+                HandshakeError::Expired(_) | HandshakeError::NotYetValid(_) => true,
+                // The caller's image may have a private CA among those of the system.
+                HandshakeError::UnknownAuthority => self.target.file("sslrootcert").is_some(),
+                HandshakeError::WrongName { .. } => {
+                    matches!(self.target.option("sslmode"), Some("verify-full" | "verify-identity"))
+                }
+                _ => false,
+            }
+    }
+
+    /// Returns whether two logins to one server must have the same result.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.has_account_of(other)
+            && self.target.path == other.target.path
+            && self.target.options == other.target.options
+            && self.target.files == other.target.files
+            && (self.obstacle, self.verifies) == (other.obstacle, other.verifies)
+    }
+
+    fn has_account_of(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|login| login.target.password.as_ref().map(Secret::expose));
+
+        own == others && self.target.user == other.target.user
+    }
+
+    /// Masks the credentials in a message of the server. Servers put the user's name in quotes.
+    pub(super) fn mask(&self, text: &str) -> String {
+        let user = &self.target.user;
+
+        let mut text = redact::text(text);
+        for quote in ['"', '\''].into_iter().filter(|_| !user.is_empty()) {
+            text = text.replace(&format!("{quote}{user}{quote}"), &format!("{quote}{}{quote}", redact::MASK));
+        }
+        text
+    }
+}
+
+fn target_with(callee: &Callee, options: &[(&str, &str)]) -> Result<Target, TargetError> {
     let address = HostPort { host: callee.host.clone(), port: callee.port };
-    let url = format!("{}://{address}", callee.scheme);
-    let bare = Target::parse(&url)?;
+    let query: Vec<String> =
+        options.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect();
 
-    // The variable may have changed since Seaworthy read it, and then its credentials are for another server.
-    let value = variables.get(&callee.variable).filter(|value| value.to_lowercase().contains(&callee.host));
-    let Some(value) = value.filter(|_| callee.may_log_in()) else { return Ok(bare) };
-
-    let family = family(callee, variables);
-    let beside = |endings: &[&str]| sibling(variables, &family, endings);
-    let written = Target::parse(value).and_then(|written| written.into_secret(beside(&PASSWORD).is_some()));
-    let written = written.ok().filter(|written| std::ptr::eq(written.protocol, bare.protocol));
-    let written = match written {
-        Some(written) if !written.hosts.iter().any(|own| is_same(own, &address)) => return Ok(bare),
-        written => written.unwrap_or_else(|| bare.clone()),
-    };
-
-    // Of several hosts, only one needs to have the role that the URL asks for.
-    let applies = |name: &&str| {
-        bare.protocol.options.iter().chain(crate::COMMON_OPTIONS).any(|option| option.name == *name)
-            && (*name != "target_session_attrs" || written.hosts.len() == 1)
-    };
-    let own = OPTIONS.into_iter().filter(applies).filter_map(|name| Some((name, written.option(name)?)));
-    let options = beside(&TLS).map(|mode| ("sslmode", mode)).into_iter().chain(own);
-    let query: Vec<String> = options.map(|(name, value)| format!("{name}={}", escape(value))).collect();
-    let mut target = Target::parse(&format!("{url}?{}", query.join("&")))?;
-
-    let is_sql = is_sql(&target);
-    let or_beside =
-        |own: &str, endings| Some(own).filter(|own| !own.is_empty()).or(beside(endings)).map(str::to_owned);
-    target.user = or_beside(&written.user, &USER).unwrap_or_default();
-    target.path = match beside(&DATABASE) {
-        Some(name) if is_sql && written.path.is_empty() => escape(name),
-        _ => written.path.clone(),
-    };
-
-    // The certificate files are in the caller's volumes, so the probe could neither verify the server nor identify itself.
-    let needs_files = !written.file_options().is_empty();
-    let lacks_user = target.user.is_empty() && (is_sql || callee.scheme.starts_with("amqp"));
-    if !needs_files && !lacks_user {
-        let password = written.password.clone().or_else(|| beside(&PASSWORD).map(Secret::new));
-        target.password = password
-            .filter(|password| !PLACEHOLDERS.iter().any(|start| password.expose().starts_with(start)));
-    }
-    Ok(target)
+    Target::parse(&format!("{}://{address}?{}", callee.scheme, query.join("&")))
 }
 
-/// Removes the password. The server's certificate is then not verified, because the caller's CAs are unknown.
-pub(super) fn without_credentials(mut target: Target) -> Target {
-    // PostgreSQL may trust the user without a password, and does not count the attempt if it asks for one.
-    let keeps_user = target.protocol.is_postgres() && !target.user.is_empty();
-    if !keeps_user {
-        target.user = if is_sql(&target) { STRANGER.to_owned() } else { String::new() };
+/// Loads the certificates and the key from the caller's volumes. No other file of the probe pod can be named.
+fn read_files(target: &mut Target, configuration: &Configuration) -> Result<(), Obstacle> {
+    for (option, path) in target.file_options() {
+        let content =
+            if path.starts_with("-----BEGIN") { Some(path.as_str()) } else { configuration.file(&path) };
+
+        match content {
+            Some(content) => drop(target.files.insert(option, content.into())),
+            None if target.tls_mode() == TlsMode::Disabled => {}
+            None => return Err(Obstacle::MissingFile(option)),
+        }
     }
 
-    target.password = None;
-    target.skip_verification();
-    target
+    if target.protocol.is_postgres() && target.option("sslrootcert").is_none() {
+        target.files.extend(
+            configuration
+                .file(DEFAULT_ROOT_CERTIFICATE)
+                .map(|content| ("sslrootcert", content.as_bytes().to_vec())),
+        );
+    }
+    Ok(())
 }
 
-/// Masks the credentials in a message of the server. Servers put the user's name in quotes.
-pub(super) fn mask(text: &str, target: &Target) -> String {
-    let mut text = redact::text(text);
-    for quote in ['"', '\''].into_iter().filter(|_| !target.user.is_empty()) {
-        text = text
-            .replace(&format!("{quote}{}{quote}", target.user), &format!("{quote}{}{quote}", redact::MASK));
+/// Takes the user, the password and the database from the URL, and what is missing from the families of keys, in their order.
+fn set_credentials(target: &mut Target, written: &Target, families: &[Settings]) -> Result<(), Obstacle> {
+    let is_amqp = target.scheme.name.starts_with("amqp");
+    let path_setting = is_sql(target).then_some("dbname").or(is_amqp.then_some("vhost"));
+
+    let mut user = Some(written.user.as_str()).filter(|user| !user.is_empty());
+    let mut password = written.password.as_ref().map(Secret::expose);
+    let mut path = None;
+    for family in families {
+        let is_of_other_user = user.zip(family.get("user")).is_some_and(|(own, other)| own != other);
+        if !is_of_other_user {
+            user = user.or(family.get("user"));
+            password = password.or(family.get("password"));
+            path = path.or(path_setting.and_then(|name| family.get(name)));
+        }
+
+        if password.is_some() {
+            break;
+        }
     }
-    text
+
+    let path = if written.path.is_empty() {
+        path.unwrap_or_default().to_owned()
+    } else {
+        host::url::unescape(&written.path)
+    };
+    if user
+        .into_iter()
+        .chain(password)
+        .chain([path.as_str()])
+        .any(|value| is_placeholder(value) || value.contains('\0'))
+    {
+        return Err(Obstacle::Uncertain);
+    }
+
+    target.user = user.unwrap_or_default().to_owned();
+    target.path = escape(&path);
+    target.password = password.map(Secret::new);
+
+    let lacks_user = user.is_none() && path_setting.is_some();
+    if lacks_user || password.is_none() { Err(Obstacle::NoCredentials) } else { Ok(()) }
 }
 
 fn is_sql(target: &Target) -> bool {
     target.protocol.is_postgres() || target.scheme.name == "mysql"
 }
 
-fn is_same(one: &HostPort, other: &HostPort) -> bool {
-    one.port == other.port
-        && one.host.trim_end_matches('.').eq_ignore_ascii_case(other.host.trim_end_matches('.'))
-}
-
-/// Returns the address variable whose siblings have the credentials. If the callee's own have no password, that can be the
-/// family that the server's image uses, provided that it has no address of its own and there is no other such server.
-fn family(callee: &Callee, variables: &BTreeMap<String, String>) -> String {
-    let of_images = [("postgres", "POSTGRES_HOST"), ("mysql", "MYSQL_HOST"), ("redis", "REDIS_HOST")];
-    let of_image =
-        of_images.into_iter().find(|(scheme, _)| callee.scheme.starts_with(scheme)).map(|(_, name)| name);
-
-    let is_meant = |name: &&str| {
-        callee.is_only
-            && sibling(variables, &callee.variable, &PASSWORD).is_none()
-            && sibling(variables, name, &ADDRESS).is_none()
-    };
-    of_image.filter(is_meant).unwrap_or(&callee.variable).to_owned()
-}
-
-/// Returns the value of the variable that has one of `endings` in place of the ending of `address`.
-fn sibling<'a>(variables: &'a BTreeMap<String, String>, address: &str, endings: &[&str]) -> Option<&'a str> {
-    let address = address.to_uppercase();
-    // A plain `PASSWORD` may be that of anything.
-    let stem =
-        ADDRESS.iter().find_map(|ending| address.strip_suffix(ending)).filter(|stem| !stem.is_empty())?;
-
-    endings.iter().find_map(|ending| {
-        let wanted = format!("{stem}{ending}");
-        let found =
-            variables.iter().find(|(name, value)| name.eq_ignore_ascii_case(&wanted) && !value.is_empty());
-        found.map(|(_, value)| value.as_str())
-    })
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Describes the login to `db:5432`, whose address is in the first variable.
-    fn check(scheme: &str, variables: &[(&str, &str)]) -> String {
-        let variable = variables[0].0.to_owned();
-        let callee = Callee {
-            scheme: scheme.to_owned(),
-            is_guess: false,
-            host: "db".to_owned(),
-            port: 5432,
-            variable,
-            is_only: true,
-            ..Callee::default()
-        };
-        let variables =
-            variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-
-        let target = target(&callee, &variables).expect("the address is valid");
-        assert!(
-            !target.protocol.is_postgres()
-                || target.flag("write").is_none() && target.option("hostaddr").is_none()
-        );
-        format!("{target} {}", target.password.as_ref().map_or("-", Secret::expose))
-    }
-
-    #[test]
-    fn credentials_come_from_the_url_or_from_the_variables_beside_the_host() {
-        let url = "postgres://app:first-word@db/orders?write=true&hostaddr=192.0.2.1";
-        assert_eq!(check("postgres", &[("DATABASE_URL", url)]), "postgres://app@db/orders first-word");
-
-        let family =
-            [("PGHOST", "db"), ("PGUSER", "app"), ("PGPASSWORD", "second-word"), ("PGDATABASE", "orders")];
-        assert_eq!(check("postgres", &family), "postgres://app@db/orders second-word");
-
-        let of_image =
-            [("DB_SERVER_HOST", "db"), ("POSTGRES_USER", "app"), ("POSTGRES_PASSWORD", "second-word")];
-        assert_eq!(check("postgres", &of_image), "postgres://app@db second-word");
-        assert_eq!(
-            check("postgres", &[&of_image[..], &[("POSTGRES_HOST", "db2")]].concat()),
-            "postgres://db -"
-        );
-
-        let spring = [
-            ("DS_URL", "jdbc:postgresql://db/orders"),
-            ("DS_USERNAME", "app"),
-            ("DS_PASSWORD", "third-word"),
-        ];
-        assert_eq!(check("postgres", &spring), "postgres://app@db/orders third-word");
-    }
-
-    #[test]
-    fn credentials_go_only_to_their_own_address() {
-        let other_family = [("REPORTS_HOST", "db"), ("DB_USER", "app"), ("DB_PASSWORD", "second-word")];
-        assert_eq!(check("postgres", &other_family), "postgres://db -");
-        assert_eq!(check("postgres", &[("URL", "postgres://app:first-word@db2/db")]), "postgres://db -");
-        assert_eq!(check("http", &[("URL", "http://app:first-word@db:5432/hook")]), "http://db:5432 -");
-
-        let private_ca = "postgres://app:first-word@db/orders?sslrootcert=/etc/ca.crt";
-        assert_eq!(check("postgres", &[("URL", private_ca)]), "postgres://app@db/orders -");
-    }
-}
+mod tests;

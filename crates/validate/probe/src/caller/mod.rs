@@ -1,7 +1,7 @@
-//! Probes a server on behalf of a workload that calls it, with no settings but that workload's environment.
+//! Probes a server on behalf of a workload that calls it, with no settings but that workload's configuration.
 //!
-//! These probes are generated, so they know less than the workload does: its CA certificates, client certificates and
-//! paths are missing. A response that this could explain leaves the call unverified instead of failing it.
+//! These probes are generated, so they know less than the workload does: whatever is in its image or its code is missing. A response that
+//! this could explain leaves the call unverified instead of failing it.
 
 mod login;
 mod protocol;
@@ -13,9 +13,12 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::protocols::{GrpcError, HttpError, KafkaError, RedisError};
 use crate::result::{Phase, ProbeFinding};
+use crate::target::Target;
 use crate::target::http::{Redirects, Statuses};
-use crate::target::{Target, TargetError};
+use futures_util::future::join_all;
+use login::{Login, Obstacle};
 use report::{Code, Outcome};
+use rules::calls::Configuration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,8 +45,11 @@ const CERTAIN: [Code; 8] = [
     codes::SERVER_UNREACHABLE,
 ];
 
+/// The codes of errors that every login to a server would get, each after its own timeout.
+const UNREACHABLE: [Code; 3] = [codes::SERVER_NAME_UNKNOWN, codes::SERVER_SILENT, codes::SERVER_UNREACHABLE];
+
 /// An address that a workload calls.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Callee {
     /// A result of [`known_scheme`] or [`scheme_of_port`].
     pub scheme: String,
@@ -53,10 +59,8 @@ pub struct Callee {
     pub port: u16,
     /// The name that is looked up instead of the host, or an empty string.
     pub via: String,
-    /// The environment variable that has the address, or an empty string. The credentials are in it or beside it.
-    pub variable: String,
-    /// Whether the caller has no other server of this protocol, so that `POSTGRES_PASSWORD` and the like are for this one.
-    pub is_only: bool,
+    /// Whether the password must not be sent, because the server has recently rejected it.
+    pub skips_login: bool,
     /// The number of ready endpoints behind the address, or 0 if that is unknown.
     pub endpoints: usize,
 }
@@ -64,8 +68,7 @@ pub struct Callee {
 impl Callee {
     /// Returns whether the probe looks for credentials. An HTTP or gRPC status shows enough without a login.
     pub fn may_log_in(&self) -> bool {
-        !self.variable.is_empty()
-            && !["http", "grpc", "tcp"].iter().any(|start| self.scheme.starts_with(start))
+        !["http", "grpc", "tcp"].iter().any(|start| self.scheme.starts_with(start))
     }
 }
 
@@ -79,32 +82,82 @@ pub struct CallResult {
     pub untested: Option<String>,
 }
 
-/// Probes an address with the credentials in `variables`.
-///
-/// A failed probe is repeated until `patience` has passed, because a new pod's NetworkPolicies and sidecar take effect only some
-/// seconds after it starts. A rejected login is never repeated, because that could lock the account.
-pub async fn probe(callee: &Callee, variables: &BTreeMap<String, String>, patience: Duration) -> CallResult {
-    let deadline = Instant::now() + patience;
+/// The probes of one pod.
+#[derive(Default)]
+pub struct Batch {
+    /// The distinct logins to each server, by the positions of their results.
+    servers: BTreeMap<Callee, BTreeMap<usize, Login>>,
+    count: usize,
+}
 
-    loop {
-        // The text of the error may repeat a part of the variable.
-        let mut result = probe_once(callee, variables).await.unwrap_or_else(|_| CallResult {
-            untested: Some("the address has a form that probes do not support".to_owned()),
-            ..CallResult::default()
-        });
-
-        let is_retried =
-            |found: &ProbeFinding| found.outcome == Outcome::Fail && found.code != codes::SERVER_LOGIN;
-        if !result.findings.iter().any(is_retried) {
-            result.findings.extend(sample_endpoints(callee).await);
-            return result;
+impl Batch {
+    /// Adds a call with the credentials that its caller has for it, and returns the position of its result. Equal calls share one.
+    pub fn add(&mut self, callee: Callee, configuration: &Configuration) -> usize {
+        // The text of the error may repeat a part of the configuration.
+        if let Ok(login) = Login::find(&callee, configuration) {
+            let logins = self.servers.entry(callee).or_default();
+            if let Some((position, _)) = logins.iter().find(|(_, known)| known.is_same(&login)) {
+                return *position;
+            }
+            logins.insert(self.count, login);
         }
 
-        if Instant::now() + RETRY_PAUSE > deadline {
-            return result;
-        }
-        sleep(RETRY_PAUSE).await;
+        self.count += 1;
+        self.count - 1
     }
+
+    /// Probes all servers at once.
+    ///
+    /// A failed probe is repeated until `patience` has passed, because a new pod's NetworkPolicies and sidecar take effect only some
+    /// seconds after it starts. A rejected login is never repeated, because that could lock the account.
+    pub async fn run(&self, patience: Duration) -> Vec<CallResult> {
+        let deadline = Instant::now() + patience;
+        let servers = self.servers.iter().map(|(callee, logins)| probe_server(callee, logins, deadline));
+
+        let untested = Some("the address has a form that probes do not support".to_owned());
+        let mut results = vec![CallResult { untested, ..CallResult::default() }; self.count];
+        for (position, result) in join_all(servers).await.into_iter().flatten() {
+            results[position] = result;
+        }
+        results
+    }
+}
+
+/// Tries the logins one after another, so that they never take a server's last free connections.
+async fn probe_server(
+    callee: &Callee,
+    logins: &BTreeMap<usize, Login>,
+    deadline: Instant,
+) -> BTreeMap<usize, CallResult> {
+    let is_unreachable =
+        |result: &&CallResult| result.findings.iter().any(|found| UNREACHABLE.contains(&found.code));
+    let may_recover = |result: &CallResult| {
+        result.findings.iter().any(|found| found.outcome == Outcome::Fail)
+            && result.findings.iter().all(|found| found.code != codes::SERVER_LOGIN)
+    };
+
+    let mut results: BTreeMap<usize, CallResult> = BTreeMap::new();
+    for (position, login) in logins {
+        let mut result = match results.values().find(is_unreachable) {
+            Some(earlier) => earlier.clone(),
+            None => probe_once(callee, login).await,
+        };
+
+        while may_recover(&result) && Instant::now() + RETRY_PAUSE <= deadline {
+            sleep(RETRY_PAUSE).await;
+            result = probe_once(callee, login).await;
+        }
+        results.insert(*position, result);
+    }
+
+    if !results.values().any(may_recover)
+        && let Some(finding) = sample_endpoints(callee).await
+    {
+        for result in results.values_mut() {
+            result.findings.push(finding.clone());
+        }
+    }
+    results
 }
 
 /// Opens further connections to a Service with several endpoints, because one probe reaches only one of them.
@@ -134,41 +187,27 @@ async fn sample_endpoints(callee: &Callee) -> Option<ProbeFinding> {
     (failed > 1).then_some(ProbeFinding { code: codes::SERVER_UNREACHABLE, outcome: Outcome::Fail, title })
 }
 
-async fn probe_once(
-    callee: &Callee,
-    variables: &BTreeMap<String, String>,
-) -> Result<CallResult, TargetError> {
-    let mut target = login::target(callee, variables)?;
-    if !callee.via.is_empty() {
-        target.connect_to(&callee.via)?;
-    }
-
-    // Unlike a clone, the result of `at` does not share the TLS configuration, which is built on first use.
-    let anonymous = login::without_credentials(target.at(target.clone()));
-    if target.password.is_none() {
-        return Ok(attempt(callee, anonymous).await.0);
-    }
-
+async fn probe_once(callee: &Callee, login: &Login) -> CallResult {
     // A Redis client sends its password first, which would be readable on the network if the server expects TLS.
-    if callee.is_guess && callee.scheme == "redis" {
-        let (result, cause) = attempt(callee, anonymous.clone()).await;
+    if callee.is_guess && callee.scheme == "redis" && login.target.password.is_some() {
+        let (result, cause) = attempt(callee, &login.clone().without_password(Obstacle::NoCredentials)).await;
         if cause != Some(codes::SERVER_LOGIN) {
-            return Ok(result);
+            return result;
         }
     }
 
-    let (result, cause) = attempt(callee, target).await;
-    if cause != Some(codes::SERVER_CERTIFICATE) {
-        return Ok(result);
+    let (result, cause) = attempt(callee, login).await;
+    if cause != Some(codes::SERVER_CERTIFICATE) || result.is_down {
+        return result;
     }
 
-    // The caller may trust a private CA. The probe cannot verify such a server, so it keeps the password.
-    let untested = Some("login not tested, because the server's certificate cannot be verified".to_owned());
-    Ok(CallResult { untested, ..attempt(callee, anonymous).await.0 })
+    // The caller may trust a CA in its image. The probe cannot verify such a server, so it keeps the password.
+    attempt(callee, &login.clone().without_password(Obstacle::Unverified)).await.0
 }
 
 /// Connects once. Also returns the code of the error that ended the attempt, if that error has its own.
-async fn attempt(callee: &Callee, mut target: Target) -> (CallResult, Option<Code>) {
+async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
+    let mut target = login.target.clone();
     target.http.expected_statuses = Statuses::parse("100-999");
     target.http.redirects = Redirects::None;
     let target = Arc::new(target);
@@ -178,18 +217,21 @@ async fn attempt(callee: &Callee, mut target: Target) -> (CallResult, Option<Cod
     let cause = error.as_ref().and_then(|error| error.without_phase().code());
 
     let mut result = context.result;
-    let mut untested = result.unknown.pop();
+    let not_logged_in = |obstacle: Obstacle| format!("login not tested, because {obstacle}");
+
+    // A server that needs no password has been tested without one, unless the caller has one that the probe could not use.
+    let obstacle = login.obstacle.filter(|obstacle| *obstacle != Obstacle::NoCredentials);
+    let mut untested = obstacle.map(not_logged_in).or(result.unknown.pop());
     let mut is_down = false;
     if let Some(error) = error {
         let text = format!("{}: {error}", result.failed.unwrap_or(Phase::Query).failure());
-        match failure_code(&error, callee, &target) {
+        match failure_code(&error, callee, login) {
             Some(code) => {
                 result.add_finding_as(code, Outcome::Fail, text);
                 is_down = true;
             }
             None if lacks_login(&error, &target) => {
-                untested =
-                    Some("login not tested, because the probe has no credentials that it can use".to_owned());
+                untested = Some(not_logged_in(obstacle.unwrap_or(Obstacle::NoCredentials)));
             }
             None => untested = Some(format!("only the TCP connection was tested; {text}")),
         }
@@ -197,7 +239,7 @@ async fn attempt(callee: &Callee, mut target: Target) -> (CallResult, Option<Cod
 
     let mut findings = result.findings;
     for text in findings.iter_mut().map(|found| &mut found.title).chain(&mut untested) {
-        *text = login::mask(text, &target);
+        *text = login.mask(text);
     }
     (CallResult { findings, is_down, untested }, cause)
 }
@@ -233,7 +275,11 @@ async fn converse(target: &Target, context: &mut ProbeContext) -> Result<(), Pro
 }
 
 /// Returns the code with which an error fails the call, or `None` if the caller might not get that error.
-fn failure_code(error: &ProbeError, callee: &Callee, target: &Target) -> Option<Code> {
+fn failure_code(error: &ProbeError, callee: &Callee, login: &Login) -> Option<Code> {
+    let target = &login.target;
+    if login.rejects_certificate(error) {
+        return Some(codes::SERVER_CERTIFICATE);
+    }
     if let Some(code) = error.code().filter(|code| CERTAIN.contains(code)) {
         return Some(code);
     }

@@ -68,6 +68,7 @@ fn the_usual_forms_of_an_address_are_found() {
         "Server=tcp:db,5432;User Id=app",
         "postgres://app:a@b/c@db/orders?owner=d@e",
         "dns:///db:5432",
+        "Data Source=db,5432;Initial Catalog=orders",
         r#"{"database":{"host":"db","port":5432}}"#,
         "-Xmx1g -Dspring.datasource.url=jdbc:postgresql://db/orders",
     ] {
@@ -100,6 +101,9 @@ fn words_that_only_resemble_an_address_are_not_calls() {
         ("BACKUPS", "s3://db/daily"),
         ("API_URL", "http://localhost:8080"),
         ("API_URL", "http://$(UNSET)web"),
+        ("LISTENADDR", "web:80"),
+        ("URL_MATCHES", "http://web"),
+        ("SQLITE", "Data Source=db;Cache=Shared"),
         ("OWNER", "user:1000"),
     ] {
         assert_eq!(of_variables(&[(name, value)]), "", "{name}={value}");
@@ -133,6 +137,46 @@ fn command_lines_and_mounted_files_are_read() {
         "the start of a URL"
     );
     assert_eq!(of_file("index.html", "<a href='http://web'>"), "");
+}
+
+#[test]
+fn a_key_is_judged_by_its_whole_words() {
+    for name in ["MATCHMAKER", "ORIGINATION_URL", "publicationsUrl", "MATCH_SERVICE_URL"] {
+        assert_eq!(of_variables(&[(name, "http://web")]), "shop/web:80", "{name}");
+    }
+}
+
+#[test]
+fn the_default_of_a_placeholder_counts_if_its_variable_is_not_set() {
+    assert_eq!(of_file("app.yaml", "url: jdbc:postgresql://${UNSET:db}:5432/orders"), "shop/db:5432");
+    assert_eq!(of_file("app.yaml", "url: jdbc:postgresql://${DB:web}:5432/orders"), "shop/db:5432");
+    assert_eq!(of_file("run.sh", "psql -h ${UNSET:-${DB}} -p 5432"), "shop/db:5432");
+    assert_eq!(of_file("app.yaml", "host: ${other.property:db}"), "");
+}
+
+#[test]
+fn in_program_code_only_strings_are_addresses() {
+    assert_eq!(of_file("settings.py", "BROKER_URL = 'redis://cache.data/0'"), "data/cache:6379");
+    assert_eq!(of_file("app.py", "connect(host=os.environ['DB'], port=5432)"), "shop/db:5432");
+    assert_eq!(of_file("app.py", "connect(host=db, port=5432)"), "");
+    assert_eq!(of_file("config.js", "window.api = 'http://web';"), "", "a browser calls it");
+}
+
+#[test]
+fn an_unread_mounted_secret_may_hide_an_address_unless_it_has_only_certificates() {
+    let is_unread = |items: &str| {
+        let volumes = format!("[{{name: etc, secret: {{secretName: login, items: [{items}]}}}}]");
+        let mounts = deployment("orders", "volumeMounts: [{name: etc, mountPath: /etc/app}]");
+        let view = View::from_objects(
+            [with(&mounts, &[("spec.template.spec.volumes", &volumes)])],
+            Time::from_unix_seconds(0),
+        );
+
+        !CallGraph::of(&view.with_unread(Unread::new("secrets", None, "forbidden"))).unread().is_empty()
+    };
+
+    assert!(is_unread("") && is_unread("{key: a, path: database.yml}"));
+    assert!(!is_unread("{key: a, path: tls.crt}"));
 }
 
 #[test]
