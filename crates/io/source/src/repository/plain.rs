@@ -31,8 +31,8 @@ pub(super) fn recipes<'a>(
     recipes
 }
 
-/// A declaration whose source is unknown may deploy one of the directories. If a directory names only that declaration's
-/// namespace, its other objects go there too. In `default`, their references would seem never to have resolved.
+/// A declaration whose source is unknown may deploy one of the directories. If a directory mostly names that declaration's
+/// namespace, its objects without one go there too. In `default`, their references would never resolve.
 pub(super) fn assume_namespaces(directories: &mut [Recipe], others: &[Recipe]) {
     let mut unknown_units = BTreeMap::new();
     for other in others.iter().filter(|other| other.unit.tool != Tool::Helm && other.own_files.is_empty()) {
@@ -42,12 +42,13 @@ pub(super) fn assume_namespaces(directories: &mut [Recipe], others: &[Recipe]) {
     }
 
     for directory in directories.iter_mut().filter(|directory| directory.unit.namespace.is_none()) {
-        let objects = directory.written().filter(|object| object.kind() != "Namespace");
-        let mut named: BTreeSet<String> = objects.map(|object| object.namespace().to_owned()).collect();
+        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+        for object in directory.written().filter(|object| object.kind() != "Namespace") {
+            *counts.entry(object.namespace().to_owned()).or_default() += 1;
+        }
 
-        if named.remove("")
-            && let Some(namespace) = named.pop_first()
-            && named.is_empty()
+        if counts.remove("").is_some()
+            && let Some((namespace, _)) = counts.into_iter().max_by_key(|(_, count)| *count)
             && let Some(unit) = unknown_units.get(&namespace)
         {
             directory.unit.assumptions.push(format!("it is assumed to have the namespace of {unit}"));

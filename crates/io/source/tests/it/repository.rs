@@ -288,6 +288,10 @@ fn a_directory_gets_the_namespace_of_an_application_whose_source_is_unknown() {
     let spec = "source: {repoURL: 'local://shop', path: .}, destination: {namespace: shop}";
     files.write("apps/shop.yaml", argo("Application", "shop", spec));
     files.write("shop/all.yaml", config_map("a, namespace: shop", "") + &config_map("b", ""));
+    files.write(
+        "shop/more.yaml",
+        config_map("e, namespace: shop", "") + &config_map("f, namespace: tools", ""),
+    );
     files.write("bank/all.yaml", config_map("c, namespace: bank", "") + &config_map("d", ""));
 
     let units = read(files.path(), ".");
