@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Adds what the faults of `cargo xtask incidents` need to a cluster that runs with --dns.
+# Adds what the faults of `cargo xtask incidents` and `stages` need to a cluster that runs with --dns.
 #
 # usage: incidents.sh STATE HELM
 set -euo pipefail
@@ -44,7 +44,9 @@ data:
 YAML
 
 # Without a request, lookups time out on a busy host. The new pod also reads the new Corefile.
-kubectl --namespace kube-system set resources deployment/coredns --requests cpu=500m
+# The change is applied, because a direct edit would be drift.
+kubectl --namespace kube-system apply view-last-applied deployment/coredns |
+  kubectl set resources --local --filename - --requests cpu=500m --output yaml | kubectl apply --filename -
 kubectl --namespace kube-system rollout status deployment/coredns --timeout=120s
 
 kubectl apply --filename - <<YAML

@@ -6,7 +6,7 @@ use crate::test::packages::{self, Package};
 use crate::{Failure, tier};
 
 /// What xtask/cluster/servers-root.sh copies into the image of the pods, and Prometheus for the test of usage.
-const PACKAGES: &[Package] = &[
+pub(crate) const PACKAGES: &[Package] = &[
     ("/usr/sbin/nginx", "nginx-light"),
     ("/usr/bin/redis-server", "redis-server"),
     ("/usr/lib/postgresql", "postgresql"),

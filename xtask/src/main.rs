@@ -21,6 +21,7 @@ mod incidents;
 #[cfg(feature = "reference")]
 mod reference;
 mod screenshot;
+mod stages;
 mod steps;
 mod sweeps;
 mod test;
@@ -118,6 +119,11 @@ const COMMANDS: &[Command] = &[
         name: "incidents",
         about: "inject faults into a real cluster and score whether check names their causes (needs root)",
         run: incidents::run,
+    },
+    Command {
+        name: "stages",
+        about: "install the chart on real clusters and score its notifications for an hour (needs root)",
+        run: stages::run,
     },
     Command {
         name: "upgrades",

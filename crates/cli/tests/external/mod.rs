@@ -33,6 +33,7 @@ mod repository_units;
 mod revisions;
 mod scheduler;
 mod servers;
+mod stages;
 mod tools;
 mod usage;
 mod workflow;

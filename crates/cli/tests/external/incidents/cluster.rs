@@ -44,12 +44,13 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn start() -> Result<Self, Unavailable> {
+    /// `tier` is the xtask command that runs the test, and `directory` is where its reports go in `target/tmp`.
+    pub fn start(tier: &str, directory: &str) -> Result<Self, Unavailable> {
         let started = Instant::now();
         let (state, own) = match setting("CLUSTER") {
             Some(state) => (PathBuf::from(state), None),
             None => {
-                let own = RealCluster::start("incidents", VERSION, 3)?;
+                let own = RealCluster::start(tier, VERSION, 3)?;
                 own.up(VERSION, "--dns");
 
                 let helm = conda_program("helm", "kubernetes-helm")?;
@@ -62,7 +63,7 @@ impl Cluster {
             }
         };
 
-        let reports = testkit::build_scratch().join("incidents");
+        let reports = testkit::build_scratch().join(directory);
         drop(std::fs::remove_dir_all(&reports));
         std::fs::create_dir_all(&reports).unwrap();
 
@@ -86,7 +87,12 @@ impl Cluster {
     }
 
     pub fn kubectl(&self, arguments: &str) -> Result<String, ScriptError> {
-        output(&mut self.shell(&self.reports, &format!("kubectl {arguments}")))
+        self.script(&format!("kubectl {arguments}"))
+    }
+
+    /// Runs a script that belongs to no case, and returns its standard output.
+    pub fn script(&self, script: &str) -> Result<String, ScriptError> {
+        output(&mut self.shell(&self.reports, script))
     }
 
     fn shell(&self, directory: &Path, script: &str) -> Command {

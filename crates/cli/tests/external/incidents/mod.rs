@@ -4,7 +4,7 @@
 //! This takes 45 minutes and needs root, so only `cargo xtask incidents` runs it.
 
 mod case;
-mod cluster;
+pub mod cluster;
 mod health;
 mod remedies;
 mod reports;
@@ -139,7 +139,7 @@ fn run_round(cluster: &Cluster, cases: &[&Case], others: &[&Case], results: &mut
 fn check_names_the_causes_of_faults_and_its_commands_repair_them() {
     let cases = case::selected();
     let cases: Vec<&Case> = cases.iter().collect();
-    let cluster = match Cluster::start() {
+    let cluster = match Cluster::start("incidents", "incidents") {
         Ok(cluster) => cluster,
         Err(unavailable) => return unavailable.skip(),
     };
