@@ -356,7 +356,19 @@ fn describe(loaded: &Loaded, input: &Input) -> report::Source {
         other => ("source", format!("{other:?}")),
     };
     name += &input.describe_namespaces();
-    let source = report::Source::new(kind, name).objects(loaded.objects);
+    let mut source = report::Source::new(kind, name).objects(loaded.objects);
+
+    // A role that is confined to one namespace selects it without a flag.
+    let mut selected = input.namespaces();
+    selected.extend(loaded.view.namespace());
+    source.narrowed = !selected.is_empty();
+
+    if matches!(loaded.origin, Origin::Cluster { .. }) {
+        let read = namespaces_of(&loaded.view).into_iter();
+        source.namespaces =
+            read.filter(|name| selected.is_empty() || selected.contains(name)).map(str::to_owned).collect();
+    }
+
     match loaded.view.kubernetes_version() {
         Some(version) => source.kubernetes_version(version),
         None => source,

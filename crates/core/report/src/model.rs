@@ -43,11 +43,23 @@ pub struct Source {
     /// How many objects were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub objects: Option<usize>,
+    /// The namespaces of a live cluster that were read and are selected as a whole.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub namespaces: BTreeSet<String>,
+    /// Whether the report is limited to some namespaces, objects, stages or codes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub narrowed: bool,
 }
 
 impl Source {
     pub fn new(kind: impl Into<String>, name: impl Into<String>) -> Self {
         Self { kind: kind.into(), name: name.into(), ..Self::default() }
+    }
+
+    /// Records that the report covers only a part of each namespace.
+    pub fn narrow(&mut self) {
+        self.narrowed = true;
+        self.namespaces.clear();
     }
 
     #[must_use]

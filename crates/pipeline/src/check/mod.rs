@@ -145,6 +145,11 @@ impl<'a> Checks<'a> {
     /// Returns the logs, if they were read and the findings of pods may quote them.
     fn add_chapters(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<Option<Arc<Logs>>, Failure> {
         draft.gaps.extend(self.filter_gaps(GapKind::Excluded));
+        if !self.options.stage.is_empty()
+            || self.options.only.iter().any(|name| report::Code::parse(name).is_some())
+        {
+            draft.source.narrow();
+        }
 
         let views = self.views(cluster, draft)?;
         let may_quote = self.built_in.iter().any(|check| check.name == "pod-health" || check.reads_logs());

@@ -190,6 +190,7 @@ impl Selection {
     /// If the selection matches nothing, because the result would look like a pass.
     pub(crate) fn resolve<'a>(&'a self, view: &'a View, draft: &mut Draft) -> Result<Scope<'a>, Failure> {
         self.note_exclusions(view, draft)?;
+        draft.source.namespaces.retain(|name| !self.excludes(name));
         if !self.names_objects() {
             return Ok(Scope::everything(view, &self.excluded));
         }
@@ -227,6 +228,7 @@ impl Selection {
         }
         draft.problems.extend(incomplete.map(|message| Failure::unchecked(message).problem()));
 
+        draft.source.narrow();
         let matched = plural(roots.len(), "matching object");
         draft
             .notes

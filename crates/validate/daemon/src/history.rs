@@ -184,7 +184,7 @@ fn urgencies(ranked: &[(&CheckResult, &Finding)]) -> Vec<usize> {
     urgencies
 }
 
-/// Returns a result's stages. Results from a copy of the cluster have none, and are not in the overview's table of layers.
+/// Returns a result's stages. Results from a copy of the cluster have none.
 fn stages(command: &str, own: &[String]) -> String {
     match command {
         "check" => own.join(" "),
@@ -364,7 +364,7 @@ impl History<'_> {
             store.execute(sql, &[&run.task, scope, &name])?;
         }
         let sql = "INSERT INTO checks VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?7 = 'fail', ?9)
-                   ON CONFLICT DO UPDATE SET command = ?4, stages = ?6, outcome = ?7, errors = ?8, last_seen = ?9,
+                   ON CONFLICT DO UPDATE SET command = ?4, layer = ?5, stages = ?6, outcome = ?7, errors = ?8, last_seen = ?9,
                    failures = CASE ?7 WHEN 'fail' THEN failures + 1 WHEN 'error' THEN failures ELSE 0 END";
         for check in checks.values() {
             let stages = stages(&run.command, &check.stages);

@@ -226,6 +226,7 @@ impl Engine {
             }
             let sql = "DELETE FROM findings WHERE gone < ? AND id NOT IN (SELECT finding FROM sightings)";
             store.execute(sql, &[&oldest])?;
+            store.execute("DELETE FROM timeline WHERE time < ? AND NOT is_upgrade", &[&oldest])?;
         }
         store.execute("DELETE FROM durations WHERE day <= ?", &[&(now / DAY_SECONDS - DAYS_MAX)])?;
         self.expire_incidents()

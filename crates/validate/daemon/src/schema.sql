@@ -1,5 +1,5 @@
 -- Format 1 of the state of `seaworthy serve`. Times are seconds since 1970. store.rs adds columns to `findings`,
--- and the tables of trends.rs and incident/schema.sql.
+-- and the tables of timeline.rs, trends.rs and incident/schema.sql.
 
 CREATE TABLE tasks (
   task TEXT PRIMARY KEY,

@@ -259,6 +259,7 @@ pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), Ser
         engine: engine.clone(),
         tokens,
         runs,
+        summaries: crate::results::SummaryCache::default(),
         pages: options.pages.clone(),
         prefix: options.path_prefix.clone(),
     });

@@ -81,6 +81,9 @@ impl Store {
         if number("SELECT count(*) FROM pragma_table_info('findings') WHERE name = 'position'")? == 0 {
             store.transaction(&mut || store.0.execute_batch(ADDED_COLUMNS))?;
         }
+        if number("SELECT count(*) FROM sqlite_schema WHERE name = 'timeline'")? == 0 {
+            store.transaction(&mut || store.0.execute_batch(crate::timeline::SCHEMA))?;
+        }
         if number("SELECT count(*) FROM sqlite_schema WHERE name = 'durations'")? == 0 {
             store.transaction(&mut || store.0.execute_batch(crate::trends::SCHEMA))?;
         }

@@ -104,8 +104,8 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
         browser.log_in(READER);
         assert!(!browser.shows("@every 1h").contains("Run now"));
         for (link, words) in [
-            ("Overview", "Results by layer"),
-            ("1 failure", "Findings: networking"),
+            ("Overview", "What is proven"),
+            ("failed", "Results: networking, dependency"),
             ("Ingress default/shop", "How to fix"),
             ("Rehearsals", "Bugs and reports"),
             ("1-pod-left-over", "A bug"),
@@ -114,6 +114,16 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
             browser.shows(words);
         }
 
+        browser.open(&daemon, "/");
+        let select = || {
+            browser.press(TAB);
+            browser.read("document.activeElement.name")
+        };
+        poll(select, |name| name.str() == "namespace");
+        browser.press("kube-s");
+        browser.choose("Filter");
+        assert!(!browser.shows("No problems found (namespace kube-system)").contains("Ingress default/shop"));
+
         browser.open(&daemon, "/runs/1/report.html");
         let is_searchable = "document.querySelector('input[type=search]').checkVisibility()";
         assert_eq!(browser.read(is_searchable), value!(true), "the report's script may run");
@@ -121,7 +131,7 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
         browser.open(&daemon, "/");
         browser.choose("Log out");
         browser.log_in(ADMIN);
-        browser.shows("Results by layer");
+        browser.shows("What is proven");
         browser.open(&daemon, "/tasks");
         browser.choose("Run now: slow");
         assert!(browser.shows("\n<b>first</b>").contains("running"), "output comes by itself, as text");
@@ -140,6 +150,7 @@ fn the_web_ui_works_by_keyboard_on_a_phone_and_in_dark_mode() {
             );
             for path in [
                 "/",
+                "/?layer=networking&stage=dependency",
                 "/incidents",
                 "/incidents/1",
                 "/findings",

@@ -90,6 +90,7 @@ fn a_state_directory_of_the_first_release_opens_with_all_its_history() {
     for finding in findings.items() {
         assert!(daemon.get(&format!("/findings/{}", finding["id"].int())).1.contains(finding["code"].str()));
     }
+    assert!(daemon.get("/").1.contains("2 open incidents"));
     assert!(daemon.get("/tasks").1.contains("Ingress default/shop was created"), "the pending event");
     let sent = poll(|| receiver.requests(), |requests| requests.len() == 4);
     assert_eq!(

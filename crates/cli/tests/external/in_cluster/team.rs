@@ -223,6 +223,25 @@ fn the_grace_period_of_a_replaced_pod_does_not_resolve_its_incident() {
 
 #[test]
 #[ignore = "needs real servers"]
+fn the_overview_passes_only_the_namespaces_that_a_task_has_checked() {
+    let cli = cli();
+    let _cluster = Cluster::start(&cli);
+    let tasks = "tasks: [{name: one, run: [check, -n, default]}, {name: most, run: [check, --exclude-namespace=kube-public]}]";
+    let daemon = Daemon::start(&cli, tasks);
+    let passes = |namespace: &str| daemon.get(&format!("/?namespace={namespace}")).1.contains(">passed</a>");
+
+    daemon.run("task=one");
+    assert_eq!(["", "kube-system"].map(passes), [false, false]);
+
+    daemon.run("task=most");
+    assert_eq!(["", "kube-system", "kube-public", "typo"].map(passes), [true, true, false, false]);
+
+    assert!(!daemon.shows("/?namespace=%3Ci%3E", "Nothing was tested").contains("<i>"));
+    assert_eq!(daemon.get("/?layer=compute&stage=typo").0, 404);
+}
+
+#[test]
+#[ignore = "needs real servers"]
 fn the_overview_shows_an_unreachable_api_server_once() {
     let cli = cli();
     drop(Cluster::start(&cli));

@@ -143,6 +143,24 @@ pub(super) fn cards(
     Ok(Cards { cards: entries.iter().copied().map(card).collect() }.render()?)
 }
 
+#[derive(Template)]
+#[template(path = "finding-summary.html")]
+struct FindingSummary<'a> {
+    card: Card<'a>,
+    link: &'a str,
+    remark: &'a str,
+}
+
+/// Writes a finding as "Fix first" shows it, for a page with [`STYLE`](super::STYLE). Its name leads to `link`.
+pub fn finding_summary(finding: &Finding, link: &str, remark: &str) -> Result<String, WriteError> {
+    Ok(FindingSummary { card: Card::alone(finding), link, remark }.render()?)
+}
+
+/// Writes a finding with its paths and evidence, for a page with [`STYLE`](super::STYLE).
+pub fn finding_details(finding: &Finding) -> Result<String, WriteError> {
+    Ok(Cards { cards: vec![Card::alone(finding)] }.render()?)
+}
+
 /// A finding as the page shows it.
 struct Card<'a> {
     finding: &'a Finding,
@@ -174,17 +192,45 @@ impl<'a> Card<'a> {
         }
     }
 
+    /// Creates a card that refers to nothing else on its page.
+    fn alone(finding: &'a Finding) -> Self {
+        Self {
+            finding,
+            id: 0,
+            chapter: None,
+            cause: None,
+            is_symptom: false,
+            is_expanded: true,
+            is_explained: false,
+            namespaces: String::new(),
+        }
+    }
+
+    fn anchor(&self) -> String {
+        format!("#finding-{}", self.id)
+    }
+
     fn waiver(&self) -> Option<&str> {
         self.finding.standing_reason.as_deref().filter(|_| self.finding.standing == Standing::Waived)
     }
 }
 
-/// Returns the namespaces of all objects that a finding affects.
-fn namespaces(finding: &Finding) -> BTreeSet<&str> {
-    let objects = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
-    objects
-        .map(|object| if object.namespace.is_empty() { CLUSTER_SCOPED } else { &object.namespace })
-        .collect()
+/// Returns the namespaces of all objects that a finding affects, including the callers on its paths.
+pub fn namespaces(finding: &Finding) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+    for object in [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected) {
+        names.insert(if object.namespace.is_empty() { CLUSTER_SCOPED } else { object.namespace.as_str() });
+    }
+
+    for (_, name) in finding.paths.iter().flatten().filter_map(|step| object_of(step)) {
+        names.extend(name.split_once('/').map(|(namespace, _)| namespace));
+    }
+    names
+}
+
+/// Splits a step of a path into a kind and a name, unless it is a route.
+fn object_of(step: &str) -> Option<(&str, &str)> {
+    step.split_once(' ').filter(|(kind, _)| kind.starts_with(|first: char| first.is_ascii_uppercase()))
 }
 
 /// Splits findings into visible and collapsed ones, keeping their order.
@@ -214,10 +260,7 @@ fn spans(text: &str) -> Vec<(&str, bool)> {
 fn steps(path: &[String]) -> Vec<(&str, String)> {
     let mut steps: Vec<(&str, String)> = Vec::new();
     for step in path {
-        let object = step
-            .split_once(' ')
-            .filter(|(kind, _)| kind.starts_with(|first: char| first.is_ascii_uppercase()));
-        let (kind, name) = object.unwrap_or(("", step));
+        let (kind, name) = object_of(step).unwrap_or(("", step));
         steps.push((kind, name.to_owned()));
     }
 

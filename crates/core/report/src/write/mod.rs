@@ -4,7 +4,6 @@
 //! A writer never omits a finding, an error or a problem, though it may shorten them. Markdown, SARIF,
 //! Prometheus and the summary count what exceeds their limits. Findings are in the order of [`Report::ranked`].
 
-mod areas;
 mod chart;
 mod fixes;
 mod gaps;
@@ -27,8 +26,7 @@ use crate::{Evidence, Finding, Outcome, Report, verdict};
 use gaps::{Gaps, Limits};
 use std::collections::BTreeSet;
 
-pub use areas::{Area, areas};
-pub use html::{content_security_policy, html, script_hash};
+pub use html::{content_security_policy, finding_details, finding_summary, html, namespaces, script_hash};
 pub use json::{from_json, json};
 pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};

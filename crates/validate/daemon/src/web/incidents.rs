@@ -1,10 +1,13 @@
 //! The pages of incidents.
 
 use super::page::{Block, Item, ROWS, badge, text, time};
-use super::{RequestContext, WebResult, findings, not_found};
+use super::{ErrorResponse, RequestContext, WebResult, findings, not_found};
 use crate::history::FindingRow;
 use crate::incident::IncidentRow;
+use crate::results::{CONCERNS, Latest, NamespaceFilter, age};
 use crate::store::{DbResult, Store};
+use report::Finding;
+use report::write::{finding_details, finding_summary};
 
 /// Open incidents in the order of `Report::ranked`, and then the resolved ones, latest first.
 const WORST_FIRST: &str = "resolved NOT NULL, resolved DESC, state = 'recovering', instr('fail error warn', severity), urgency, position, id";
@@ -19,6 +22,19 @@ impl IncidentRow {
         let sql = "SELECT * FROM findings WHERE incident = ?1 OR id = ?2
                    ORDER BY gone NOT NULL, gone DESC, urgency, position, id LIMIT ?3";
         store.rows(sql, &[&self.id, &self.finding, &ROWS])
+    }
+
+    /// Returns its most important finding. The path from a route may be known only to one of its symptoms.
+    fn cause(&self, store: &Store, latest: &Latest) -> Result<Finding, ErrorResponse> {
+        let row = FindingRow::get(store, self.finding)?.ok_or_else(|| not_found("incident"))?;
+        let mut cause = latest.finding(&row);
+
+        for other in self.findings(store)? {
+            if cause.paths.is_empty() {
+                cause.paths = latest.finding(&other).paths;
+            }
+        }
+        Ok(cause)
     }
 
     fn row(&self, store: &Store) -> DbResult<Vec<Item>> {
@@ -43,44 +59,67 @@ impl IncidentRow {
     }
 }
 
-/// Returns a page of the incidents that meet an SQL condition.
-pub(super) fn table(store: &Store, condition: &str, limit: i64, offset: i64, empty: &str) -> DbResult<Block> {
-    let sql =
-        format!("SELECT * FROM shown_incidents WHERE {condition} ORDER BY {WORST_FIRST} LIMIT ? OFFSET ?");
-    let incidents = store.rows::<IncidentRow>(&sql, &[&limit, &offset])?;
-    let rows = incidents.iter().map(|incident| incident.row(store)).collect::<DbResult<_>>()?;
-
-    Ok(Block::table(&["Incident", "Severity", "State", "Found by", "Since"], rows, empty))
+/// Returns the incidents that affect a namespace and meet an SQL condition.
+pub(super) fn list(store: &Store, filter: &NamespaceFilter, condition: &str) -> DbResult<Vec<IncidentRow>> {
+    let sql = format!(
+        "SELECT * FROM shown_incidents WHERE {condition}
+         AND (finding IN (SELECT id FROM findings WHERE {CONCERNS}) OR id IN (SELECT incident FROM findings WHERE {CONCERNS}))
+         ORDER BY {WORST_FIRST}"
+    );
+    store.rows(&sql, &[&filter.name, &filter.identities])
 }
 
 impl RequestContext<'_> {
-    pub(super) fn incidents(&self) -> WebResult {
-        let store = &self.server.engine.store;
-        let all = store.number("SELECT count(*) FROM shown_incidents", &[])?;
-        let table = table(store, "true", ROWS, self.offset(), "No incidents yet.")?;
+    /// Returns an incident as the overview shows it. The fix is left to its own page.
+    pub(super) fn incident_summary(
+        &self,
+        incident: &IncidentRow,
+        latest: &Latest,
+    ) -> Result<Block, ErrorResponse> {
+        let engine = &self.server.engine;
+        let mut cause = incident.cause(&engine.store, latest)?.shown_as(&incident.object);
+        cause.remedy.clear();
+        if incident.state == "recovering" {
+            cause.consequences.clear();
+        }
 
-        self.page("Incidents", &[("", vec![table, self.pager(all)])])
+        let link = format!("{}/incidents/{}", self.server.prefix.0, incident.id);
+        let remark = format!("{}, began {}", incident.state, age(incident.began, engine.now()));
+        Ok(Block::Finding(finding_summary(&cause, &link, &remark)?))
     }
 
-    pub(super) fn incident(&self, id: &str) -> WebResult {
+    pub(super) async fn incidents(&self) -> WebResult {
+        let store = &self.server.engine.store;
+        let latest = self.latest().await?;
+        let filter = latest.filter(&self.field("namespace"));
+
+        let all = list(store, &filter, "true")?;
+        let shown = all.iter().skip(self.offset() as usize).take(ROWS as usize);
+        let rows = shown.map(|incident| incident.row(store)).collect::<DbResult<_>>()?;
+        let table =
+            Block::table(&["Incident", "Severity", "State", "Found by", "Since"], rows, "No incidents yet.");
+
+        let blocks = vec![self.namespace_form(&latest, &filter)?, table, self.pager(all.len() as i64)];
+        self.page("Incidents", &[("", blocks)])
+    }
+
+    pub(super) async fn incident(&self, id: &str) -> WebResult {
+        let latest = self.latest().await?;
         let store = &self.server.engine.store;
         let incident = IncidentRow::get(store, id)?.ok_or_else(|| not_found("incident"))?;
-        let finding = FindingRow::get(store, incident.finding)?.ok_or_else(|| not_found("incident"))?;
+        let cause = Block::Finding(finding_details(&incident.cause(store, &latest)?)?);
 
         let sql = "SELECT max(healthy_since) FROM sightings WHERE incident = ?";
         let healthy_since = store.value(sql, &[&incident.id])?.filter(|_| incident.state == "recovering");
         let facts = vec![
-            ("Problem", text(&finding.title)),
-            ("Impact", text(&finding.consequences).class("lines")),
             ("Severity", badge(&incident.severity)),
             ("State", badge(&incident.state)),
             ("Began", time(Some(incident.began))),
             ("Healthy since", time(healthy_since)),
             ("Resolved", time(incident.resolved)),
-            ("How to fix", text(&finding.remedy).class("lines")),
         ];
 
         let findings = findings::table(&incident.findings(store)?, "");
-        self.page(&incident.object, &[("", vec![Block::Facts(facts)]), ("Findings", vec![findings])])
+        self.page(&incident.object, &[("", vec![Block::Facts(facts), cause]), ("Findings", vec![findings])])
     }
 }

@@ -5,8 +5,10 @@ mod ansi;
 mod api;
 mod files;
 mod findings;
+mod grid;
 mod incidents;
 mod login;
+mod overview;
 mod page;
 mod proxy;
 mod runs;
@@ -19,6 +21,7 @@ pub(crate) use login::Tokens;
 pub use proxy::{PathPrefix, ProxyError, ProxySignIn, TrustedProxy, UserHeader};
 
 use crate::engine::Engine;
+use crate::results::{Latest, SummaryCache};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::request::Parts;
@@ -63,6 +66,7 @@ pub(crate) struct WebServer {
     pub tokens: Tokens,
     /// The directory with one subdirectory per run.
     pub runs: PathBuf,
+    pub summaries: SummaryCache,
     /// The directories of `--pages`.
     pub pages: Vec<PathBuf>,
     pub prefix: PathPrefix,
@@ -178,11 +182,11 @@ impl RequestContext<'_> {
             ("GET", ["login"]) => self.redirect("/"),
             (_, ["api", "v1", path @ ..]) => self.api(method, path).await,
             ("POST", ["logout"]) => self.log_out(),
-            ("GET", [""]) => self.overview(),
-            ("GET", ["incidents"]) => self.incidents(),
-            ("GET", ["incidents", id]) => self.incident(id),
+            ("GET", [""]) => self.overview().await,
+            ("GET", ["incidents"]) => self.incidents().await,
+            ("GET", ["incidents", id]) => self.incident(id).await,
             ("GET", ["findings"]) => self.findings(),
-            ("GET", ["findings", id]) => self.finding(id),
+            ("GET", ["findings", id]) => self.finding(id).await,
             ("GET", ["runs"]) => self.runs(),
             ("POST", ["runs"]) => self.start().await,
             ("POST", ["runs", "new"]) => self.new_run(),
@@ -195,6 +199,11 @@ impl RequestContext<'_> {
             ("GET", ["tasks"]) => self.tasks(),
             _ => Err(not_found("page")),
         }
+    }
+
+    async fn latest(&self) -> crate::store::DbResult<Latest> {
+        let WebServer { engine, runs, summaries, .. } = self.server;
+        summaries.latest(&engine.store, runs, engine.now()).await
     }
 
     /// Returns whether a browser says that another site, or a sibling domain, caused the request.

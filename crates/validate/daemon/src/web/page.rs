@@ -1,4 +1,4 @@
-//! The layout and components of all pages. Only the template writes HTML, and it escapes all text.
+//! The layout and components of all pages. Only templates write HTML, and they escape all text.
 
 use super::{ErrorResponse, HTML, RequestContext, WebResult, body};
 use askama::Template;
@@ -82,6 +82,10 @@ pub(super) enum Block {
         head: Vec<&'static str>,
         rows: Vec<Vec<Item>>,
     },
+    /// The HTML of a finding, which must come from [`report::write`].
+    Finding(String),
+    /// The namespaces to choose from, and the selected one.
+    Namespaces(Vec<String>, String),
     /// The pieces of a log, each with the classes of its colors.
     Output(Vec<Item>),
     /// The log of a workflow step, which can be folded.
