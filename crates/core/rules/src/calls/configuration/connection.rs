@@ -127,6 +127,7 @@ impl Configuration {
             let is_overridden =
                 || own.source == Source::Variables && values_under(part, path).next().is_some();
             let applies = match stem {
+                _ if is_own && is_redefined(own, path) => false,
                 // A variable `PASSWORD` may be that of anything.
                 "" if is_own => own.source != Source::Variables,
                 "" => {
@@ -259,6 +260,17 @@ fn has_other_server(part: &Part, stem: &str, host: &str, port: u16) -> bool {
 
     values_under(part, stem).any(|(name, value)| HOST_ENDINGS.contains(&name) && !value.is_empty())
         && !part.tree.locate().iter().any(is_this)
+}
+
+/// Returns whether a key has different values in separate places, as in the documents of a file, so that its siblings may belong to
+/// either. The items of a list are adjacent.
+fn is_redefined(part: &Part, path: &str) -> bool {
+    let settings = &part.tree.settings;
+    let is_at_path =
+        |at: &usize| settings[*at].is_value && settings[*at].is_leaf && *settings[*at].node.path == *path;
+    let places: Vec<usize> = (0..settings.len()).filter(is_at_path).collect();
+
+    places.windows(2).any(|pair| pair[0] + 1 < pair[1] && settings[pair[0]].value != settings[pair[1]].value)
 }
 
 /// Returns the directory of a file with a single value. Such files are siblings, because they are the keys of one Secret.
