@@ -37,6 +37,14 @@ fn active_checks_pass_on_a_simulated_cluster_and_clean_up() {
     let severe = [&policies[..], &["--severity", "ACTIVE_POLICY_UNKNOWN_HERE=fail"]].concat();
     cluster.run(&severe).exits(1);
     cluster.run([&severe[..], &["--waive", "ACTIVE_POLICY_UNKNOWN_HERE=no CNI here"]].concat()).exits(0);
+
+    let alone =
+        cluster.run(["check", "--active=rollout", "--only=active", "--kubeconfig=ship.yaml", "-o=json"]);
+    let report = alone.exits(0);
+    assert!(report.contains("active-rollout") && !report.contains("pod-health"), "{report}");
+    cluster.run(["check", "--only=active", "--kubeconfig=ship.yaml"]).exits(2);
+    cluster.run(["check", "--active", "--only=active,pod-health", "--kubeconfig=ship.yaml"]).exits(2);
+
     running.terminate().exits(0);
 }
 

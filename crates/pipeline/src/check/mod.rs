@@ -30,6 +30,8 @@ use view::View;
 use view::logs::Logs;
 
 const CALL_HEALTH: &str = "call-health";
+/// The resources on which the active checks report. Their annotations can waive the findings.
+const ACTIVE_SUBJECTS: [&str; 3] = ["nodes", "persistentvolumeclaims", "storageclasses.storage.k8s.io"];
 
 /// Which checks run. The fields are the flags of the same names.
 #[derive(Clone, Default)]
@@ -80,6 +82,16 @@ pub struct Checks<'a> {
 impl<'a> Checks<'a> {
     pub fn select(options: CheckOptions, pipeline: &'a Pipeline) -> Result<Self, Failure> {
         let rules = pipeline.config.rules();
+        if only::is_only_active(&options)? {
+            return Ok(Self {
+                options,
+                built_in: Vec::new(),
+                user_rules: Vec::new(),
+                names: vec![only::ACTIVE],
+                other_user_codes: rules.codes(),
+            });
+        }
+
         let validates_files = options.only.is_empty() && pipeline.options.input.live().is_none();
         let is_due = |check: &Check| {
             options.list
@@ -120,6 +132,10 @@ impl<'a> Checks<'a> {
         Ok(checks)
     }
 
+    fn is_only_active(&self) -> bool {
+        self.names == [only::ACTIVE]
+    }
+
     /// `--only log-health` needs no `--logs`, and with `--layer compute` the logs still explain the findings of pods.
     fn reads_logs(&self) -> bool {
         self.options.logs || self.built_in.iter().any(|check| check.reads_logs())
@@ -149,6 +165,11 @@ impl<'a> Checks<'a> {
             || self.options.only.iter().any(|name| report::Code::parse(name).is_some())
         {
             draft.source.narrow();
+        }
+
+        if self.is_only_active() {
+            draft.chapters.push(self.run_active(cluster)?);
+            return Ok(None);
         }
 
         let views = self.views(cluster, draft)?;
@@ -287,7 +308,8 @@ impl Job for Checks<'_> {
     fn needs(&self, _config: &Config) -> Needs {
         let of_checks = self.built_in.iter().flat_map(|check| check.reads).copied();
         let of_probes = dependencies::reads().filter(|_| self.options.probe.is_some());
-        let built_in = of_checks.chain(of_probes).map(str::to_owned);
+        let of_active = ACTIVE_SUBJECTS.into_iter().filter(|_| self.is_only_active());
+        let built_in = of_checks.chain(of_probes).chain(of_active).map(str::to_owned);
         let of_user_rules: BTreeSet<String> = self.user_rules.iter().flat_map(|rule| rule.reads()).collect();
 
         let mut writes =
@@ -323,7 +345,7 @@ impl Job for Checks<'_> {
     }
 
     fn checks(&self) -> Option<&[&str]> {
-        Some(&self.names)
+        (!self.is_only_active()).then_some(self.names.as_slice())
     }
 
     fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {

@@ -1,11 +1,33 @@
 //! `--only` and `--layer`: which checks run.
 
+use super::CheckOptions;
 use crate::failure::{Failure, did_you_mean};
 use report::Code;
 use rules::{Check, Layer, RuleSet, USER_RULES};
 
 /// More suggestions would not help to choose.
 const SUGGESTIONS_MAX: usize = 3;
+
+/// The name that selects the checks of `--active`, and no health check.
+pub(super) const ACTIVE: &str = "active";
+
+/// Returns whether only the active checks run.
+pub(super) fn is_only_active(options: &CheckOptions) -> Result<bool, Failure> {
+    if !options.only.iter().any(|name| name == ACTIVE) {
+        return Ok(false);
+    }
+    if options.active.is_empty() {
+        return Err(Failure::usage("--only active requires `check --active`"));
+    }
+
+    let has_filter = options.only.len() > 1 || !options.layer.is_empty() || !options.stage.is_empty();
+    let adds_checks = options.probe.is_some() || options.advice || options.logs || options.has_usage_flag();
+    if has_filter || adds_checks {
+        return Err(Failure::usage("--only active cannot be combined with other checks, --layer or --stage")
+            .hint("remove `active` from --only, because --active runs its checks in any case"));
+    }
+    Ok(true)
+}
 
 /// What `--only` and `--layer` select.
 pub(crate) struct Selected<'r> {
