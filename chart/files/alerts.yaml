@@ -57,3 +57,22 @@ serve:
   for: 10m
   labels: {severity: warning}
   annotations: {summary: "Seaworthy is down, or Prometheus does not scrape it."}
+# With prometheusRule.incidents. The range keeps an alert firing while the server restarts.
+incidents:
+- alert: SeaworthyIncident
+  expr: max by (cluster, namespace, object, code) (max_over_time(seaworthy_incident_firing{JOB, urgent="true"}[3m]))
+  labels: {severity: critical}
+  annotations:
+    summary: "{{ $labels.object }} is failing: {{ $labels.code }}."
+    command: "seaworthy explain {{ $labels.code }}"
+- alert: SeaworthyIncident
+  expr: max by (cluster, namespace, object, code) (max_over_time(seaworthy_incident_firing{JOB, urgent="false"}[3m]))
+  labels: {severity: warning}
+  annotations:
+    summary: "{{ $labels.object }} has a problem: {{ $labels.code }}."
+    command: "seaworthy explain {{ $labels.code }}"
+- alert: SeaworthyTooManyIncidents
+  expr: max by (cluster) (seaworthy_omitted_incidents{JOB}) > 0
+  labels: {severity: warning}
+  annotations: {summary: "Incidents that have no alert because there are too many: {{ $value }}. The web UI lists them."}
+replacedByIncidents: [SeaworthyCheckFailing, SeaworthyDependencyDown, SeaworthyDrift]

@@ -26,6 +26,11 @@ spec:
 {{- $interval := int .Values.cronjob.intervalMinutes }}
 {{- $text := .Files.Get "files/alerts.yaml" | replace "INTERVAL" (toString $interval) | replace "TWO_RUNS" (print (add $interval 10) "m") }}
 {{- $alerts := replace "JOB" (print "job=" (quote $job)) $text | fromYaml }}
+{{- $rules := concat (get $alerts .Values.mode) $alerts.both }}{{ $replaced := list }}
+{{- if .Values.prometheusRule.incidents }}
+{{- if not $serves }}{{ fail "prometheusRule.incidents requires mode=serve" }}{{ end }}
+{{- $rules = concat $alerts.incidents $rules }}{{ $replaced = $alerts.replacedByIncidents }}
+{{- end }}
 {{- $shared := dict "command" (print "kubectl logs -n " .Release.Namespace " -l app.kubernetes.io/instance=" .Release.Name " --tail=100") }}
 {{- with .Values.prometheusRule.runbookUrl | default .Values.serve.url }}{{ $_ := set $shared "runbook_url" . }}{{ end }}
 ---
@@ -36,8 +41,10 @@ spec:
   groups:
   - name: seaworthy
     rules:
-    {{- range concat (get $alerts .Values.mode) $alerts.both }}
+    {{- range $rules }}
+    {{- if not (has .alert $replaced) }}
     {{- set . "annotations" (merge .annotations $shared) | list | toYaml | nindent 4 }}
+    {{- end }}
     {{- end }}
 {{- end }}
 {{- if .Values.grafanaDashboard.enabled }}

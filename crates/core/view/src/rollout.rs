@@ -46,7 +46,7 @@ impl fmt::Display for RolloutStatus {
     }
 }
 
-impl Workload<'_> {
+impl<'a> Workload<'a> {
     pub fn is_rolled_out(self) -> bool {
         self.rollout_status() == RolloutStatus::Complete
     }
@@ -109,6 +109,16 @@ impl Workload<'_> {
     /// Returns how many pods of a StatefulSet a rollout leaves on the old template.
     pub fn partition(self) -> i64 {
         self.object["spec"]["updateStrategy"]["rollingUpdate"]["partition"].int()
+    }
+
+    /// Returns the latest revision of the pod template. It survives an upgrade that serializes the template differently.
+    pub fn revision(self) -> Option<&'a str> {
+        match self.kind {
+            WorkloadKind::Deployment => self.object.annotation("deployment.kubernetes.io/revision"),
+            WorkloadKind::StatefulSet => self.object["status"]["updateRevision"].as_str(),
+            WorkloadKind::DaemonSet => self.object.annotation("deprecated.daemonset.template.generation"),
+            _ => None,
+        }
     }
 
     /// Returns whether a StatefulSet's latest revision has not yet replaced the previous one.

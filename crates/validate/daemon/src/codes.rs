@@ -17,6 +17,20 @@ report::define_codes! {
         ],
     }
 
+    DECISION_NOT_GO {
+        outcome: Fail,
+        meaning: "the decision of a task with `notify: decision` is No-go, or Undecided, which is a warning",
+        example: "Decision of task trial: No-go (2 failures)",
+        causes: &[
+            "A workload does not survive a failure or the upgrade that the task simulates.",
+            "The task cannot read something that its decision depends on, such as Secrets.",
+        ],
+        advice: &[
+            "Open the report of the run in the web UI, and fix or waive its failures.",
+            "If the decision is Undecided, settle or accept the gaps that the report lists.",
+        ],
+    }
+
     NOT_JUDGED {
         outcome: Skip,
         meaning: "Seaworthy did not read a resource type, such as Secrets, so objects of that type were not checked",

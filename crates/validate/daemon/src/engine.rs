@@ -179,7 +179,7 @@ impl Engine {
         let mut watches: BTreeMap<WatchTarget, Vec<String>> =
             self.testkube.borrow().targets().map(|target| (target.clone(), Vec::new())).collect_map();
         let mut upgrades = Vec::new();
-        for trigger in self.triggers.borrow().values() {
+        for trigger in self.triggers.borrow().values().filter(|trigger| !trigger.is_installation()) {
             watches.entry(trigger.target.clone()).or_default().push(trigger.key.clone());
             if trigger.is_upgrade() && self.listed.borrow().contains_key(&trigger.target) {
                 upgrades.push(trigger.key.clone());
@@ -220,6 +220,11 @@ impl Engine {
         self.triggers.replace(triggers.map(|trigger| (trigger.key.clone(), trigger.clone())).collect());
         self.tasks.replace(tasks.clone().map(|task| (task.name.clone(), task.clone())).collect());
         tasks.into_iter().try_for_each(|task| self.plan(task))?;
+
+        for trigger in self.triggers.borrow().values().filter(|trigger| trigger.is_installation()) {
+            self.observe_installation(trigger)?;
+        }
+
         self.drop_undeliverable()?;
         self.adopt_findings()?;
         self.remove_others()

@@ -64,6 +64,7 @@ impl Engine {
             if !trigger.is_deletion()
                 && (before.is_some() || trigger.event.counts_first)
                 && has_begun
+                && before != trigger.legacy_generation(object)
                 && trigger.selects(object, &before.unwrap_or_default())
             {
                 self.add_event(trigger, uid, &cause(), &task.variables_of(object))?;
@@ -107,6 +108,14 @@ impl Engine {
         self.store.execute("INSERT OR IGNORE INTO triggers VALUES (?)", &[&trigger.key]).map(drop)
     }
 
+    /// Adds the only event of an `installed` trigger, unless an earlier start has done so.
+    pub(crate) fn observe_installation(&self, trigger: &Trigger) -> DbResult<()> {
+        if !self.has_begun(trigger)? {
+            self.add_event(trigger, "", trigger.event.words, "")?;
+        }
+        self.begin(trigger)
+    }
+
     fn has_begun(&self, trigger: &Trigger) -> DbResult<bool> {
         Ok(self.store.number("SELECT count(*) FROM triggers WHERE trigger = ?", &[&trigger.key])? > 0)
     }
@@ -143,6 +152,7 @@ impl Engine {
                 cause: &event.cause,
                 variables: &event.variables,
                 upgrade_began: event.upgrade_began,
+                is_for_rollouts: trigger.is_rollout(),
             };
             let is_over = match event.waits_for.as_str() {
                 "conditions" if is_late => self.skip(&task.name, SkipReason::Timeout, 1).map(|()| true)?,

@@ -27,6 +27,7 @@ row! {
         code: String,
         outcome: String,
         standing: String,
+        namespace: String,
         subject: String,
         title: String,
         why: String,

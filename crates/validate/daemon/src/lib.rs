@@ -33,6 +33,7 @@ mod manual;
 mod metrics;
 mod notify;
 mod platform;
+mod previous;
 pub mod publish;
 mod queue;
 mod results;

@@ -2,7 +2,9 @@
 //! finding.
 
 use crate::engine::{Engine, EngineError};
-use crate::store::DbResult;
+use crate::incident::Level;
+use crate::store::{DbResult, row};
+use crate::task::Notify;
 use report::write::Metrics;
 use rusqlite::Row;
 
@@ -13,22 +15,22 @@ const FAMILIES: [Family; 15] = [
     (
         "seaworthy_check_result",
         "The latest result of each check.",
-        "SELECT DISTINCT task, name AS 'check', outcome AS result, 1 FROM shown_checks",
+        "SELECT DISTINCT task, name AS 'check', outcome AS result, 1 FROM alerting_checks",
     ),
     (
         "seaworthy_check_errors",
         "The number of errors that kept each check from completing.",
-        "SELECT task, name AS 'check', sum(errors) FROM shown_checks GROUP BY 1, 2",
+        "SELECT task, name AS 'check', sum(errors) FROM alerting_checks GROUP BY 1, 2",
     ),
     (
         "seaworthy_check_consecutive_failures",
         "The number of consecutive runs in which a check has failed.",
-        "SELECT task, name AS 'check', command, max(failures) FROM shown_checks WHERE failures GROUP BY 1, 2",
+        "SELECT task, name AS 'check', command, max(failures) FROM alerting_checks WHERE failures GROUP BY 1, 2",
     ),
     (
         "seaworthy_findings",
         "Findings by check, severity, standing and namespace.",
-        "WITH counts AS (SELECT task, check_name, outcome, standing, namespace, count(*) AS count FROM shown_findings
+        "WITH counts AS (SELECT task, check_name, outcome, standing, namespace, count(*) AS count FROM alerting_findings
                          WHERE gone IS NULL AND outcome != 'error' GROUP BY 1, 2, 3, 4, 5)
          SELECT task, check_name AS 'check', outcome AS severity, standing,
                 iif((SELECT count(*) FROM counts) > 5000, '', namespace) AS namespace, sum(count)
@@ -42,19 +44,19 @@ const FAMILIES: [Family; 15] = [
     (
         "seaworthy_regressions",
         "Failures that first appeared during a cluster upgrade.",
-        "SELECT task, check_name AS 'check', count(*) FROM shown_findings
+        "SELECT task, check_name AS 'check', count(*) FROM alerting_findings
          WHERE gone IS NULL AND is_regression AND outcome = 'fail' AND standing = 'counted' GROUP BY 1, 2",
     ),
     (
         "seaworthy_probe_success",
         "Whether the last probe of a dependency succeeded.",
-        "SELECT task, name AS target, min(outcome IN ('pass', 'warn')) FROM shown_checks
+        "SELECT task, name AS target, min(outcome IN ('pass', 'warn')) FROM alerting_checks
          WHERE command = 'probe' AND layer != '' AND outcome != 'skip' GROUP BY 1, 2",
     ),
     (
         "seaworthy_drift_objects",
         "Objects that differ from their declared configuration.",
-        "SELECT task, namespace, count(DISTINCT subject) FROM shown_findings
+        "SELECT task, namespace, count(DISTINCT subject) FROM alerting_findings
          WHERE gone IS NULL AND outcome != 'error' AND standing = 'counted'
          AND task IN (SELECT task FROM checks WHERE command = 'drift') GROUP BY 1, 2",
     ),
@@ -101,6 +103,19 @@ pub(crate) const TIMESTAMP: (&str, &str) = (
 
 /// The limit on series per metric.
 const SERIES_MAX: usize = 20_000;
+/// The limit on series for single incidents, each of which can become an alert.
+const INCIDENTS_MAX: usize = 1_000;
+
+row! {
+    /// An incident, as its receivers know it.
+    FiringIncident {
+        id: i64,
+        namespace: String,
+        object: String,
+        code: String,
+        level: Level,
+    }
+}
 
 struct Series(Vec<(String, String)>, f64);
 
@@ -126,9 +141,14 @@ impl Engine {
             for Series(labels, value) in all.iter().take(SERIES_MAX) {
                 let labels: Vec<(&str, &str)> =
                     labels.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
-                metrics.series(&labels, *value);
+                if labels.iter().all(|(name, text)| *name != "task" || self.has_metrics(text)) {
+                    metrics.series(&labels, *value);
+                }
             }
         }
+
+        self.add_incidents(&mut metrics)?;
+
         metrics.family(
             "seaworthy_run_deadline_timestamp_seconds",
             "When a task is overdue: its second scheduled time after the last run with exit code 0 or 1.",
@@ -136,6 +156,7 @@ impl Engine {
         let sql = "SELECT task, max(added, ifnull(succeeded, 0)) FROM tasks WHERE due";
         for (name, since) in self.store.rows::<(String, i64)>(sql, &[])? {
             if let Some(task) = self.task(&name)
+                && self.has_metrics(&name)
                 && let Some(deadline) = task.cron.as_ref().and_then(|cron| cron.after(cron.after(since)?))
             {
                 metrics.series(&[("task", &name)], deadline as f64);
@@ -147,5 +168,43 @@ impl Engine {
         );
         metrics.series(&[], self.problems.borrow().len() as f64);
         Ok(metrics.into_text())
+    }
+
+    fn has_metrics(&self, task: &str) -> bool {
+        self.task(task).is_none_or(|task| task.notify != Notify::Never)
+    }
+
+    /// Adds a series for each firing incident. The worst and then the oldest come first, so the choice is stable.
+    fn add_incidents(&self, metrics: &mut Metrics) -> DbResult<()> {
+        // SQLite takes the other columns from the row that has the maximum.
+        let sql =
+            "SELECT incidents.id AS id, incidents.namespace AS namespace, object, code, max(firing) AS level
+                   FROM sightings JOIN incidents ON incidents.id = sightings.incident
+                   JOIN shown_findings ON shown_findings.id = sightings.finding
+                   WHERE firing GROUP BY 1 ORDER BY level DESC, 1";
+        let incidents = self.store.rows::<FiringIncident>(sql, &[])?;
+
+        metrics.family("seaworthy_incident_firing", "An incident that has fired and is not resolved yet.");
+        for incident in incidents.iter().take(INCIDENTS_MAX) {
+            let id = incident.id.to_string();
+            let mut labels = vec![
+                ("incident", id.as_str()),
+                ("namespace", incident.namespace.as_str()),
+                ("object", incident.object.as_str()),
+                ("code", incident.code.as_str()),
+                ("severity", incident.level.severity()),
+                ("urgent", if incident.level == Level::Fail { "true" } else { "false" }),
+            ];
+
+            // With `honor_labels`, an empty label would remove the one that Prometheus has for the target.
+            if !self.config.cluster.is_empty() {
+                labels.push(("cluster", self.config.cluster.as_str()));
+            }
+            metrics.series(&labels, 1.0);
+        }
+
+        metrics.family("seaworthy_omitted_incidents", "Firing incidents that exceed the limit on series.");
+        metrics.series(&[], incidents.len().saturating_sub(INCIDENTS_MAX) as f64);
+        Ok(())
     }
 }

@@ -64,6 +64,10 @@ pub struct RunSpec {
     pub command: Vec<String>,
     /// Workflows and templates, which the command receives as a file.
     pub workflows: Vec<Value>,
+    /// A file name that is the same for the runs of one task on one cluster and object.
+    pub series: String,
+    /// Whether only the calls of workloads that changed since the previous report need a probe.
+    pub probes_only_changes: bool,
     /// Completes with the reason when the run must stop.
     pub stop: LocalBoxFuture<'static, RunError>,
 }

@@ -2,11 +2,13 @@
 
 use crate::engine::Engine;
 use crate::history::{self, History};
+use crate::incident::{cluster_flags, decision};
 use crate::platform::RunSpec;
 use crate::runner::RunError;
 use crate::store::{DbResult, row};
 use crate::task::{Concurrency, Task};
 use crate::trends::{DAY_SECONDS, DAYS_MAX};
+use crate::trigger::digest;
 use report::{Draft, Problem, ProblemKind, Report, Source};
 use std::rc::Rc;
 use std::time::Duration;
@@ -33,6 +35,8 @@ pub(crate) struct RunRequest<'a> {
     pub cause: &'a str,
     pub variables: &'a str,
     pub upgrade_began: Option<i64>,
+    /// Whether nothing but rollouts has asked for the run.
+    pub is_for_rollouts: bool,
 }
 
 row! {
@@ -43,6 +47,7 @@ row! {
         cause: String,
         variables: String,
         upgrade_began: Option<i64>,
+        is_for_rollouts: bool,
         state: String,
         queued: i64,
         started: Option<i64>,
@@ -62,7 +67,7 @@ impl Engine {
     pub(crate) fn queue(&self, task: &Task, request: &RunRequest<'_>) -> DbResult<bool> {
         let store = &self.store;
         let name = &task.name;
-        let RunRequest { mut cause, variables, mut upgrade_began } = *request;
+        let RunRequest { mut cause, variables, mut upgrade_began, mut is_for_rollouts } = *request;
         let open = store.rows::<Run>("SELECT * FROM runs WHERE task = ? AND ended IS NULL", &[name])?;
         let replaces = task.concurrency == Concurrency::Replace;
         if task.concurrency == Concurrency::Forbid && !open.is_empty() {
@@ -74,17 +79,26 @@ impl Engine {
         }
         if let Some(running) = open.iter().find(|run| replaces && run.state == "running") {
             self.stop(running.id, "replaced by a newer run")?;
+            is_for_rollouts &= running.is_for_rollouts;
             if running.upgrade_began.is_some() {
                 (cause, upgrade_began) = (&running.cause, running.upgrade_began);
             }
         }
         match open.iter().find(|run| run.state == "queued") {
             None => {
-                let sql = "INSERT INTO runs (task, command, cause, variables, upgrade_began, state, queued)
-                           VALUES (?, ?, ?, ?, ?, 'queued', ?)";
+                let sql = "INSERT INTO runs (task, command, cause, variables, upgrade_began, is_for_rollouts, state, queued)
+                           VALUES (?, ?, ?, ?, ?, ?, 'queued', ?)";
                 store.execute(
                     sql,
-                    &[name, &task.command[0], &cause, &variables, &upgrade_began, &self.now()],
+                    &[
+                        name,
+                        &task.command[0],
+                        &cause,
+                        &variables,
+                        &upgrade_began,
+                        &is_for_rollouts,
+                        &self.now(),
+                    ],
                 )?;
             }
             Some(queued) if queued.variables != variables && !replaces => return Ok(false),
@@ -92,6 +106,9 @@ impl Engine {
                 // Later events do not replace an upgrade as the cause.
                 let sql = "UPDATE runs SET cause = ?, variables = ?, upgrade_began = ? WHERE id = ? AND upgrade_began IS NULL";
                 store.execute(sql, &[&cause, &variables, &upgrade_began, &queued.id])?;
+
+                let sql = "UPDATE runs SET is_for_rollouts = is_for_rollouts AND ? WHERE id = ?";
+                store.execute(sql, &[&is_for_rollouts, &queued.id])?;
                 self.skip(name, SkipReason::Merged, 1)?;
             }
         }
@@ -135,9 +152,16 @@ impl Engine {
         let stop = Box::pin(self.clone().stop_signal(run.id, task.timeout));
         let result = match task.command_with(&run.variables) {
             Ok(command) => {
-                self.platform
-                    .run(RunSpec { id: run.id, command, workflows: task.workflows.clone(), stop })
-                    .await
+                let spec = RunSpec {
+                    id: run.id,
+                    series: digest(&format!("{}\n{}\n{}", task.name, cluster_flags(&command), run.variables)),
+                    // Without a schedule, the other calls would never be probed again.
+                    probes_only_changes: run.is_for_rollouts && task.cron.is_some(),
+                    command,
+                    workflows: task.workflows.clone(),
+                    stop,
+                };
+                self.platform.run(spec).await
             }
             Err(error) => Err(error),
         };
@@ -203,7 +227,10 @@ impl Engine {
     /// Stores a run's findings, incidents and notifications, and returns the number of changes.
     fn record_results(&self, run: &Run, task: &Task, report: &Report) -> DbResult<usize> {
         let scope = &task.scope(&run.variables);
-        let checks = history::checks_of(report);
+        let mut checks = history::checks_of(report);
+        if let Some(check) = decision::check(task, report) {
+            checks.insert(check.name.clone(), check);
+        }
         let history = History { store: &self.store, run, scope, report, now: self.now(), checks };
 
         let findings = history::update(&history)?;

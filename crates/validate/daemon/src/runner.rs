@@ -5,7 +5,9 @@
 //! whether a run is still active, has finished, or must be restarted. A run has to survive such a crash, so
 //! it does not use `host::process::Child`, which kills its process group when the parent exits.
 
+use crate::log::log_line;
 use crate::platform::RunSpec;
+use crate::previous;
 use crate::server::ServeOptions;
 use crate::store::Store;
 use object::GoDuration;
@@ -29,6 +31,10 @@ pub(crate) const OUTPUT: &str = "output.txt";
 pub(crate) const FILES: &str = "files";
 /// A file with one line per start of the run.
 const STARTS: &str = "starts";
+
+/// The variables that tell `check` of its previous run.
+const PREVIOUS_REPORT: &str = "SEAWORTHY_PREVIOUS_REPORT";
+const PROBE_CHANGED: &str = "SEAWORTHY_PROBE_CHANGED";
 
 /// Limits the restarts of a run that crashes the whole container.
 const STARTS_MAX: usize = 3;
@@ -74,6 +80,7 @@ pub(crate) struct ProcessRunner {
     runs: PathBuf,
     /// The directory in which workflows record their Jobs.
     jobs: PathBuf,
+    previous: PathBuf,
     program: PathBuf,
     directory: PathBuf,
     kubeconfigs: OsString,
@@ -105,6 +112,11 @@ pub(crate) fn read_report(directory: &Path) -> Result<Report, RunError> {
     report::write::from_json(&text).map_err(|_| RunError::NoReport)
 }
 
+/// Returns whether a report is that of a `check` which could read its input.
+fn is_comparable(report: &Report) -> bool {
+    report.command == "check" && report.chapters.iter().any(|chapter| !chapter.checks.is_empty())
+}
+
 impl ProcessRunner {
     pub(crate) fn new(
         runs: &Path,
@@ -116,6 +128,7 @@ impl ProcessRunner {
         let runner = Self {
             runs: runs.to_owned(),
             jobs: jobs.to_owned(),
+            previous: runs.with_file_name(previous::DIRECTORY),
             program: std::env::current_exe()?,
             directory: options.directory.clone(),
             kubeconfigs: std::env::join_paths(kubeconfigs).map_err(io::Error::other)?,
@@ -172,19 +185,39 @@ impl ProcessRunner {
 
     pub(crate) async fn run(&self, spec: RunSpec) -> Result<Report, RunError> {
         let id = spec.id;
+        let directory = self.runs.join(id.to_string());
+        let series = spec.series.clone();
         let result = self.run_until_stopped(spec).await;
-        let bytes = size(&self.runs.join(id.to_string()));
+
+        if result.as_ref().is_ok_and(is_comparable)
+            && let Err(error) = previous::keep(&directory.join(REPORT), &self.previous, &series)
+        {
+            let message = format!("cannot keep the report of run {id} for the next run: {error}");
+            tracing::warn!(run = id, "{}", log_line(host::clock::now(), message));
+        }
+
+        let bytes = size(&directory);
         self.evict_old_files(bytes);
         self.sizes.borrow_mut().insert(id, bytes);
         result
     }
 
     async fn run_until_stopped(&self, spec: RunSpec) -> Result<Report, RunError> {
-        let RunSpec { id, command, workflows, stop } = spec;
+        let RunSpec { id, command, workflows, series, probes_only_changes, stop } = spec;
         let directory = self.runs.join(id.to_string());
+
+        let mut variables = BTreeMap::new();
+        let previous = self.previous.join(series);
+        if command[0] == "check" && previous.exists() {
+            variables.insert(PREVIOUS_REPORT, previous.into_os_string());
+            if probes_only_changes {
+                variables.insert(PROBE_CHANGED, "true".into());
+            }
+        }
+
         let making = async {
             loop {
-                match self.start_or_adopt(&directory, &command, &workflows).await {
+                match self.start_or_adopt(&directory, &command, &workflows, &variables).await {
                     Err(RunError::Start(error)) if error.kind() == io::ErrorKind::StorageFull => {
                         sleep(GRACE / 10).await
                     }
@@ -212,6 +245,7 @@ impl ProcessRunner {
         directory: &Path,
         args: &[String],
         workflows: &[object::Value],
+        variables: &BTreeMap<&str, OsString>,
     ) -> Result<Report, RunError> {
         std::fs::create_dir_all(directory)?;
         // The report is the run's stdout, so a run that outlived an earlier server holds this lock until it exits.
@@ -237,6 +271,7 @@ impl ProcessRunner {
             .args(args)
             .arg("--format=json")
             .current_dir(&self.directory)
+            .envs(variables)
             .env("KUBECONFIG", &self.kubeconfigs)
             .env(workflow::run::JOB_RECORDS_VARIABLE, &self.jobs);
         match args[0].as_str() {

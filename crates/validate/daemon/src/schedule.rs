@@ -3,7 +3,7 @@
 use crate::engine::Engine;
 use crate::queue::{RunRequest, SkipReason};
 use crate::store::DbResult;
-use crate::task::Task;
+use crate::task::{Notify, Task};
 use crate::trigger::digest;
 use document::{Fields, Read};
 use object::{GoDuration, Schedule, Time, Value, Zone};
@@ -126,7 +126,10 @@ impl Engine {
             // Changing the command restarts an interval.
             text += &format!(" {}", digest(&task.command.join("\0")));
         }
-        self.store.execute(sql, &[&task.name, &text, &first, &now]).map(drop)
+        self.store.execute(sql, &[&task.name, &text, &first, &now])?;
+
+        let sql = "UPDATE tasks SET is_alerting = ?1 WHERE task = ?2 AND is_alerting != ?1";
+        self.store.execute(sql, &[&(task.notify == Notify::Incidents), &task.name]).map(drop)
     }
 
     /// Queues the runs that are due.
@@ -150,8 +153,12 @@ impl Engine {
         let is_run = cron.runs_missed || now - last <= LATE_SECONDS_MAX;
         self.skip(&task.name, SkipReason::Missed, before as usize + usize::from(!is_run))?;
         let cause = format!("scheduled for {}", cron.zone.rfc3339(Time::from_unix_seconds(last)));
-        let request =
-            RunRequest { cause: &cause, variables: &task.variables_of(&Value::Null), upgrade_began: None };
+        let request = RunRequest {
+            cause: &cause,
+            variables: &task.variables_of(&Value::Null),
+            upgrade_began: None,
+            is_for_rollouts: false,
+        };
         if is_run && !self.queue(task, &request)? {
             self.skip(&task.name, SkipReason::Busy, 1)?;
         }

@@ -90,6 +90,9 @@ impl Store {
         if number("SELECT count(*) FROM sqlite_schema WHERE name = 'incidents'")? == 0 {
             store.transaction(&mut || store.0.execute_batch(crate::incident::SCHEMA))?;
         }
+        if number("SELECT count(*) FROM sqlite_schema WHERE name = 'known_problems'")? == 0 {
+            store.transaction(&mut || store.0.execute_batch(crate::incident::ADDITIONS))?;
+        }
         Ok(store)
     }
 

@@ -42,6 +42,8 @@ pub struct Config {
     pub(crate) keep_days: Option<i64>,
     /// The default for tasks that run frequently.
     pub(crate) thresholds: Thresholds,
+    /// Whether receivers get a message when a firing incident has a new cause.
+    pub(crate) sends_updates: bool,
     pub testkube: TestkubeOptions,
 }
 
@@ -71,6 +73,18 @@ pub(crate) struct Task {
     pub concurrency: Concurrency,
     pub timeout: Duration,
     pub thresholds: Thresholds,
+    pub notify: Notify,
+}
+
+/// What a task's results become, apart from its history in the web UI.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Notify {
+    /// One incident for each object that has a problem.
+    Incidents,
+    /// One incident while the decision is not "Go".
+    Decision,
+    /// No incidents and no metrics.
+    Never,
 }
 
 /// A part of a variable's value.
@@ -147,6 +161,7 @@ impl Task {
             .map(|cron| cron.text.clone() + if cron.runs_missed { "" } else { ", skipped if missed" });
         let triggers = self.triggers.iter().map(|trigger| match trigger.target.namespace.as_str() {
             _ if trigger.is_upgrade() => "cluster upgraded".to_owned(),
+            _ if trigger.is_installation() => "task installed".to_owned(),
             "" => format!("{} {}", trigger.target.kind, trigger.event.name),
             namespace => format!("{} {} in {namespace}", trigger.target.kind, trigger.event.name),
         });
@@ -197,6 +212,8 @@ impl Task {
             ("forbid", Concurrency::Forbid),
             ("replace", Concurrency::Replace),
         ];
+        let notified =
+            [("incidents", Notify::Incidents), ("decision", Notify::Decision), ("never", Notify::Never)];
         let task = Self {
             name,
             command: (context.check_command)(command).map_err(|error| run.error(error.to_string()))?,
@@ -207,12 +224,15 @@ impl Task {
             concurrency: fields.or("concurrency", Concurrency::Queue, |node| node.word(&policies))?,
             timeout: fields.or("timeout", TIMEOUT, Node::duration)?,
             thresholds: Thresholds::read(&mut fields)?,
+            notify: fields.or("notify", Notify::Incidents, |node| node.word(&notified))?,
         };
         fields.finish()?;
 
-        if task.needs_event() && (task.cron.is_some() || task.triggers.iter().any(|of| of.is_upgrade())) {
+        let lacks_object =
+            task.triggers.iter().any(|trigger| trigger.is_upgrade() || trigger.is_installation());
+        if task.needs_event() && (task.cron.is_some() || lacks_object) {
             return Err(
-                run.error("$(KIND), $(NAMESPACE) and $(NAME) need a triggering object, but a schedule or an upgrade has none; use a separate task for it")
+                run.error("$(KIND), $(NAMESPACE) and $(NAME) need a triggering object, but a schedule, an upgrade or an installation has none; use a separate task for it")
             );
         }
         if task.timeout.is_zero() {
@@ -281,6 +301,7 @@ impl Config {
             parallel: fields.or("parallel", 4, |node| node.int(1, 256))? as usize,
             keep: fields.or("keep", keep_days.map_or(20, |_| KEEP_MAX), |node| node.int(1, KEEP_MAX))?,
             thresholds: Thresholds::read(&mut fields)?,
+            sends_updates: fields.or("updates", false, Node::bool)?,
             testkube: TestkubeOptions::default(),
         };
         fields.finish()?;
@@ -305,6 +326,7 @@ impl Config {
 
     /// Returns whether any task needs a watch.
     pub(crate) fn watches(&self) -> bool {
-        !self.testkube.namespaces.is_empty() || self.tasks.iter().any(|task| !task.triggers.is_empty())
+        let mut triggers = self.tasks.iter().flat_map(|task| &task.triggers);
+        !self.testkube.namespaces.is_empty() || triggers.any(|trigger| !trigger.is_installation())
     }
 }

@@ -13,7 +13,7 @@ pub use check::{TriggerError, check_trigger};
 use crate::engine::{Engine, EngineError};
 use crate::incident::Thresholds;
 use crate::schedule::Cron;
-use crate::task::{Concurrency, TASKS_MAX, TIMEOUT, Task, TemplatePart};
+use crate::task::{Concurrency, Notify, TASKS_MAX, TIMEOUT, Task, TemplatePart};
 use crate::trigger::{WatchTarget, digest};
 use error::TestkubeError;
 use object::{GoDuration, ObjectExt, Selector, Value, json, value};
@@ -289,6 +289,7 @@ impl Engine {
             cron: None,
             triggers: Vec::new(),
             thresholds: Thresholds::default(),
+            notify: Notify::Incidents,
             concurrency: Concurrency::Queue,
             timeout,
         }

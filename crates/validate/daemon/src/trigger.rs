@@ -42,6 +42,8 @@ pub(crate) struct EventType {
     /// Replaces `of` in a trigger's first list, so that an existing object that is unhealthy then does not
     /// count as new when it recovers.
     pub of_old: Option<fn(&Value) -> Option<Value>>,
+    /// What earlier versions used instead of `of`. Their records must not cause an event.
+    pub of_legacy: Option<fn(&Value) -> Option<Value>>,
     /// Whether an object's first generation causes an event.
     pub counts_first: bool,
 }
@@ -49,7 +51,15 @@ pub(crate) struct EventType {
 impl EventType {
     /// Creates an event type for changes to one part of an object.
     pub(crate) const fn change(name: &'static str, of: fn(&Value) -> Option<Value>) -> Self {
-        Self { name, words: "was modified", kinds: &[], of, of_old: None, counts_first: false }
+        Self {
+            name,
+            words: "was modified",
+            kinds: &[],
+            of,
+            of_old: None,
+            of_legacy: None,
+            counts_first: false,
+        }
     }
 
     const fn plain(name: &'static str, words: &'static str) -> Self {
@@ -62,22 +72,27 @@ pub(crate) const CREATED: EventType =
 pub(crate) const DELETED: EventType = EventType::plain("deleted", "was deleted");
 const CHANGED: EventType = EventType::plain("changed", "changed");
 const UPGRADED: EventType = EventType { kinds: &[("v1", "Node")], ..EventType::plain("upgraded", "") };
+/// It has no object, and occurs when the server first loads its trigger.
+const INSTALLED: EventType = EventType::plain("installed", "the task was installed");
+const ROLLED_OUT: EventType = EventType {
+    name: "rolled-out",
+    words: "was rolled out",
+    kinds: &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("apps/v1", "DaemonSet")],
+    of: completed_rollout,
+    of_old: Some(past_rollout),
+    of_legacy: Some(|object| Some(Workload::of(object)?.template().value.clone())),
+    counts_first: true,
+};
 
-const EVENTS: [EventType; 9] = [
-    EventType {
-        name: "rolled-out",
-        words: "was rolled out",
-        kinds: &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("apps/v1", "DaemonSet")],
-        of: completed_rollout,
-        of_old: Some(past_rollout),
-        counts_first: true,
-    },
+const EVENTS: [EventType; 10] = [
+    ROLLED_OUT,
     EventType {
         name: "node-added",
         words: "was added",
         kinds: &[("v1", "Node")],
         of: |node| node.is_ready().then_some(Value::Null),
         of_old: Some(|_| Some(Value::Null)),
+        of_legacy: None,
         counts_first: true,
     },
     EventType {
@@ -86,6 +101,7 @@ const EVENTS: [EventType; 9] = [
         kinds: &[("v1", "PersistentVolumeClaim")],
         of: |claim| (claim.phase() == "Bound").then_some(Value::Null),
         of_old: None,
+        of_legacy: None,
         counts_first: true,
     },
     EventType {
@@ -99,9 +115,11 @@ const EVENTS: [EventType; 9] = [
                 .cloned()
         },
         of_old: None,
+        of_legacy: None,
         counts_first: false,
     },
     UPGRADED,
+    INSTALLED,
     CREATED,
     EventType::change("modified", without_status),
     DELETED,
@@ -111,7 +129,7 @@ const EVENTS: [EventType; 9] = [
 /// Returns what a workload has rolled out. Without pods, there is nothing to test yet.
 fn completed_rollout(object: &Value) -> Option<Value> {
     let workload = Workload::of(object)?;
-    (workload.is_rolled_out() && workload.replicas().desired > 0).then(|| rollout_target(workload))
+    rollout_target(workload).filter(|_| workload.is_rolled_out() && workload.replicas().desired > 0)
 }
 
 /// Returns what a workload has rolled out if no pod remains to be replaced, even if some are missing or not Ready.
@@ -120,15 +138,28 @@ fn past_rollout(object: &Value) -> Option<Value> {
     let replicas = workload.replicas();
 
     let is_replaced = workload.is_observed() && replicas.current - replicas.updated <= workload.partition();
-    (is_replaced || workload.is_rolled_out()).then(|| rollout_target(workload))
+    rollout_target(workload).filter(|_| is_replaced || workload.is_rolled_out())
 }
 
-/// Returns the pod template, and the partition if it holds pods back, because each stage of a rollout is an event.
-fn rollout_target(workload: Workload<'_>) -> Value {
-    let template = workload.template().value.clone();
+/// Returns the revision, and the partition if it holds pods back, because each stage of a rollout is an event.
+fn rollout_target(workload: Workload<'_>) -> Option<Value> {
+    let revision = workload.revision()?;
     let is_staged = workload.partition() > 0 && workload.has_two_revisions();
+    let partition = if is_staged { workload.partition() } else { 0 };
 
-    if is_staged { template.with(&["partition"], workload.partition()) } else { template }
+    Some(value!({"revision": revision, "partition": partition}))
+}
+
+/// Removes null fields. Kubernetes 1.34 omits `creationTimestamp: null` from templates, which changes no object.
+fn without_nulls(value: &Value) -> Value {
+    match value {
+        Value::Map(map) => {
+            let kept = map.iter().filter(|(_, field)| !field.is_null());
+            kept.map(|(key, field)| (key.clone(), without_nulls(field))).collect()
+        }
+        Value::List(items) => items.iter().map(without_nulls).collect(),
+        other => other.clone(),
+    }
 }
 
 fn without_status(object: &Value) -> Option<Value> {
@@ -238,6 +269,14 @@ impl Trigger {
         self.event.name == UPGRADED.name
     }
 
+    pub(crate) fn is_installation(&self) -> bool {
+        self.event.name == INSTALLED.name
+    }
+
+    pub(crate) fn is_rollout(&self) -> bool {
+        self.event.name == ROLLED_OUT.name
+    }
+
     pub(crate) fn is_deletion(&self) -> bool {
         self.event.name == DELETED.name
     }
@@ -257,11 +296,21 @@ impl Trigger {
     /// stored, never the values of a Secret.
     pub(crate) fn generation(&self, object: &Value, has_begun: bool) -> Option<String> {
         let of = self.event.of_old.filter(|_| !has_begun).unwrap_or(self.event.of);
-        let own = digest(&json::to_string(&of(object)?));
+        Some(self.digests(&without_nulls(&of(object)?), object))
+    }
+
+    /// Returns the generation that earlier versions would have stored.
+    pub(crate) fn legacy_generation(&self, object: &Value) -> Option<String> {
+        let of = self.event.of_legacy.unwrap_or(self.event.of);
+        Some(self.digests(&of(object)?, object))
+    }
+
+    fn digests(&self, input: &Value, object: &Value) -> String {
+        let own = digest(&json::to_string(input));
         let past = |of: &FieldMatch| {
             text_at(&of.path, object).filter(|_| of.test.needs_past()).map(|text| digest(&text))
         };
-        Some(self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default())))
+        self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default()))
     }
 
     /// Returns whether an object matches the selector.
@@ -327,7 +376,7 @@ impl Trigger {
             let mut trigger = Self::new(task, event, target, &narrowed);
             if trigger.is_upgrade() {
                 (trigger.delay, trigger.timeout) = (Duration::from_mins(2), Duration::from_hours(1));
-            } else {
+            } else if !trigger.is_installation() {
                 trigger.narrow(&mut fields)?;
             }
             trigger.delay = fields.or("delay", trigger.delay, Node::duration)?;
@@ -381,6 +430,9 @@ impl Trigger {
 }
 
 fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> {
+    if event.name == INSTALLED.name {
+        return Ok(vec![WatchTarget::new(("", ""), "")]);
+    }
     if let [node @ (_, "Node")] = event.kinds {
         return Ok(vec![WatchTarget::new(*node, "")]);
     }
@@ -405,4 +457,30 @@ fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> 
 pub(crate) fn is_api_version(text: &str) -> bool {
     let is_name = |part: &str| names::dns1123_subdomain_errors(part).is_empty();
     text.split_once('/').map_or(text == "v1", |(group, version)| is_name(group) && is_name(version))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neither_kubernetes_1_34_nor_an_old_record_changes_a_workload() {
+        let new = object::yaml::parse(
+            "{apiVersion: apps/v1, kind: Deployment, metadata: {generation: 1, annotations: {deployment.kubernetes.io/revision: '1'}},
+              spec: {replicas: 1, template: {metadata: {labels: {app: web}}}},
+              status: {observedGeneration: 1, replicas: 1, updatedReplicas: 1, readyReplicas: 1, availableReplicas: 1}}",
+        )
+        .unwrap();
+        let old = new.clone().with(&["spec", "template", "metadata", "creationTimestamp"], Value::Null);
+        assert_ne!(json::to_string(&old), json::to_string(&new));
+
+        let trigger =
+            |event| Trigger::new("t", event, WatchTarget::new(("apps/v1", "Deployment"), ""), &Value::Null);
+        for trigger in [ROLLED_OUT, EventType::change("modified", without_status)].map(trigger) {
+            assert_eq!(trigger.generation(&old, true).unwrap(), trigger.generation(&new, true).unwrap());
+        }
+
+        let stored = digest(&json::to_string(&old["spec"]["template"]));
+        assert_eq!(trigger(ROLLED_OUT).legacy_generation(&old), Some(stored));
+    }
 }

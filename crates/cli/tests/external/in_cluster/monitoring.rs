@@ -19,13 +19,27 @@ struct Prometheus {
 impl Prometheus {
     /// Starts Prometheus with the chart's rules. It does not start if they are invalid.
     fn start(cli: &Cli, objects: Vec<Value>, target: &str, labels: &str) -> Result<Self, Unavailable> {
+        Self::start_with(cli, objects, target, labels, "")
+    }
+
+    /// `settings` are further fields of the configuration, each followed by a comma.
+    fn start_with(
+        cli: &Cli,
+        objects: Vec<Value>,
+        target: &str,
+        labels: &str,
+        settings: &str,
+    ) -> Result<Self, Unavailable> {
         cli.write("rules.yaml", yaml::to_string(&of_kind(&objects, "PrometheusRule")["spec"]));
         let target =
             format!("{{targets: ['{}'], labels: {{{labels}}}}}", target.trim_start_matches("http://"));
         let scrape = format!(
             "{{job_name: other, honor_labels: true, scrape_interval: 1s, static_configs: [{target}]}}"
         );
-        cli.write("prometheus.yml", format!("{{rule_files: [rules.yaml], scrape_configs: [{scrape}]}}"));
+        cli.write(
+            "prometheus.yml",
+            format!("{{{settings} rule_files: [rules.yaml], scrape_configs: [{scrape}]}}"),
+        );
         let port = free_port();
         let mut command = Command::new(debian_program(&["prometheus"])?);
         command.args([
@@ -215,6 +229,62 @@ fn metrics_of_the_server_satisfy_every_query() {
         daemon.running.terminate();
         prometheus.expect_alerts(&["Absent"], 0);
 
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn alertmanager_routes_an_incident_by_its_namespace() {
+    with_tools(|| {
+        let cli = cli();
+        let values = format!("{VALUES},mode=serve,serviceMonitor.enabled=true,prometheusRule.incidents=true");
+        let objects = render(&cli, &values)?;
+        let job =
+            of_kind(&objects, "ServiceMonitor")["spec"]["endpoints"][0]["relabelings"][0]["replacement"]
+                .str();
+        // The Prometheus Operator labels a target with its own namespace.
+        let labels = format!("job: {job}, namespace: seaworthy");
+
+        let port = free_port();
+        cli.write(
+            "alertmanager.yml",
+            "{route: {receiver: platform, routes: [{matchers: [namespace=default], receiver: team}]},
+              receivers: [{name: platform}, {name: team}]}",
+        );
+        let mut command = Command::new(debian_program(&["prometheus-alertmanager"])?);
+        command.args([
+            "--config.file=alertmanager.yml",
+            "--storage.path=alerts",
+            "--cluster.listen-address=",
+        ]);
+        command.arg(format!("--web.listen-address=127.0.0.1:{port}"));
+        let _alertmanager = Server::start(&mut command, &cli.directory(), port);
+
+        let cluster = Cluster::start(&cli);
+        cluster.apply(INGRESS, BROKEN);
+        let tasks = "cluster: eu
+tasks:
+- {name: check, run: [check, --only=ROUTE_SERVICE_MISSING], schedule: '@every 1h'}
+- {name: blind, run: [check, -f, nothing.yaml], schedule: '@every 1h'}";
+        let daemon = Daemon::start(&cli, tasks);
+
+        let settings = format!(
+            "global: {{evaluation_interval: 1s}}, alerting: {{alertmanagers: [{{static_configs: [{{targets: ['127.0.0.1:{port}']}}]}}]}},"
+        );
+        let prometheus = Prometheus::start_with(&cli, objects, &daemon.url, &labels, &settings)?;
+        assert!(prometheus.alerts().all(|(name, _)| name != "CheckFailing"));
+
+        for (receiver, expected) in [
+            ("team", ["eu", "default", "Ingress default/shop", "ROUTE_SERVICE_MISSING", "critical"]),
+            ("platform", ["eu", "", "task blind", "COULD_NOT_LOOK", "warning"]),
+        ] {
+            let url = format!("http://127.0.0.1:{port}/api/v2/alerts?receiver={receiver}");
+            let alerts = poll(|| parsed(&curl(&url, &[]).1), |alerts| alerts.items().len() == 1);
+
+            let names = ["cluster", "namespace", "object", "code", "severity"];
+            assert_eq!(names.map(|name| alerts[0]["labels"][name].str()), expected);
+        }
         Ok(())
     });
 }

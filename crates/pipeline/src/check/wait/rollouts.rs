@@ -180,7 +180,7 @@ fn is_current(view: &View, pod: &Value, owner: &ObjectRef) -> bool {
     // Nothing is known about the revisions of a custom resource.
     let Some(kind) = WorkloadKind::of(&owner.api_version, &owner.kind) else { return false };
     let workload = view.get(kind.resource(), &owner.namespace, &owner.name).and_then(Workload::of);
-    let Some(Workload { object, .. }) = workload.filter(|workload| workload.is_observed()) else {
+    let Some(workload) = workload.filter(|workload| workload.is_observed()) else {
         return false;
     };
 
@@ -188,15 +188,10 @@ fn is_current(view: &View, pod: &Value, owner: &ObjectRef) -> bool {
         WorkloadKind::Deployment => {
             let set =
                 pod.controller_of().and_then(|set| view.get("replicasets.apps", pod.namespace(), set.name));
-            set.is_some_and(|set| set.annotation(REVISION) == object.annotation(REVISION))
+            set.is_some_and(|set| set.annotation(REVISION) == workload.revision())
         }
-        WorkloadKind::StatefulSet => {
-            pod.label("controller-revision-hash") == object["status"]["updateRevision"].as_str()
-        }
-        WorkloadKind::DaemonSet => {
-            pod.label("pod-template-generation")
-                == object.annotation("deprecated.daemonset.template.generation")
-        }
+        WorkloadKind::StatefulSet => pod.label("controller-revision-hash") == workload.revision(),
+        WorkloadKind::DaemonSet => pod.label("pod-template-generation") == workload.revision(),
         WorkloadKind::CronJob => false,
         _ => true,
     }

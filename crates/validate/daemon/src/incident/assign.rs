@@ -1,12 +1,12 @@
 //! Puts each finding into an incident.
 
-use super::IncidentRow;
 use super::object::{Key, Unsettled};
 use super::sighting::{Level, Seen, Sighting};
+use super::{IncidentRow, Problem, decision};
 use crate::engine::Engine;
 use crate::history::{self, FindingRow, History};
 use crate::store::{DbResult, Store};
-use crate::task::Task;
+use crate::task::{Notify, Task};
 use object::{CollectMap, OrderBy};
 use regex::Regex;
 use report::{CheckResult, Finding, Impact, Outcome};
@@ -17,6 +17,8 @@ use std::sync::LazyLock;
 const SYMPTOM_SECONDS: i64 = 10 * 60;
 /// `stays_until` of an adopted finding. Moving it to another incident would resolve an alert that is still true.
 const FOREVER: i64 = i64::MAX;
+/// The incident of a finding that opens none. Without a number, the next start would adopt the finding.
+pub(super) const NO_INCIDENT: i64 = 0;
 /// The commands whose failures say that something is broken now.
 const LIVE_COMMANDS: [&str; 5] = ["check", "probe", "workflow", "catalog", "steps"];
 
@@ -29,6 +31,7 @@ pub(super) struct Assignment {
     /// The incidents that have a finding, in the order of the report.
     pub order: Vec<i64>,
     pub seen: BTreeMap<i64, Seen>,
+    pub problems: BTreeMap<i64, Vec<Problem>>,
     /// The incidents with an open finding that the run could not check.
     pub unchecked: BTreeSet<i64>,
     pub unsettled: Unsettled,
@@ -63,14 +66,25 @@ fn is_about_own_job(engine: &Engine, finding: &Finding) -> DbResult<bool> {
     Ok(engine.platform.has_job(&job.name) || engine.store.number(sql, &[&&name[1]])? > 0)
 }
 
+/// Returns whether the findings of a check become incidents.
+fn is_notified(task: &Task, history: &History<'_>, check: &CheckResult) -> bool {
+    match task.notify {
+        Notify::Incidents => true,
+        // A run that has decided nothing must report its error.
+        Notify::Decision => check.name == decision::CHECK || !history.checks.contains_key(decision::CHECK),
+        Notify::Never => false,
+    }
+}
+
 fn find_open(store: &Store, key: &Key) -> DbResult<Option<i64>> {
     let sql = "SELECT id FROM incidents WHERE place = ? AND object = ? AND resolved IS NULL";
     store.value(sql, &[&key.place, &key.object])
 }
 
-fn find_or_open(store: &Store, key: &Key, began: i64) -> DbResult<i64> {
-    let sql = "INSERT INTO incidents (place, object, began) VALUES (?, ?, ?) RETURNING id";
-    find_open(store, key)?.map_or_else(|| store.number(sql, &[&key.place, &key.object, &began]), Ok)
+fn find_or_open(store: &Store, key: &Key, namespace: &str, began: i64) -> DbResult<i64> {
+    let sql = "INSERT INTO incidents (place, object, namespace, began) VALUES (?, ?, ?, ?) RETURNING id";
+    find_open(store, key)?
+        .map_or_else(|| store.number(sql, &[&key.place, &key.object, &namespace, &began]), Ok)
 }
 
 /// Stores the incident of each finding that a run has counted.
@@ -84,6 +98,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
     let mut assignment = Assignment {
         order: Vec::new(),
         seen: BTreeMap::new(),
+        problems: BTreeMap::new(),
         unchecked: rows.iter().filter(|row| row.last_run != run.id).filter_map(|row| row.incident).collect(),
         unsettled: Unsettled::of_report(report),
     };
@@ -95,9 +110,8 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
     let mut incidents: BTreeMap<&str, i64> = BTreeMap::new();
     for (check, finding) in found {
         let Some(row) = by_identity.get(finding.identity.as_str()) else { continue };
-        if is_about_own_job(engine, finding)? {
-            // Without a number, the next start would adopt the finding.
-            store.execute("UPDATE findings SET incident = ifnull(incident, 0) WHERE id = ?", &[&row.id])?;
+        if !is_notified(task, history, check) || is_about_own_job(engine, finding)? {
+            store.execute("UPDATE findings SET incident = ? WHERE id = ?", &[&NO_INCIDENT, &row.id])?;
             continue;
         }
 
@@ -114,7 +128,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
             (Some(previous), None) if stays_in(&previous, finding, row, &assignment.unsettled, now) => {
                 (find_open(store, &key)?.unwrap_or(previous.id), row.stays_until)
             }
-            _ => (find_or_open(store, &key, now)?, 0),
+            _ => (find_or_open(store, &key, &row.namespace, now)?, 0),
         };
 
         let sql = "UPDATE findings SET incident = ?, stays_until = ? WHERE id = ?";
@@ -134,6 +148,14 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
         let is_leftover = is_elsewhere && cause.is_none() && stays_until > 0;
         let level = level_of(&run.command, &row.outcome, finding.impact);
         assignment.add(incident, Seen { level, finding: row.id, is_leftover });
+
+        let problems = assignment.problems.entry(incident).or_default();
+        if let Some(cause) = finding.caused_by.as_deref().and_then(|cause| by_identity.get(cause))
+            && let Some(cause) = problems.iter_mut().find(|problem| problem.finding == cause.id)
+        {
+            cause.level = cause.level.max(level);
+        }
+        problems.push(Problem::new(row, level, cause.is_some() || is_leftover));
     }
 
     Ok(assignment)
@@ -178,7 +200,7 @@ impl Engine {
         for row in store.rows::<FindingRow>(sql, &[])? {
             // The task may come from a Testkube object that is not listed yet.
             let Some(task) = self.task(&row.task) else { continue };
-            let incident = find_or_open(store, &Key::of_row(&task, &row), row.first_seen)?;
+            let incident = find_or_open(store, &Key::of_row(&task, &row), &row.namespace, row.first_seen)?;
             let sql = "UPDATE findings SET incident = ?, stays_until = ? WHERE id = ?";
             store.execute(sql, &[&incident, &FOREVER, &row.id])?;
 

@@ -4,10 +4,13 @@
 //! reported an incident keeps a [`Sighting`] of it, and the incident is as bad as its worst sighting.
 
 mod assign;
+pub(crate) mod decision;
 mod object;
+mod problem;
 mod sighting;
 
-pub(crate) use object::API_SERVER;
+pub(crate) use object::{API_SERVER, cluster_flags};
+pub(crate) use problem::Problem;
 pub(crate) use sighting::{Level, Sighting, Thresholds};
 
 use crate::engine::Engine;
@@ -19,11 +22,13 @@ use sighting::Timing;
 use std::collections::BTreeMap;
 
 pub(crate) const SCHEMA: &str = include_str!("schema.sql");
+pub(crate) const ADDITIONS: &str = include_str!("additions.sql");
 
 row! {
     IncidentRow {
         id: i64,
         object: String,
+        namespace: String,
         began: i64,
         resolved: Option<i64>,
         state: String,
@@ -41,6 +46,8 @@ pub(crate) struct IncidentChange {
     pub is_accepted: bool,
     /// A finding that first appeared during a cluster upgrade.
     pub regression: Option<i64>,
+    /// The causes that the task has not reported recently. It is empty unless the tasks file asks for updates.
+    pub new_causes: Vec<Problem>,
 }
 
 /// Returns the worst of the sightings that are firing.
@@ -104,7 +111,7 @@ impl Engine {
         let Some(mut own) = stored.cloned().or_else(new) else { return Ok(None) };
         let Some(finding) = FindingRow::get(store, own.finding)? else { return Ok(None) };
         let was_firing = own.firing;
-        let is_accepted = finding.standing != "counted";
+        let is_accepted = finding.standing != "counted" || finding.incident == Some(assign::NO_INCIDENT);
 
         let object = store.value::<String>("SELECT object FROM incidents WHERE id = ?", &[&incident])?;
         let is_unknown = assignment.unchecked.contains(&incident)
@@ -135,11 +142,17 @@ impl Engine {
             own.save(store)?;
         }
 
-        if own.firing == was_firing && regression.is_none() && !own.is_over() {
+        let problems = assignment.problems.get(&incident).map(Vec::as_slice).unwrap_or_default();
+        let mut new_causes = problem::record(history, &own, was_firing, problems, timing)?;
+        if !self.config.sends_updates {
+            new_causes.clear();
+        }
+
+        if own.firing == was_firing && regression.is_none() && !own.is_over() && new_causes.is_empty() {
             return Ok(None);
         }
         let after = Sighting::of_incident(store, incident)?;
-        Ok(Some(IncidentChange { incident, before, after, is_accepted, regression }))
+        Ok(Some(IncidentChange { incident, before, after, is_accepted, regression, new_causes }))
     }
 
     /// Ends the older sightings of infrequent tasks, if they are of a code that this task has now seen go away.
@@ -201,6 +214,7 @@ impl Engine {
             "DELETE FROM incidents WHERE iif(resolved, finding NOT IN (SELECT id FROM findings),
                                                        id NOT IN (SELECT incident FROM sightings))",
             "DELETE FROM incident_alerts WHERE incident NOT IN (SELECT id FROM incidents WHERE resolved IS NULL)",
+            "DELETE FROM known_problems WHERE (incident, task, scope) NOT IN (SELECT incident, task, scope FROM sightings)",
             "DELETE FROM alerts WHERE finding NOT IN (SELECT id FROM findings WHERE gone IS NULL)",
         ] {
             store.execute(sql, &[])?;

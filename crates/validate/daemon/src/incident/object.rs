@@ -79,7 +79,7 @@ fn is_about_the_run(finding: &Finding) -> bool {
 }
 
 /// Returns the arguments that point a task at another cluster than the server's.
-fn cluster_flags(command: &[String]) -> String {
+pub(crate) fn cluster_flags(command: &[String]) -> String {
     let words: Vec<&str> = command.iter().flat_map(|word| word.splitn(2, '=')).collect();
     let flags = words.windows(2).filter(|pair| ["--context", "--kubeconfig"].contains(&pair[0]));
     flags.map(|pair| pair[1]).collect::<Vec<_>>().join(" ")

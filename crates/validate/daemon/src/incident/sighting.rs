@@ -226,7 +226,10 @@ impl Sighting {
     }
 
     pub(super) fn delete(&self, store: &Store) -> DbResult<()> {
-        let sql = "DELETE FROM sightings WHERE incident = ? AND task = ? AND scope = ?";
-        store.execute(sql, &[&self.incident, &self.task, &self.scope]).map(drop)
+        for table in ["sightings", "known_problems"] {
+            let sql = format!("DELETE FROM {table} WHERE incident = ? AND task = ? AND scope = ?");
+            store.execute(&sql, &[&self.incident, &self.task, &self.scope])?;
+        }
+        Ok(())
     }
 }

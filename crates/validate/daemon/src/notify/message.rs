@@ -24,10 +24,11 @@ const SYMPTOMS_MAX: usize = 5;
 const TEXT_CHARS_MAX: usize = 4_000;
 
 /// The values of `change` in the JSON, each with its word in the text.
-const CHANGES: [(&str, &str); 6] = [
+const CHANGES: [(&str, &str); 7] = [
     ("regression", "regressed"),
     ("new", "new"),
     ("worse", "worsened"),
+    ("updated", "updated"),
     ("better", "improved"),
     ("accepted", "ignored"),
     ("gone", "resolved"),
@@ -63,7 +64,11 @@ impl Entry {
         Self {
             diagnosis: current.map(|finding| diagnosis(finding, false)).unwrap_or_default(),
             // What is resolved no longer breaks anything.
-            consequences: if alert.change == "gone" { Vec::new() } else { consequences(&row, others) },
+            consequences: if alert.change == "gone" {
+                Vec::new()
+            } else {
+                consequences(&row, others, &alert.causes)
+            },
             change: alert.change,
             alert: alert.id,
             identity: alert.identity,
@@ -104,11 +109,16 @@ impl Entry {
     }
 }
 
-/// Returns what an incident breaks: the consequences of its findings, and the other objects that have one.
-fn consequences(first: &FindingRow, others: &[FindingRow]) -> Vec<String> {
+/// Returns an incident's further `causes`, the consequences of its findings, and the other objects that have one.
+fn consequences(first: &FindingRow, others: &[FindingRow], causes: &[i64]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for cause in others.iter().filter(|other| causes.contains(&other.id)) {
+        lines.push(format!("Also found: {}: {} ({})", cause.label(), cause.title, cause.code));
+    }
+
     let mut known = BTreeSet::new();
     let all = [first].into_iter().chain(others).flat_map(|finding| finding.consequences.lines());
-    let mut lines: Vec<String> = all.filter(|text| known.insert(*text)).map(str::to_owned).collect();
+    lines.extend(all.filter(|text| known.insert(*text)).map(str::to_owned));
     lines.truncate(ENTRIES_MAX);
 
     let is_symptom = |finding: &&FindingRow| finding.outcome != "error" && finding.label() != first.label();

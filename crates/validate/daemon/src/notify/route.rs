@@ -1,7 +1,7 @@
 //! Decides which receiver gets a change of an incident.
 
 use crate::history::FindingRow;
-use crate::incident::{IncidentChange, Sighting, worst};
+use crate::incident::{IncidentChange, Level, Problem, Sighting, worst};
 use crate::store::{DbResult, Store};
 use crate::task::read_pattern;
 use crate::trigger::digest;
@@ -19,7 +19,7 @@ pub(super) struct Route {
 
 /// A change of an incident, as one receiver learns of it.
 pub(super) struct Alert {
-    /// `regression`, `new`, `worse`, `better`, `accepted` or `gone`.
+    /// `regression`, `new`, `worse`, `updated`, `better`, `accepted` or `gone`.
     pub change: &'static str,
     /// The same from the first notification to the resolution, as is `identity`.
     pub id: String,
@@ -29,6 +29,8 @@ pub(super) struct Alert {
     pub incident: i64,
     /// The id of the finding that describes the incident now.
     pub finding: i64,
+    /// The ids of further causes that are new to the receiver.
+    pub causes: Vec<i64>,
 }
 
 fn non_empty<'a>(node: &Node<'a>) -> Read<Vec<Node<'a>>> {
@@ -75,6 +77,26 @@ impl Route {
         self.severities.is_empty() || self.severities.contains(&severity)
     }
 
+    /// Returns the causes that no other task has reported to the receiver. A warning is no news beside a failure.
+    fn new_causes<'a>(
+        &self,
+        store: &Store,
+        task: &str,
+        change: &'a IncidentChange,
+        firing: Level,
+    ) -> DbResult<Vec<&'a Problem>> {
+        let mut causes = Vec::new();
+        for cause in &change.new_causes {
+            let tasks = cause.tasks(store, change.incident)?;
+            let is_known = tasks.iter().any(|other| other != task && self.has_task(other));
+
+            if self.has_task(task) && !is_known && cause.level.severity() == firing.severity() {
+                causes.push(cause);
+            }
+        }
+        Ok(causes)
+    }
+
     /// Returns what is reported to a receiver of a change that `task` made, and records that. A receiver that was
     /// notified of an incident gets its changes until the alert is resolved, even if the route no longer matches.
     pub(super) fn alerts(
@@ -95,13 +117,23 @@ impl Route {
             .map(|sightings| worst(sightings.iter().filter(|sighting| was_rerouted || is_routed(sighting))));
         let regression = change.regression.filter(|_| self.has_task(task));
 
+        // `drift` and `check` have different codes for one manual change, so a task that joins an incident has news
+        // only if something is broken.
+        let causes =
+            self.new_causes(store, task, change, after.map_or(Level::Healthy, |after| after.firing))?;
+        let is_joining = worst(change.before.iter().filter(|sighting| sighting.task == task)).is_none();
+        let update = causes.iter().find(|cause| !is_joining || cause.level == Level::Fail);
+
         let (what, finding) = match (before, after, regression) {
             (_, Some(_), Some(finding)) => ("regression", finding),
             (None, Some(after), _) => ("new", after.finding),
             (Some(before), None, _) => (if change.is_accepted { "accepted" } else { "gone" }, before.finding),
             (Some(before), Some(after), _) if after.firing > before.firing => ("worse", after.finding),
             (Some(before), Some(after), _) if after.firing < before.firing => ("better", after.finding),
-            _ => return Ok(Vec::new()),
+            _ => match update {
+                Some(cause) => ("updated", cause.finding),
+                None => return Ok(Vec::new()),
+            },
         };
         let matches = after.is_some_and(|after| self.has_severity(after.firing.severity()));
         let is_firing = matches || !sent.is_empty() && after.is_some() && what != "better";
@@ -121,7 +153,16 @@ impl Route {
             sent.truncate(1);
         }
 
-        let alert = |(id, identity)| Alert { change: what, id, identity, is_firing, incident, finding };
+        let causes: Vec<i64> = causes.iter().map(|cause| cause.finding).filter(|id| *id != finding).collect();
+        let alert = |(id, identity)| Alert {
+            change: what,
+            id,
+            identity,
+            is_firing,
+            incident,
+            finding,
+            causes: causes.clone(),
+        };
         Ok(sent.into_iter().map(alert).collect())
     }
 

@@ -66,7 +66,8 @@ impl RequestContext<'_> {
             cause += &format!(" for {}", ObjectRef::of(&object).to_string().trim());
         }
         let variables = task.variables_of(&object);
-        let request = RunRequest { cause: &cause, variables: &variables, upgrade_began: None };
+        let request =
+            RunRequest { cause: &cause, variables: &variables, upgrade_began: None, is_for_rollouts: false };
         self.change(&mut || engine.queue(&task, &request).map(drop))?;
         let sql = "SELECT * FROM runs WHERE task = ? ORDER BY id DESC LIMIT 1";
         match engine.store.rows::<Run>(sql, &[&task.name])?.pop().filter(|run| run.variables == variables) {

@@ -187,3 +187,51 @@ fn an_old_node_that_recovers_and_the_objects_of_runs_fire_nothing() {
         assert_eq!(runs_after(&world, [own, settings("b", "1")]).await, [0, 1]);
     });
 }
+
+/// Returns a Deployment whose controller has completed a revision.
+fn rolled_out(revision: u32, generation: u32, image: &str) -> String {
+    let annotations = format!("annotations: {{deployment.kubernetes.io/revision: '{revision}'}}, namespace:");
+    let status = format!(
+        "status: {{observedGeneration: {generation}, replicas: 1, updatedReplicas: 1, readyReplicas: 1, availableReplicas: 1}}, kind:"
+    );
+    deployment("web", image, 1).replace("namespace:", &annotations).replace("kind:", &status)
+}
+
+#[test]
+fn a_rollout_needs_a_new_revision_and_alone_probes_only_changes() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.apply(&rolled_out(1, 1, "app:1")).await;
+        world.serve("tasks: [{name: t, run: [t], schedule: '@every 24h', triggers: [{event: rolled-out}, {event: node-added}]}]").await;
+        assert_eq!(world.take_ran(), ["t"]);
+
+        // After an upgrade, the same revision can have another template.
+        assert_eq!(runs_after(&world, [rolled_out(1, 2, "app:2"), rolled_out(2, 3, "app:3")]).await, [0, 1]);
+        assert_eq!(world.probed_only_changes.take(), [false, true]);
+
+        // A new node and a later rollout share one queued run.
+        world.run_seconds.set(60);
+        world.apply(&rolled_out(3, 4, "app:4")).await;
+        wait(5).await;
+        world.node("a", "v1.36.3", "True").await;
+        wait(5).await;
+        runs_after(&world, [rolled_out(4, 5, "app:5")]).await;
+        assert_eq!(world.probed_only_changes.take(), [true, false]);
+    });
+}
+
+#[test]
+fn an_installation_fires_once_across_restarts_and_needs_no_watch() {
+    quiet().run(async |sim: Sim| {
+        let world = World::new(sim);
+        world.serve("tasks: [{name: t, run: [t], triggers: [{event: installed, delay: 1m}]}]").await;
+        assert!(world.take_ran().is_empty());
+
+        for _ in 0..2 {
+            world.program().crash(Duration::from_secs(2));
+            wait(120).await;
+        }
+        assert_eq!(world.causes("t"), ["the task was installed"]);
+        assert!(world.watched.borrow().is_empty());
+    });
+}

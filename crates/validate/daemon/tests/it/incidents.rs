@@ -64,10 +64,10 @@ fn unreachable() -> Report {
     draft.conclude()
 }
 
-/// Returns the field `tasks` for tasks that run at one interval, each with its name as the command.
+/// Returns tasks that run at one interval, each with its name as the command. Updates are on, and must add no noise.
 fn every(interval: &str, names: &[&str]) -> String {
     let task = |name: &&str| format!("{{name: {name}, run: [{name}], schedule: '@every {interval}'}}");
-    format!("tasks: [{}]", names.iter().map(task).collect::<Vec<_>>().join(", "))
+    format!("updates: true, tasks: [{}]", names.iter().map(task).collect::<Vec<_>>().join(", "))
 }
 
 /// The items of `changes` that one receiver got, each with the seconds since the start.
@@ -391,5 +391,155 @@ fn a_finding_that_is_too_new_opens_no_incident_but_keeps_one_open() {
             received.assert_once(720);
             assert!(received.0[0].0 >= 300, "{:?}", received.0);
         }
+    });
+}
+
+#[test]
+fn a_new_cause_sends_one_update_if_the_file_asks_for_it() {
+    for sends_updates in [true, false] {
+        check(async |world| {
+            let script = |_: &str, seconds| {
+                let quota = failure(rules::codes::WORKLOAD_OVER_QUOTA, "Deployment", "cart");
+                let stuck = failure(rules::codes::WORKLOAD_ROLLOUT_STUCK, "Deployment", "cart");
+                let logs = on_pod(rules::codes::POD_LOGS_ERRORS, Outcome::Warn, FIRST_POD);
+
+                match seconds {
+                    0..100 => found([on_pod(rules::codes::POD_OOM_KILLED, Outcome::Fail, FIRST_POD)]),
+                    100..200 | 300..400 => found([crash_loop(), logs]),
+                    200..300 => found([crash_loop(), quota, logs]),
+                    400..600 => found([crash_loop(), quota, stuck, logs]),
+                    _ => found([]),
+                }
+            };
+            let fields = every("1m", &["check", "probe"]);
+            let fields = if sends_updates { fields } else { fields.replace("updates: true,", "") };
+
+            for mut received in replay(&world, &fields, 1_400, script).await {
+                if sends_updates {
+                    assert_eq!(received.changes(), ["new firing", "updated firing", "gone resolved"]);
+                    let (_, update) = received.0.remove(1);
+                    assert_eq!(update["code"], "WORKLOAD_OVER_QUOTA");
+                    assert_eq!(update["alert"], received.0[0].1["alert"]);
+                }
+                received.assert_once(1_200);
+            }
+        });
+    }
+}
+
+#[test]
+fn two_tasks_that_warn_of_one_object_send_one_message() {
+    check(async |world| {
+        let script = |command: &str, _| {
+            let code = if command == "drift" { "OBJECT_CHANGED" } else { "CONFIG_EDITED" };
+            let object = ObjectRef::new("v1", "ConfigMap", "shop", "search");
+            found([Finding::unregistered(code, Outcome::Warn, object, "it was edited")])
+        };
+        let [all, _] = replay(&world, &every("1m", &["check", "drift"]), 600, script).await;
+
+        assert_eq!(all.changes(), ["new firing"]);
+    });
+}
+
+#[test]
+fn a_decision_is_notified_only_when_it_changes() {
+    check(async |world| {
+        let script = |_: &str, seconds: u64| {
+            let node = failure(rules::codes::NODE_NOT_READY, "Node", "a");
+            let (mut report, decision) = match seconds / 1_200 {
+                1 => (found([restarts()]), report::Decision::Unknown),
+                2 => (found([crash_loop(), node]), report::Decision::NoGo),
+                3 => return unreachable(),
+                4 => (found([node]), report::Decision::NoGo),
+                _ => (found([restarts()]), report::Decision::Go),
+            };
+            report.decision = Some(decision);
+            report
+        };
+        let fields = "tasks: [{name: trial, run: [trial], schedule: '@every 20m', notify: decision}]";
+        let [all, _] = replay(&world, fields, 6_100, script).await;
+
+        let described = |(seconds, item): &(u64, Value)| {
+            format!("{} {} {}", (seconds + 60) / 1_200, item["change"].str(), item["code"].str())
+        };
+        assert_eq!(
+            all.0.iter().map(described).collect::<Vec<_>>(),
+            [
+                "1 new DECISION_NOT_GO",
+                "2 worse DECISION_NOT_GO",
+                "3 new COULD_NOT_LOOK",
+                "4 gone COULD_NOT_LOOK",
+                "5 gone DECISION_NOT_GO"
+            ]
+        );
+        assert!(world.metric("findings").is_empty() && !world.metric("exit_code").is_empty());
+    });
+}
+
+#[test]
+fn a_task_has_messages_and_metrics_only_while_it_notifies() {
+    check(async |world| {
+        let fields = "tasks: [{name: t, run: [drift], schedule: '@every 1m', notify: never}]";
+        let [all, _] = replay(&world, fields, 100, |_, _| found([crash_loop()])).await;
+        assert!(all.0.is_empty());
+        assert!(
+            !world.metric("").iter().any(|series| series.contains("task=") || series.starts_with("incident"))
+        );
+
+        for (notify, change, series) in [("incidents", "new", 1), ("never", "accepted", 0)] {
+            world.file.replace(format!("{RECEIVERS}, {}", fields.replace("never", notify)));
+            world.program().crash(Duration::from_secs(2));
+            wait(200).await;
+
+            let sent = world.sent.take();
+            assert_eq!(sent.len(), 2, "one for each receiver");
+            assert_eq!(json::parse(&sent[0].body).unwrap()["changes"][0]["change"], change);
+            assert_eq!(["findings", "incident_firing"].map(|name| world.metric(name).len()), [series; 2]);
+        }
+    });
+}
+
+#[test]
+fn one_server_behind_two_services_is_one_series_until_it_is_resolved() {
+    check(async |world| {
+        let script = |_: &str, seconds| {
+            let [server, headless] = ["db", "db-headless"].map(|name| {
+                let service = ObjectRef::new("v1", "Service", "data", name);
+                Finding::new(probe::codes::SERVER_CONNECTIONS, Outcome::Fail, service, "it is full")
+            });
+            let findings = [caused_by(&server, headless), caused_by(&server, crash_loop()), server];
+            found(findings.into_iter().filter(|_| seconds < 100))
+        };
+        let [all, _] =
+            replay(&world, &format!("cluster: eu, {}", every("1m", &["check"])), 300, script).await;
+
+        assert_eq!(all.changes(), ["new firing"]);
+        assert_eq!(
+            world.metric("incident_firing"),
+            [
+                "{incident=1,namespace=data,object=Service data/db,code=SERVER_CONNECTIONS,severity=fail,urgent=true,cluster=eu} 1"
+            ]
+        );
+
+        wait(600).await;
+        assert!(world.metric("incident_firing").is_empty());
+    });
+}
+
+#[test]
+fn the_limit_on_series_keeps_a_failure_that_follows_many_warnings() {
+    check(async |world| {
+        let script = |command: &str, _| {
+            let warning = |number| {
+                let pod = ObjectRef::new("v1", "Pod", "shop", &format!("p{number}"));
+                Finding::new(rules::codes::POD_RESTARTS, Outcome::Warn, pod, "it restarted")
+            };
+            if command == "check" { found((0..1_001).map(warning)) } else { found([crash_loop()]) }
+        };
+        replay(&world, &format!("parallel: 1, {}", every("1h", &["check", "probe"])), 5, script).await;
+
+        let series = world.metric("incident_firing");
+        assert_eq!((series.len(), world.metric("omitted_incidents")), (1_000, vec!["2".to_owned()]));
+        assert!(series[0].contains("POD_CRASH_LOOP"), "{}", series[0]);
     });
 }

@@ -28,6 +28,8 @@ pub struct Outside {
     /// The command line of each finished run.
     pub ran: RefCell<Vec<String>>,
     pub workflows: RefCell<Vec<Value>>,
+    /// For each finished run, whether it was to probe only changed workloads.
+    pub probed_only_changes: RefCell<Vec<bool>>,
     pub run_seconds: Cell<u64>,
     /// The pods that runs report as crashing.
     pub crashing_pods: RefCell<Vec<&'static str>>,
@@ -111,6 +113,7 @@ impl Platform for Simulated {
                 () = wait(outside.run_seconds.get().max(1)) => {}
             }
             outside.ran.borrow_mut().push(spec.command.join(" "));
+            outside.probed_only_changes.borrow_mut().push(spec.probes_only_changes);
             outside.workflows.replace(spec.workflows);
             if outside.is_blind.get() {
                 return Err(RunError::Stopped { reason: "no answer".to_owned() });
@@ -285,7 +288,7 @@ impl World {
 
     pub async fn apply(&self, manifest: &str) {
         let object = yaml::parse(manifest).unwrap();
-        let has_status = object.get("status").is_some() && object.api_version() == "v1";
+        let has_status = object.get("status").is_some() && ["v1", "apps/v1"].contains(&object.api_version());
         for part in [""].into_iter().chain(has_status.then_some("/status")) {
             let request =
                 http::Request::patch(format!("{}{part}?fieldManager=user&force=true", Self::path(&object)));
