@@ -1,7 +1,7 @@
 # These are all values of the chart, and Helm rejects any others. docs/guides/in-cluster.md shows how to install it.
 
-# cronjob: a CronJob runs `seaworthy check`. serve: a Deployment runs `seaworthy serve`, which adds triggers, notifications
-# and a web UI.
+# cronjob: a CronJob runs `seaworthy check`. serve: a Deployment runs `seaworthy serve`, which adds `drift`, `trial`,
+# triggers, notifications and a web UI.
 mode: cronjob
 
 # The cluster's name in the web UI, in notifications and in the `cluster` label of metrics.
@@ -34,8 +34,11 @@ check:
   # Grants permission to list all Secrets, so that TLS certificates, Helm releases and references can be checked.
   readSecrets: false
   # Probes every call between workloads and every route: true, or `external` to include addresses outside the cluster.
-  # Grants permission to create pods in all namespaces, and such a pod can use every Secret of its namespace.
+  # Grants permission to create and delete pods and to read logs. A pod can use every Secret of its namespace, so also set
+  # probeNamespaces and admissionPolicy.
   probe: false
+  # Grants these permissions, and probes calls, only in these namespaces, which must exist. Defaults to all namespaces.
+  probeNamespaces: []
   # Writes findings as OpenReports or PolicyReports, if the cluster has their CRDs. The chart does not install the CRDs.
   reports: true
   # Your own rule files, as a map from name to content. For rules about custom resources, also see rbac.apiGroups.
@@ -62,7 +65,25 @@ serve:
   check:
     schedule: "@every 5m"
     triggers: [{event: upgraded}, {event: rolled-out}, {event: node-added}]
-  # Additional tasks.
+  # The next three tasks take additional flags in `args`, and the fields of a task, such as schedule and timeZone.
+  # Compares objects with their last applied configuration, and with check.readSecrets their Helm release, every hour.
+  drift:
+    enabled: true
+    args: []
+  # Simulates node failures and the next upgrade at 03:00 UTC. Above about 20,000 pods, raise the memory limit.
+  trial:
+    enabled: true
+    args: []
+  # Runs the active checks after the installation, a new node or an upgrade, and at 04:00 UTC. Grants permission to read all
+  # logs, and to write namespaces, pods and other test objects within the limits of admissionPolicy.
+  active:
+    enabled: false
+    # Any of network, policies, rollout, volumes and claims. Defaults to all.
+    checks: []
+    args: []
+  # Also notifies and alerts on drift and on the decision of `trial`, and sends an update when an incident has a new cause.
+  notifyAll: false
+  # Additional tasks. One that is named drift or trial replaces the built-in task.
   tasks: []
   # Receivers, such as [{slack: "env:SLACK_URL"}]. Set the variable from a Secret with extraEnv.
   notifications: []
@@ -149,6 +170,15 @@ rbac:
   apiGroups: []
   # RBAC rules that your tasks need in addition to those of `check`. A trigger on another kind needs list and watch.
   extraRules: []
+# ValidatingAdmissionPolicies that limit the ServiceAccount to its own unprivileged pods and test objects, whichever role
+# grants the access. They need Kubernetes 1.30 or later.
+admissionPolicy:
+  # true, false, or auto to install them with check.probeNamespaces or serve.active.enabled.
+  enabled: auto
+  # The images of containers that webhooks inject into probe pods, such as a service mesh's proxy. The tag is optional.
+  sidecarImages: []
+  # The audiences of ServiceAccount tokens that webhooks inject, such as [istio-ca]. Never list that of the API server.
+  tokenAudiences: []
 serviceAccount:
   create: true
   # Required if `create` is false.
@@ -162,6 +192,8 @@ serviceMonitor:
   labels: {}
 prometheusRule:
   enabled: false
+  # Alerts on each incident, with its namespace, object and code, instead of on each check. Requires mode=serve.
+  incidents: false
   labels: {}
   runbookUrl: ""
 # A dashboard in a ConfigMap, for Grafana's sidecar.

@@ -5,6 +5,36 @@ secrets:
 probe:
 - {apiGroups: [""], resources: [pods], verbs: [get, watch, create, delete]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+# What `drift` and `trial` read, and `check` does not.
+builtIn:
+- {apiGroups: [""], resources: [componentstatuses, podtemplates], verbs: [list]}
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingadmissionpolicies, mutatingadmissionpolicybindings, validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: [list]
+- {apiGroups: [certificates.k8s.io], resources: [clustertrustbundles, podcertificaterequests], verbs: [list]}
+- {apiGroups: [coordination.k8s.io], resources: [leasecandidates], verbs: [list]}
+- {apiGroups: [events.k8s.io], resources: [events], verbs: [list]}
+- {apiGroups: [flowcontrol.apiserver.k8s.io], resources: [flowschemas, prioritylevelconfigurations], verbs: [list]}
+- {apiGroups: [internal.apiserver.k8s.io], resources: [storageversions], verbs: [list]}
+- {apiGroups: [lifecycle.k8s.io], resources: [evictionrequests, evictions], verbs: [list]}
+- {apiGroups: [monitoring.coreos.com], resources: [prometheusrules], verbs: [list]}
+- apiGroups: [resource.k8s.io]
+  resources: [deviceclasses, devicetaintrules, podschedulingcontexts, resourceclaimparameters, resourceclaimtemplates,
+    resourceclasses, resourceclassparameters, resourcepoolstatusrequests]
+  verbs: [list]
+- {apiGroups: [scheduling.k8s.io], resources: [compositepodgroups, podgroups, workloads], verbs: [list]}
+- {apiGroups: [storage.k8s.io], resources: [csistoragecapacities, volumeattributesclasses], verbs: [list]}
+- {apiGroups: [storagemigration.k8s.io], resources: [storageversionmigrations], verbs: [list]}
+trial:
+- {nonResourceURLs: [/metrics], verbs: [get]}
+active:
+- {apiGroups: [""], resources: [namespaces], verbs: [get, list, create, patch, delete]}
+- {apiGroups: [""], resources: [pods], verbs: [get, list, watch, create, delete]}
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
+- {apiGroups: [""], resources: [services, persistentvolumeclaims], verbs: [list, create]}
+- {apiGroups: [""], resources: [persistentvolumes], verbs: [list, patch]}
+- {apiGroups: [apps], resources: [deployments], verbs: [get, watch, create, patch]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, create]}
 # For a task with `probe --from`, in that namespace.
 probeFrom:
 - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}

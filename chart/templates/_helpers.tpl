@@ -60,8 +60,25 @@ metadata: {{- toYaml $metadata | nindent 2 }}
 {{- toJson $namespaces }}
 {{- end }}
 
+{{/* The namespaces in which the server may run workflows, as a JSON list. */}}
+{{- define "seaworthy.jobNamespaces" -}}
+{{- $serve := .Values.serve }}{{ $namespaces := list }}
+{{- if or $serve.tasks $serve.testkubeNamespaces }}
+{{- $namespaces = concat $serve.workflowNamespaces $serve.testkubeNamespaces (include "seaworthy.taskNamespaces" . | fromJsonArray) }}
+{{- end }}
+{{- uniq $namespaces | toJson }}
+{{- end }}
+
+{{/* Not empty if the admission policies are installed. check.probe alone does not turn them on, because they would reject the
+injected sidecars of an existing release's probes. */}}
+{{- define "seaworthy.hasPolicies" -}}
+{{- $enabled := dig "enabled" "auto" (.Values.admissionPolicy | default dict) | toString }}
+{{- $isImplied := or .Values.check.probeNamespaces (.Values.serve.active | default dict).enabled }}
+{{- if or (eq $enabled "true") (and (eq $enabled "auto") $isImplied) }}true{{ end }}
+{{- end }}
+
 {{/* The namespaces that tasks name in `probe --from`, as a JSON list. */}}
-{{- define "seaworthy.probeNamespaces" -}}
+{{- define "seaworthy.probeFromNamespaces" -}}
 {{- $namespaces := list }}
 {{- range .Values.serve.tasks }}
 {{- $flag := regexFind "^probe (.* )?--from[ =][-a-z0-9]+ " (print (join " " .run) " ") }}
@@ -98,6 +115,10 @@ metadata:
 {{- $name := include "seaworthy.globalName" . }}
 {{- if not .Values.check.readSecrets }}{{ $words = append $words "--without-secrets" }}{{ end }}
 {{- with .Values.check.probe }}{{ $words = append $words (ternary "--probe=external" "--probe" (eq (toString .) "external")) }}{{ end }}
+{{- with .Values.check.probeNamespaces }}
+{{- if not $.Values.check.probe }}{{ fail "check.probeNamespaces requires check.probe" }}{{ end }}
+{{- $words = append $words (print "--probe-namespaces=" (join "," .)) }}
+{{- end }}
 {{- if .Values.check.reports }}
 {{- $words = append $words (print "--reports=" $name) }}
 {{- if .Values.rbac.create }}{{ $words = append $words (print "--reports-owner=" $name ":reports") }}{{ end }}

@@ -6,18 +6,15 @@
 {{- end }}
 {{- if eq .Values.mode "serve" }}
 {{- if hasKey $files "tasks.yaml" }}{{ fail "files cannot contain tasks.yaml, because the chart generates it; put tasks under serve.tasks" }}{{ end }}
-{{- $names := list "check" }}
-{{- range .Values.serve.tasks }}
-{{- if has .name $names }}{{ fail (print "duplicate task name " .name " in serve.tasks; names must be unique") }}{{ end }}
-{{- $names = append $names .name }}
-{{- end }}
-{{- $check := merge (dict "name" "check" "run" (include "seaworthy.check" . | fromJsonArray)) (.Values.serve.check | default dict) }}
-{{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (prepend .Values.serve.tasks $check) }}
+{{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (include "seaworthy.tasks" . | fromJsonArray) }}
+{{- if .Values.serve.notifyAll }}{{ $_ := set $head "updates" true }}{{ end }}
 {{- with .Values.serve.keepDays }}{{ $_ := set $head "keepDays" (int .) }}{{ end }}
 {{- with .Values.serve.keep }}{{ $_ := set $head "keep" (int .) }}{{ end }}
 {{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel" "for" "keepFiringFor") | toYaml) }}
 {{- else if or .Values.serve.tasks .Values.serve.notifications .Values.serve.testkubeNamespaces }}
 {{- fail "serve.tasks, serve.notifications and Testkube's triggers require mode=serve" }}
+{{- else if or .Values.serve.notifyAll (.Values.serve.active | default dict).enabled }}
+{{- fail "serve.active and serve.notifyAll require mode=serve" }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

@@ -24,7 +24,7 @@ subjects: [{kind: ServiceAccount, name: {{ include "seaworthy.account" $root }},
 {{- define "seaworthy.watchRules" }}
 {{- $serve := (first .).Values.serve }}
 {{- $kinds := list }}{{ $events := list }}
-{{- range prepend $serve.tasks ($serve.check | default dict) }}
+{{- range include "seaworthy.tasks" (first .) | fromJsonArray }}
 {{- range .triggers }}
 {{- if .kind }}{{ $kinds = append $kinds (lower .kind) }}{{ else }}{{ $events = append $events .event }}{{ end }}
 {{- end }}
@@ -81,21 +81,28 @@ metadata:
 {{- $rules = append $rules (dict "apiGroups" . "resources" (list "*") "verbs" (list "list")) }}
 {{- end }}
 {{- $rules = concat $rules (ternary $more.secrets list .Values.check.readSecrets) }}
-{{- if .Values.check.probe }}{{ $rules = concat $rules $more.probe }}{{ end }}
-{{- if $serves }}{{ $rules = concat $rules (include "seaworthy.watchRules" (list . $more.triggers) | fromJsonArray) }}{{ end }}
+{{- if and .Values.check.probe (not .Values.check.probeNamespaces) }}{{ $rules = concat $rules $more.probe }}{{ end }}
+{{- if $serves }}
+{{- $tasks := include "seaworthy.stageTasks" . | fromJson }}
+{{- if or $tasks.drift $tasks.trial }}{{ $rules = concat $rules $more.builtIn }}{{ end }}
+{{- if $tasks.trial }}{{ $rules = concat $rules $more.trial }}{{ end }}
+{{- if $tasks.active }}{{ $rules = concat $rules $more.active }}{{ end }}
+{{- $rules = concat $rules (include "seaworthy.watchRules" (list . $more.triggers) | fromJsonArray) }}
+{{- end }}
 {{- include "seaworthy.role" (list . $name "" (concat $rules .Values.rbac.extraRules)) }}
 {{- if .Values.check.reports }}
 {{- /* This role owns the Reports, so they are garbage-collected with it. */}}
 {{- include "seaworthy.role" (list . (print $name ":reports") "" $more.reports) }}
 {{- end }}
-{{- range include "seaworthy.probeNamespaces" . | fromJsonArray }}
+{{- range .Values.check.probeNamespaces }}
+{{- include "seaworthy.role" (list $ (print $name ":probe-pods") . $more.probe) }}
+{{- end }}
+{{- range include "seaworthy.probeFromNamespaces" . | fromJsonArray }}
 {{- include "seaworthy.role" (list $ (print $name ":probe") . $more.probeFrom) }}
 {{- end }}
-{{- if and $serves (or .Values.serve.tasks .Values.serve.testkubeNamespaces) }}
 {{- $workflows := include "seaworthy.workflowRules" (list . $more.workflows) | fromJsonArray }}
-{{- range concat .Values.serve.workflowNamespaces .Values.serve.testkubeNamespaces (include "seaworthy.taskNamespaces" . | fromJsonArray) | uniq }}
+{{- range include "seaworthy.jobNamespaces" . | fromJsonArray }}
 {{- $theirs := ternary $more.testkube list (has . $.Values.serve.testkubeNamespaces) }}
 {{- include "seaworthy.role" (list $ $name . (concat $workflows $theirs)) }}
-{{- end }}
 {{- end }}
 {{- end }}
