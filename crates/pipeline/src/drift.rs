@@ -15,14 +15,19 @@ use source::{Caveats, Environment, Loaded, Options};
 use std::path::{Path, PathBuf};
 use view::View;
 
+/// The fields are the arguments of the same names.
+#[derive(Clone, Copy)]
+pub struct DriftOptions<'a> {
+    pub declared: &'a [PathBuf],
+    pub since: Option<&'a Path>,
+    pub allow_empty: bool,
+    pub server_dry_run: bool,
+}
+
 /// Compares a cluster with the snapshot `since`, or with manifests, or else with its own Helm releases and last applied
 /// configurations.
-pub fn run(
-    input: &Input,
-    manifests: &[PathBuf],
-    since: Option<&Path>,
-    frontend: &dyn Frontend,
-) -> Result<Report, Failure> {
+pub fn run(input: &Input, options: DriftOptions<'_>, frontend: &dyn Frontend) -> Result<Report, Failure> {
+    let DriftOptions { declared: manifests, since, allow_empty, server_dry_run } = options;
     let Declared { mut declared, origins, unknown, caveats } = read(manifests, input)?;
     let earlier = since.map(|path| earlier(path, input)).transpose()?;
     let running = input.load_with_releases(frontend, None)?;
@@ -40,22 +45,27 @@ pub fn run(
             let (declared, unreadable) = declared_in_cluster(&running.view);
             let problem = |what| Problem::new(ProblemKind::CouldNotLook, what);
             draft.problems.extend(unreadable.into_iter().map(problem));
+            record_unread_declarations(&running.view, &mut draft);
             declared
         }
         None => declared,
     };
-    if declared.is_empty() && draft.problems.is_empty() {
+
+    if declared.is_empty() && allow_empty {
+        draft.headline = draft.headline.clone().passed("Nothing was compared");
+    } else if declared.is_empty() && draft.problems.is_empty() {
         let hint = "pass the manifests to compare with, such as: seaworthy drift manifests/";
         let what =
             "nothing to compare with: found no Helm release and no last-applied-configuration annotation";
         return Err(Failure::usage(what).hint(hint));
     }
 
-    if let Some(access) = input.live() {
+    if let Some(access) = input.live().filter(|_| server_dry_run) {
         merge(&access, &mut declared, &running, &mut draft, frontend)?;
     }
 
     let mut result = compare(&declared, &running.view);
+    result.partial = declared.is_empty() && allow_empty;
     if let Some(earlier) = &earlier {
         result = result.with_findings(added_since(&earlier.view, &running.view));
         draft.notes.extend(replaced_since(&earlier.view, &running.view));
@@ -64,6 +74,20 @@ pub fn run(
     draft.chapters.push(Chapter::of_checks("drift", "Drift", [result]));
     earlier.as_ref().map_or(&origins, |earlier| &earlier.origins).locate(&mut draft.chapters);
     Ok(draft.conclude())
+}
+
+/// An object that was not read may hold a declaration, so the result is not proven.
+fn record_unread_declarations(running: &View, draft: &mut Draft) {
+    let omission = if running.listed("secrets").is_err_and(|unread| !unread.is_not_given) {
+        "Helm releases were not compared, because Secrets could not be read"
+    } else if running.unread().iter().any(|unread| !unread.is_not_given) {
+        "some resources could not be read"
+    } else {
+        return;
+    };
+
+    draft.is_partial = true;
+    draft.omission = Some(omission.to_owned());
 }
 
 #[derive(Default)]

@@ -5,6 +5,7 @@ use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use crate::sources::SourceArgs;
 use clap::Args;
+use pipeline::drift::DriftOptions;
 use pipeline::failure::Failure;
 use std::path::PathBuf;
 
@@ -52,6 +53,14 @@ pub(crate) struct DriftArgs {
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
     since: Option<PathBuf>,
 
+    /// Exit with 0 if the cluster has no readable Helm release and no last applied configuration, as a scheduled run may need
+    #[arg(long, conflicts_with_all = ["declared", "since"])]
+    allow_empty: bool,
+
+    /// With false, do not ask the API server for the defaults of each manifest, which needs the verb patch
+    #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    server_dry_run: bool,
+
     #[command(flatten)]
     pub source: SourceArgs,
 
@@ -60,6 +69,13 @@ pub(crate) struct DriftArgs {
 }
 
 pub(crate) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, Failure> {
-    let report = pipeline::drift::run(&args.source.input(), &args.declared, args.since.as_deref(), console)?;
+    let options = DriftOptions {
+        declared: &args.declared,
+        since: args.since.as_deref(),
+        allow_empty: args.allow_empty,
+        server_dry_run: args.server_dry_run,
+    };
+
+    let report = pipeline::drift::run(&args.source.input(), options, console)?;
     Ok(CommandOutput::Report(Box::new(report)))
 }

@@ -108,6 +108,7 @@ pub use rule_file::upgrade_data::{AfterTimeout, NodeUpgrade, Platform, Regressio
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use services::ports::is_auxiliary_port;
 pub use settings::may_be_edited;
+pub use settings::old_logins::SecretReader;
 pub use upgrade::{
     ClusterVersion, InvalidVersion, NodePlatforms, UnknownPlatform, UpgradeData, add_on_change_findings,
     cluster_version, guards_pods, is_label_set_with_kubectl, must_admit, needs_releases,

@@ -2,6 +2,8 @@
 
 mod certificates;
 mod finalizers;
+pub(crate) mod old_logins;
+pub(crate) mod old_values;
 mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +33,7 @@ pub(crate) const CHECK: Check = Check {
         "serviceaccounts",
         "services",
         "nodes",
+        "pods",
         "priorityclasses.scheduling.k8s.io",
         "runtimeclasses.node.k8s.io",
         "roles.rbac.authorization.k8s.io",
@@ -86,6 +89,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     labels(context);
     certificates::judge(context);
+    old_values::judge(context);
     finalizers::judge(context);
     if count + configs.len() + bindings.len() == 0 && !context.has_found() {
         context.skip_without("deployments.apps", "workloads");

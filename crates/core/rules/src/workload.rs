@@ -29,6 +29,21 @@ pub(crate) fn top(object: &Value) -> Option<ObjectRef> {
     WorkloadRef::controller_of(object).map(object_ref)
 }
 
+/// The resources that scale workloads.
+pub(crate) const AUTOSCALERS: [&str; 2] = ["horizontalpodautoscalers.autoscaling", "scaledobjects.keda.sh"];
+
+pub(crate) fn autoscaler(view: &View, workload: &Value) -> Option<ObjectRef> {
+    let mut all = AUTOSCALERS.iter().flat_map(|resource| view.list_in(*resource, workload.namespace()));
+
+    let found = all.find(|autoscaler| {
+        let target = &autoscaler["spec"]["scaleTargetRef"];
+        // The kind is optional in a ScaledObject.
+        target["kind"].as_str().unwrap_or("Deployment") == workload.kind()
+            && target["name"] == workload.name()
+    });
+    found.map(ObjectRef::of)
+}
+
 /// Whether a workload currently desires pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DesiredState {

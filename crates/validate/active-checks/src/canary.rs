@@ -17,6 +17,8 @@ pub const PORT: u16 = 8080;
 const FILE: &str = "seaworthy-canary";
 /// The result of a successful query.
 pub const OK: &str = "ok";
+/// The result of `canary look` for a directory that it may not list. A space and the octal mode follow, except from older images.
+pub(crate) const DENIED: &str = "error: Permission denied";
 
 /// How long a NetworkPolicy, a Service or a DNS record may take to become effective.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -121,7 +123,15 @@ fn write(directory: &Path, text: &str) -> io::Result<()> {
 
 /// Reads the start of a directory and of one file in it. Returns the free and total bytes.
 fn inspect_volume(directory: &Path) -> io::Result<String> {
-    let mut entries = fs::read_dir(directory)?;
+    let mut entries = match fs::read_dir(directory) {
+        #[cfg(unix)]
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            let mode = std::os::unix::fs::MetadataExt::mode(&fs::metadata(directory)?);
+            return Ok(format!("{DENIED} {:o}", mode & 0o777));
+        }
+        entries => entries?,
+    };
+
     let first = entries
         .find_map(|entry| entry.ok().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file())));
     if let Some(entry) = first {

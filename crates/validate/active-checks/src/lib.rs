@@ -20,6 +20,7 @@ pub mod checks;
 pub mod codes;
 pub mod dependencies;
 mod error;
+mod identity;
 #[cfg(test)]
 mod manual_tests;
 mod pod;

@@ -1,5 +1,6 @@
 //! The pods of active checks, which run this binary with minimal privileges.
 
+use crate::identity::Identity;
 use object::{Value, value};
 
 /// The path of the binary in the image.
@@ -19,15 +20,15 @@ pub(crate) struct CanaryPod<'a> {
     pub role: &'a str,
     /// The PVCs to mount below `/volumes`, each with whether it is read-only.
     pub claims: Vec<(&'a str, bool)>,
-    /// The user id, instead of the default one.
-    pub user: Option<i64>,
+    /// The user and groups, instead of the default ones.
+    pub identity: Identity,
 }
 
 impl<'a> CanaryPod<'a> {
     /// Creates a pod that runs a command of [`crate::canary`].
     pub(crate) fn new(name: &'a str, args: &[&str]) -> Self {
         let args = ["canary"].iter().chain(args).map(|word| (*word).to_owned()).collect();
-        Self { name, args, node: None, role: name, claims: Vec::new(), user: None }
+        Self { name, args, node: None, role: name, claims: Vec::new(), identity: Identity::default() }
     }
 
     /// Returns the Pod, which [`steps::temporary_pod::TemporaryPod`] must complete.
@@ -59,7 +60,7 @@ impl<'a> CanaryPod<'a> {
                 "volumes": volumes,
             },
         });
-        pod.set_or_omit(&["spec", "securityContext", "runAsUser"], self.user);
+        self.identity.apply_to(&mut pod);
 
         if let Some(node) = self.node {
             let field = value!({"key": "metadata.name", "operator": "In", "values": [node]});

@@ -68,6 +68,7 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
         )
     });
     CheckResult::new("drift", "drift", "live objects match their manifests")
+        .with_stages(["drift"])
         .with_errors(summarize(&unknown).map(|(objects, reason)| format!("{objects}: {reason}")))
         .with_notes(notes)
         .with_looked_at(

@@ -70,6 +70,7 @@ pub(crate) fn finding_on(object: ObjectRef, found: &ProbeFinding) -> Finding {
 
 fn check(name: &str, target: &Target, result: &ProbeResult) -> CheckResult {
     CheckResult::new(name, LAYER, target.protocol.proves)
+        .with_stages(["dependency"])
         .with_findings(result.findings.iter().map(|found| finding(target, found)))
         .with_errors(result.unknown.iter().cloned())
 }

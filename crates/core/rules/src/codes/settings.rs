@@ -144,6 +144,21 @@ report::define_codes! {
         spreads_through: &[report::EdgeKind::Mounts],
     }
 
+    SECRET_CHANGED {
+        outcome: Warn,
+        requires: Some("secrets"),
+        meaning: "a Secret changed after the start of a container that gets it as variables or through a subPath",
+        example: "Deployment shop/orders: Secret \"db-login\" changed 3h ago, after container \"app\" started, which may still use its old values",
+        causes: &[
+            "A password or token was rotated, and nothing restarted the pods.",
+            "The tool that manages the Secret changed only a label or another key. Kubernetes records one time for all of a tool's fields.",
+        ],
+        why: "a container keeps the values that it started with, so its logins fail once those are revoked",
+        remedy: &["if the pods need the new values of the Secret, restart them"],
+        advice: &["To restart them with each change, put a checksum of the Secret into an annotation of the pod template."],
+        source: "tasks/inject-data-application/distribute-credentials-secure",
+    }
+
     SECRET_MISSING {
         outcome: Warn,
         requires: Some("secrets"),

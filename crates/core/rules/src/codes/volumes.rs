@@ -294,6 +294,22 @@ report::define_codes! {
         source: "concepts/storage/storage-classes",
     }
 
+    CLASS_DRIVER_MISSING {
+        outcome: Fail,
+        requires: Some("csinodes.storage.k8s.io"),
+        meaning: "the provisioner of the default StorageClass is not installed",
+        example: "StorageClass gp3: is the default StorageClass, but no node has its CSI driver ebs.csi.aws.com",
+        causes: &[
+            "The cluster was created with a StorageClass, but without the add-on for its CSI driver.",
+            "The node plugin of the driver does not start.",
+        ],
+        why: "a pod whose new PVC has no storageClassName cannot start",
+        remedy: &["install the driver, or make a working StorageClass the default", "kubectl describe csinodes"],
+        advice: &["To test each StorageClass with a new volume, run `seaworthy check --active=volumes`."],
+        parameters: &["pending-grace"],
+        source: "concepts/storage/storage-classes",
+    }
+
     CLASS_MANY_DEFAULTS {
         outcome: Warn,
         meaning: "more than one StorageClass is marked as the default",
@@ -307,6 +323,19 @@ report::define_codes! {
         advice: &["To remove it, run `kubectl annotate storageclass NAME storageclass.kubernetes.io/is-default-class-`."],
         source: "concepts/storage/storage-classes",
         is_drift: true,
+    }
+
+    CLASS_NONE {
+        outcome: Warn,
+        requires: Some("csinodes.storage.k8s.io"),
+        meaning: "the cluster has neither a StorageClass nor a PV",
+        example: "StorageClass default: the cluster has no StorageClass and no PV, so no PVC can be bound",
+        causes: &["The cluster was created with a tool that installs no storage, such as kubeadm."],
+        why: "the first workload with a PVC will stay Pending",
+        remedy: &["install a provisioner and create a default StorageClass for it"],
+        advice: &["If the cluster is meant to have no storage, waive the finding."],
+        parameters: &["pending-grace"],
+        source: "concepts/storage/storage-classes",
     }
 
     VOLUME_ATTACH_FAILED {

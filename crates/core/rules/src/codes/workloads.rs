@@ -461,6 +461,18 @@ report::define_codes! {
         caused_through: &[EdgeKind::Owns],
     }
 
+    WORKLOAD_SCALED {
+        outcome: Warn,
+        meaning: "a workload without an autoscaler was scaled after the last kubectl apply",
+        example: "Deployment shop/cart: was scaled to 1 replica, but the last applied configuration has 3 replicas",
+        causes: &["Someone ran `kubectl scale` or `kubectl edit`, for example during an incident, and did not undo it."],
+        why: "the workload does not have the capacity that its manifest declares, and the next kubectl apply will silently revert the change",
+        remedy: &["copy the number of replicas into the manifest, or apply the manifest again to undo the change"],
+        advice: &["To compare all fields, also those of Helm releases, run `seaworthy drift`."],
+        source: "tasks/manage-kubernetes-objects/declarative-config",
+        is_drift: true,
+    }
+
     WORKLOAD_UNAVAILABLE {
         outcome: Fail,
         meaning: "a Deployment has too few available replicas, or a StatefulSet has no ready replica",

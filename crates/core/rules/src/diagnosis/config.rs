@@ -6,7 +6,7 @@ use std::time::Duration;
 use object::{ObjectExt, Time, Value};
 use report::{Action, Finding, ObjectRef, ObservationKind};
 use view::managers::{FieldManager, writers};
-use view::{PodSpec, View, managed_by};
+use view::{View, managed_by};
 
 use super::rollout::AT_ONCE;
 use super::{Diagnoser, Onset, Patient, SKEW, observe};
@@ -15,6 +15,7 @@ use crate::container::{Container, containers};
 use crate::format::{listed, quoted_names};
 use crate::pods::required_objects;
 use crate::settings::last_applied;
+use crate::settings::old_values::{has_old_values, written_at};
 
 /// The time of a manager and that of its object's creation may differ by this much, although it is one write.
 const SAME_WRITE: Duration = Duration::from_secs(2);
@@ -73,24 +74,6 @@ fn old_values(view: &View, finding: &mut Finding, object: &Value) {
     }
 }
 
-/// See kubernetes.io, "Mounted ConfigMaps are updated automatically".
-fn has_old_values(pod: &Value, object: &Value) -> bool {
-    let spec = PodSpec::of_pod(pod);
-    let is_read_once = |at: usize| {
-        let mounts = spec.all_containers().flat_map(|container| container["volumeMounts"].items());
-        let own: Vec<&Value> = mounts.filter(|mount| mount["name"] == spec.volumes()[at]["name"]).collect();
-        !own.is_empty() && own.iter().all(|mount| !mount["subPath"].str().is_empty())
-    };
-
-    let mut uses = spec
-        .configuration()
-        .filter(|it| it.name == object.name() && it.kind.name() == object.kind())
-        .peekable();
-    uses.peek().is_some()
-        && uses.all(|it| it.volume().is_none_or(is_read_once))
-        && started_before_change(pod, object)
-}
-
 /// Says how to undo the change to a ConfigMap or Secret, or how to bring it into a pod that has not seen it.
 fn repair(view: &View, finding: &mut Finding, pod: &Value, object: &Value, failed_at_once: bool) {
     let config = ObjectRef::of(object);
@@ -130,7 +113,7 @@ fn repair(view: &View, finding: &mut Finding, pod: &Value, object: &Value, faile
 
 /// Returns whether no container of a pod has started since a ConfigMap or Secret was last written.
 fn started_before_change(pod: &Value, object: &Value) -> bool {
-    let written = written_at(object);
+    let written = written_at(object, &[]);
 
     containers(pod).iter().all(|container| {
         container.is_done(pod) || container.running_since().is_some_and(|start| Some(start) < written)
@@ -139,11 +122,6 @@ fn started_before_change(pod: &Value, object: &Value) -> bool {
 
 fn has_data(fields: &Value) -> bool {
     !fields["f:data"].is_null() || !fields["f:binaryData"].is_null()
-}
-
-/// Returns when the data of a ConfigMap or Secret was last written.
-pub(super) fn written_at(object: &Value) -> Option<Time> {
-    last_update(object, has_data).map(|(time, _)| time).or_else(|| created_at(object))
 }
 
 /// Returns the last write after an object's creation by a manager whose `fieldsV1` are of interest.

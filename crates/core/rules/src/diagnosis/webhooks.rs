@@ -5,12 +5,13 @@ use object::{ObjectExt, Selector, Value};
 use report::{Action, Finding, ObjectRef, ObservationKind};
 use view::View;
 
-use super::{Diagnoser, advise, config, observe};
+use super::{Diagnoser, advise, observe};
 use crate::api::webhooks::CONFIGURATIONS;
 use crate::causes::is_called_for_pods;
 use crate::container::containers;
 use crate::pods::required_objects;
 use crate::routes::certificate;
+use crate::settings::old_values::written_at;
 use crate::workload::DesiredState;
 use crate::{codes, workload};
 
@@ -87,7 +88,7 @@ fn old_certificate(view: &View, finding: &mut Finding, webhook: &Value, pod: &Va
         let pem = Base64::decode_vec(secret["data"]["tls.crt"].str()).unwrap_or_default();
         certificate::read(&String::from_utf8_lossy(&pem)).is_ok_and(|read| {
             let is_valid = (read.not_before..read.not_after).contains(&view.now());
-            is_valid && (read.not_before > started || config::written_at(secret) > Some(started))
+            is_valid && (read.not_before > started || written_at(secret, &[]) > Some(started))
         })
     };
     let mut used = required_objects(pod)

@@ -38,9 +38,17 @@ pub(super) fn waits_for_consumer(class: &Value) -> bool {
     class["volumeBindingMode"] == "WaitForFirstConsumer"
 }
 
+pub(super) fn is_default(class: &Value) -> bool {
+    DEFAULT.iter().any(|key| class.annotation(key) == Some("true"))
+}
+
 pub(super) fn has_default(view: &View) -> bool {
-    let is_default = |class: &Value| DEFAULT.iter().any(|key| class.annotation(key) == Some("true"));
     view.list("storageclasses.storage.k8s.io").any(is_default)
+}
+
+/// Returns the CSI driver that has replaced an in-tree provisioner, and any other provisioner itself.
+pub(super) fn migrated(provisioner: &str) -> &str {
+    MIGRATED.iter().find(|(old, _)| *old == provisioner).map_or(provisioner, |(_, new)| new)
 }
 
 /// Whether the provisioner of a StorageClass is installed.
@@ -67,12 +75,12 @@ impl Drivers {
 
 /// Looks for any sign of a provisioner: a CSIDriver, a node plugin, a PV that it created, its Lease, or a pod
 /// configured with its name. A non-CSI provisioner has no object of its own.
-fn driver(view: &View, class: &Value) -> Driver {
+pub(super) fn driver(view: &View, class: &Value) -> Driver {
     let provisioner = class["provisioner"].str();
     if provisioner == NONE {
         return Driver::NotNeeded;
     }
-    let migrated = MIGRATED.iter().find(|(old, _)| *old == provisioner).map_or(provisioner, |(_, new)| new);
+    let migrated = migrated(provisioner);
     let is_installed = has_csi_driver(view, migrated)
         || has_provisioned_volumes(view, provisioner)
         || has_provisioned_volumes(view, migrated)
@@ -94,10 +102,13 @@ fn driver(view: &View, class: &Value) -> Driver {
 }
 
 fn has_csi_driver(view: &View, name: &str) -> bool {
+    view.get("csidrivers.storage.k8s.io", "", name).is_some() || is_on_a_node(view, name)
+}
+
+pub(super) fn is_on_a_node(view: &View, name: &str) -> bool {
     let has_plugin =
         |node: &Value| node["spec"]["drivers"].items().iter().any(|driver| driver["name"] == name);
-    view.get("csidrivers.storage.k8s.io", "", name).is_some()
-        || view.list("csinodes.storage.k8s.io").any(has_plugin)
+    view.list("csinodes.storage.k8s.io").any(has_plugin)
 }
 
 fn has_provisioned_volumes(view: &View, name: &str) -> bool {

@@ -8,6 +8,7 @@ mod class;
 mod ordinal;
 mod pending;
 mod persistent;
+mod provisioning;
 mod resize;
 mod unused;
 mod users;
@@ -108,7 +109,11 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
     let has_run = pods.iter().any(|pod| !pod["status"]["phase"].is_null());
     if claims.is_empty() && volumes.is_empty() && attachments.is_empty() && (users.is_empty() || !has_run) {
-        return context.skip_without("persistentvolumeclaims", "PVCs or PVs");
+        provisioning::judge(context);
+        if !context.has_found() {
+            context.skip_without("persistentvolumeclaims", "PVCs or PVs");
+        }
+        return;
     }
 
     let bound = claims.iter().filter(|claim| claim.phase() == "Bound");
@@ -134,6 +139,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         resize::judge(context, claim, &users);
     }
     resize::defaults(context);
+    provisioning::judge(context);
 
     // A pod that is already reported for a failed attachment gets no Multi-Attach finding.
     let explained = attach::judge(context, &attachments, &users);
@@ -149,6 +155,7 @@ fn one_claim<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &Claim
         _ if claim.is_deleting() => deleting(context, claim, users),
         "Lost" => lost(context, claim, users),
         "Bound" if users.of_claim(claim).is_empty() => unused::judge(context, claim, users),
+        "Bound" => unused::judge_mounts(context, claim, users),
         _ => {}
     }
 }

@@ -4,12 +4,12 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, Note, ObjectRef, Outcome};
 
 use super::ordinal::{self, StatefulSetSlot};
-use super::users::ClaimUsers;
+use super::users::{ClaimUsers, claims_in_containers};
 use super::{UNUSED_FAIL, UNUSED_WARN};
 use crate::age::created_at;
 use crate::codes;
 use crate::context::CheckContext;
-use crate::workload::{DesiredState, WITH_TEMPLATES};
+use crate::workload::{AUTOSCALERS, DesiredState, WITH_TEMPLATES, autoscaler};
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     let namespace = claim.namespace();
@@ -30,14 +30,18 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
         return;
     }
     let since = idle_since(context, claim, users);
-    let Some(mut outcome) = severity(context, since) else { return };
+    let former = users.formerly_mounted_by(claim);
+
+    // No later pod of that workload will use the PVC, so there is nothing to wait for.
+    let Some(mut outcome) = severity(context, since).or(former.map(|_| Outcome::Warn)) else { return };
 
     // The creation time is only a bound: a pod that no longer exists may have used the PVC a minute ago.
     let is_recorded = claim.is_condition_true("Unused");
     let since = since.filter(|since| is_recorded || Some(*since) != created_at(claim));
-    let mut finding_title = match since {
-        Some(since) => format!("is Bound, but no pod has used it {}", context.since(since).lasted()),
-        None => {
+    let mut finding_title = match (former, since) {
+        (Some(workload), _) => unmounted_title(workload),
+        (None, Some(since)) => format!("is Bound, but no pod has used it {}", context.since(since).lasted()),
+        (None, None) => {
             format!("is Bound, but no pod uses it (created {}, last use unknown)", context.age(claim).ago())
         }
     };
@@ -50,8 +54,14 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
             format!("{finding_title}; Helm keeps it after an uninstall (helm.sh/resource-policy: keep)");
         outcome = Outcome::Warn;
     }
-    let finding = unused(claim, codes::CLAIM_UNUSED, outcome, finding_title, since)
-        .because("an unused volume costs money and uses storage quota")
+
+    let mut finding = unused(claim, codes::CLAIM_UNUSED, outcome, finding_title, since)
+        .because("an unused volume costs money and uses storage quota");
+    if let Some(workload) = former {
+        finding = with_former_user(finding, workload);
+    }
+
+    let finding = finding
         .remedy(format!(
             "kubectl -n {} describe persistentvolumeclaim {}",
             redact::shell_word(namespace),
@@ -59,6 +69,27 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
         ))
         .remedy("find the owner of the data; if it is no longer needed, back it up and delete the PVC");
     context.report(finding);
+}
+
+/// Reports a PVC that is still a volume of its pods, although a rollout has removed the mount.
+pub(super) fn judge_mounts(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
+    let Some(workload) = users.formerly_mounted_by(claim) else { return };
+    if users.of_claim(claim).iter().any(|pod| claims_in_containers(pod).contains(&claim.name())) {
+        return;
+    }
+
+    let finding = unused(claim, codes::CLAIM_UNUSED, Outcome::Warn, unmounted_title(workload), None);
+    context.report(with_former_user(finding, workload));
+}
+
+fn unmounted_title(workload: &ObjectRef) -> String {
+    format!("is Bound, but {workload} no longer mounts it, although an earlier revision did")
+}
+
+fn with_former_user(finding: Finding, workload: &ObjectRef) -> Finding {
+    finding
+        .because("the workload cannot read this data, and what it writes instead may be lost with its pod")
+        .remedy(format!("if {workload} still needs the data, restore the volume and its volumeMount"))
 }
 
 fn unused(claim: &Value, code: Code, outcome: Outcome, title: String, since: Option<Time>) -> Finding {
@@ -224,10 +255,10 @@ fn beyond(
         place.wanted()
     );
     let consequence = || format!("cannot check whether an HPA may need PVC {} again", claim.full_name());
-    if let Some(scaler) = scaler(context, place.set) {
+    if let Some(scaler) = autoscaler(context.view(), place.set) {
         title = format!("{title}; {scaler} may scale up again");
         outcome = Outcome::Warn;
-    } else if !context.knows(SCALERS[0], claim.namespace(), consequence) {
+    } else if !context.knows(AUTOSCALERS[0], claim.namespace(), consequence) {
         title = format!("{title}; an HPA may scale up again");
         outcome = Outcome::Warn;
     }
@@ -247,18 +278,4 @@ fn beyond(
              the PVC",
         );
     context.report(finding);
-}
-
-/// The resources that scale workloads.
-const SCALERS: [&str; 2] = ["horizontalpodautoscalers.autoscaling", "scaledobjects.keda.sh"];
-
-/// Finds an autoscaler that may scale the StatefulSet up again.
-fn scaler(context: &CheckContext<'_>, set: &Value) -> Option<String> {
-    let view = context.view();
-    let mut all = SCALERS.iter().flat_map(|resource| view.list_in(*resource, set.namespace()));
-    all.find(|scaler| {
-        let target = &scaler["spec"]["scaleTargetRef"];
-        target["kind"] == "StatefulSet" && target["name"] == set.name()
-    })
-    .map(|scaler| ObjectRef::of(scaler).to_string())
 }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
 use report::ObjectRef;
-use view::PodSpec;
+use view::{PodSpec, View};
 
 use crate::context::CheckContext;
-use crate::workload::Template;
+use crate::workload::{self, Template};
 
 type ByClaim<'a> = BTreeMap<&'a str, BTreeMap<String, Vec<&'a Value>>>;
 
@@ -19,6 +19,8 @@ pub(super) struct ClaimUsers<'a> {
     templates: BTreeMap<(&'a str, &'a str), Template<'a>>,
     /// The pods of each PVC in the previous view.
     earlier: ByClaim<'a>,
+    /// The Deployments that mount a PVC only in earlier revisions, by its namespace and name.
+    former: BTreeMap<(&'a str, &'a str), ObjectRef>,
 }
 
 impl<'a> ClaimUsers<'a> {
@@ -35,6 +37,7 @@ impl<'a> ClaimUsers<'a> {
             live: by_claim(live),
             ended: by_claim(ended),
             templates,
+            former: former_users(context.view()),
             earlier: by_claim(earlier.filter(|pod| !pod.is_finished())),
         }
     }
@@ -42,6 +45,11 @@ impl<'a> ClaimUsers<'a> {
     /// The workload whose template uses a PVC.
     pub(super) fn template_using(&self, claim: &Value) -> Option<Template<'a>> {
         self.templates.get(&(claim.namespace(), claim.name())).copied()
+    }
+
+    pub(super) fn formerly_mounted_by<'u>(&'u self, claim: &'u Value) -> Option<&'u ObjectRef> {
+        let former: &BTreeMap<(&str, &str), ObjectRef> = &self.former;
+        former.get(&(claim.namespace(), claim.name()))
     }
 
     /// Returns whether a pod used the PVC in the previous view.
@@ -79,6 +87,36 @@ impl<'a> ClaimUsers<'a> {
         let pods = self.of_claim(claim).iter().map(|pod| ObjectRef::of(pod));
         [ObjectRef::of(claim)].into_iter().chain(pods).collect()
     }
+}
+
+fn former_users(view: &View) -> BTreeMap<(&str, &str), ObjectRef> {
+    let mut former = BTreeMap::new();
+
+    for revision in view.list("replicasets.apps") {
+        for claim in claims_in_containers(revision) {
+            let Some(current) = workload::top(revision).and_then(|owner| workload::get(view, &owner)) else {
+                continue;
+            };
+
+            if !claims_in_containers(current).contains(&claim) {
+                former.insert((revision.namespace(), claim), ObjectRef::of(current));
+            }
+        }
+    }
+    former
+}
+
+/// Returns the PVCs that a container of a pod or workload mounts, or gets as a device.
+pub(super) fn claims_in_containers(object: &Value) -> Vec<&str> {
+    let Some(spec) = PodSpec::of(object) else { return Vec::new() };
+    let is_used = |volume: &Value| {
+        spec.all_containers().any(|container| {
+            let mut uses = container["volumeMounts"].items().iter().chain(container["volumeDevices"].items());
+            uses.any(|used| used["name"] == volume["name"])
+        })
+    };
+
+    spec.volumes().iter().filter_map(|volume| view::claim_name(volume).filter(|_| is_used(volume))).collect()
 }
 
 fn by_claim<'a>(pods: impl IntoIterator<Item = &'a Value>) -> ByClaim<'a> {

@@ -9,6 +9,7 @@ mod jobs;
 mod probes;
 pub(crate) mod rejected;
 mod rollout;
+mod scaled;
 
 use crate::check::{Check, Layer, Stage};
 use crate::codes;
@@ -76,5 +77,6 @@ fn evaluate(context: &mut CheckContext<'_>) {
     invariants::judge(context);
     for template in context.indexes().all_templates() {
         probes::judge(context, &template);
+        scaled::judge(context, template.workload);
     }
 }

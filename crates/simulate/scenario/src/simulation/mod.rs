@@ -140,12 +140,21 @@ pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<Ini
     Ok(state.after(&run_scenario(state, scenario, &Settings::default(), seed, &RecordOptions::default())?))
 }
 
+/// These codes rest on CSINodes, the times of field managers and kubectl's annotation, which a copy does not keep up.
+const NOT_SIMULATED: [report::Code; 4] = [
+    rules::codes::CLASS_DRIVER_MISSING,
+    rules::codes::CLASS_NONE,
+    rules::codes::SECRET_CHANGED,
+    rules::codes::WORKLOAD_SCALED,
+];
+
 /// Returns the findings of all built-in checks. [`RuleComparison`] evaluates the user's rules.
 pub fn findings(view: &View, parameters: &Parameters) -> Vec<Finding> {
     let parameters = parameters.clone().with_rules(RuleSet::default()).with_grace(rules::GracePeriods::Quiet);
 
     let results = rules::run_all(view, None, &parameters, &[]);
-    results.into_iter().flat_map(|result| result.findings).collect()
+    let findings = results.into_iter().flat_map(|result| result.findings);
+    findings.filter(|finding| !NOT_SIMULATED.iter().any(|code| finding.code == *code)).collect()
 }
 
 /// Returns whether a finding is about an object that is not in the input.

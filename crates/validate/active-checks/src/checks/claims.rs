@@ -1,15 +1,18 @@
 //! Checks that the PVCs in use are readable on their nodes and have free space.
 
 use super::{Check, CheckResults, parse_lines};
+use crate::canary::DENIED;
 use crate::codes;
 use crate::error::ActiveCheckError;
+use crate::identity::Identity;
 use crate::pod::CanaryPod;
 use crate::resources::{CLAIMS, PODS, TestResources};
 use futures_util::future::join_all;
 use kubeclient::pods::{PodError, is_running_normally};
 use object::{CollectMap, ObjectExt, Value};
-use report::ObjectRef;
+use report::{Gap, GapKind, ObjectRef, Outcome};
 use std::collections::BTreeMap;
+use view::PodSpec;
 
 pub(super) static CHECK: Check = Check {
     name: "claims",
@@ -25,8 +28,40 @@ const CLAIMS_PER_POD_MAX: usize = 10;
 /// The threshold of `KubePersistentVolumeFillingUp` in kubernetes-mixin.
 const FREE_PERCENT_MIN: u64 = 3;
 
-/// The namespace, node and user of the pod that mounts a PVC.
-type MountGroup = (String, String, Option<i64>);
+/// Where and how an application mounts a PVC.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct MountGroup {
+    namespace: String,
+    node: String,
+    identity: Identity,
+    /// Without this, it has only a `subPath`, and needs no access to the top directory.
+    mounts_top: bool,
+}
+
+impl MountGroup {
+    fn of(pod: &Value, claim: &str) -> Self {
+        let spec = PodSpec::of_pod(pod);
+        let is_of_claim = |mount: &&Value| {
+            let mut volumes = spec.volumes().iter().filter(|volume| volume["name"] == mount["name"]);
+            volumes.any(|volume| view::mounted_claim(pod, volume).is_some_and(|name| name == claim))
+        };
+
+        let mut group = Self {
+            namespace: pod.namespace().to_owned(),
+            node: pod.node_name().to_owned(),
+            identity: Identity::of(pod, &Value::Null),
+            mounts_top: false,
+        };
+        for container in spec.containers() {
+            if let Some(mount) = container["volumeMounts"].items().iter().find(is_of_claim) {
+                group.identity = Identity::of(pod, container);
+                group.mounts_top = mount["subPath"].str().is_empty() && mount["subPathExpr"].str().is_empty();
+                break;
+            }
+        }
+        group
+    }
+}
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
     let listed = async {
@@ -55,37 +90,50 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     }
 
     let test_pods = (0..).zip(groups).map(async |(nth, (mount, claims))| {
-        let (namespace, node, user) = mount;
+        let MountGroup { namespace, node, identity, .. } = mount;
         let directories: Vec<String> = claims.iter().map(|claim| format!("/volumes/{claim}")).collect();
         let args: Vec<&str> = ["look"].into_iter().chain(directories.iter().map(String::as_str)).collect();
         let name = format!("{}-{nth}", resources.namespace);
         let claims = claims.iter().map(|claim| (claim.as_str(), true)).collect();
-        let pod = CanaryPod { node: Some(node), user: *user, claims, ..CanaryPod::new(&name, &args) };
-        (namespace, directories.clone(), resources.run_pod(namespace, &pod).await)
+        let pod = CanaryPod {
+            node: Some(node),
+            identity: identity.clone(),
+            claims,
+            ..CanaryPod::new(&name, &args)
+        };
+        (mount, directories.clone(), resources.run_pod(namespace, &pod).await)
     });
 
-    for (namespace, directories, output_of_pod) in join_all(test_pods).await {
+    for (mount, directories, output_of_pod) in join_all(test_pods).await {
+        let namespace = &mount.namespace;
         match output_of_pod {
             // The pod has mounted all of its PVCs, and hangs while reading one.
             Err(ActiveCheckError::Pod(PodError::TimedOut { pod })) if is_running_normally(&pod) => {
                 for directory in &directories {
-                    evaluate(&mut results, namespace, directory, "the read timed out");
+                    evaluate(&mut results, mount, directory, "the read timed out");
                 }
             }
             Ok(text) => parse_lines(&text)
-                .for_each(|(directory, output)| evaluate(&mut results, namespace, directory, output)),
+                .for_each(|(directory, output)| evaluate(&mut results, mount, directory, output)),
             Err(error) => results.errors.push(format!(
                 "cannot check the PVCs in namespace {namespace}, because the test pod did not run: {error}"
             )),
         }
     }
 
+    if results.gaps.len() == count {
+        return results.skip("the test pods may read none of the PVCs");
+    }
     results
 }
 
-fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output: &str) {
+fn evaluate(results: &mut CheckResults, mount: &MountGroup, directory: &str, output: &str) {
     let name = directory.trim_start_matches("/volumes/");
-    let claim = ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
+    let claim = ObjectRef::new("v1", "PersistentVolumeClaim", &mount.namespace, name);
+    if let Some(mode) = output.strip_prefix(DENIED) {
+        return evaluate_denial(results, mount, claim, u32::from_str_radix(mode.trim(), 8).ok());
+    }
+
     let numbers = output
         .split_once(' ')
         .and_then(|(free, all)| Some((free.parse::<u64>().ok()?, all.parse::<u64>().ok()?)));
@@ -96,13 +144,37 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
             results.add_finding(codes::ACTIVE_CLAIM_FULL, claim, title);
         }
         Some(_) => {}
-        // The volume is mounted, but belongs to another user.
-        None if output.contains("Permission denied") => {}
         None => results.add_finding(
             codes::ACTIVE_CLAIM_UNREADABLE,
             claim,
             format!("the volume is mounted but cannot be read: {output}"),
         ),
+    }
+}
+
+/// Decides whether the application is denied too, or has permissions that the test pod lacks.
+fn evaluate_denial(results: &mut CheckResults, mount: &MountGroup, claim: ObjectRef, mode: Option<u32>) {
+    match mode.filter(|_| mount.mounts_top) {
+        Some(mode) if mount.identity.is_denied_too(mode) => {
+            let title = format!(
+                "the volume is mounted, but its pod's user cannot read it: permission denied (mode {mode:03o})"
+            );
+            results.add_finding(codes::ACTIVE_CLAIM_UNREADABLE, claim, title);
+        }
+        // The application may run as root.
+        Some(mode) if mode & 0o111 == 0 => {
+            let title = format!(
+                "the volume is mounted, but only root can read it: permission denied (mode {mode:03o})"
+            );
+            let mut finding = codes::ACTIVE_CLAIM_UNREADABLE.finding(claim, title);
+            finding.outcome = Outcome::Warn;
+            results.findings.push(finding);
+        }
+        _ => {
+            let reason =
+                "the test pod may not read it, but the application may have another user or a subPath";
+            results.gaps.push(Gap::new(GapKind::NotVerified, claim.to_string(), reason).about(claim));
+        }
     }
 }
 
@@ -134,12 +206,51 @@ fn mounted(
                 ));
             } else if !seen.contains(&(namespace, name.clone())) {
                 seen.push((namespace, name.clone()));
-                let user = pod["spec"]["securityContext"]["runAsUser"].as_i64();
-                let mount =
-                    (namespace.to_owned(), pod.node_name().to_owned(), user.filter(|user| *user != 0));
-                mounts.entry(mount).or_default().push(name);
+                mounts.entry(MountGroup::of(pod, &name)).or_default().push(name);
             }
         }
     }
     (mounts, left_out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::value;
+
+    #[test]
+    fn a_denied_read_is_a_finding_or_a_gap() {
+        let cases = [
+            (value!({"runAsUser": 1000}), "", "0", Some(Outcome::Fail)),
+            (value!({"runAsUser": 1000}), "", "700", Some(Outcome::Fail)),
+            (value!({"runAsUser": 1000, "runAsGroup": 1000}), "", "770", Some(Outcome::Fail)),
+            (value!({}), "", "0", Some(Outcome::Warn)),
+            (value!({}), "", "700", None),
+            (value!({"runAsUser": 0}), "", "700", None),
+            (value!({"runAsUser": 1000}), "", "770", None),
+            (value!({"runAsUser": 1000}), "files", "700", None),
+            (value!({"runAsUser": 1000}), "", "(os error 13)", None),
+        ];
+
+        for (security, sub_path, mode, expected) in cases {
+            let pod = value!({"spec": {
+                "containers": [
+                    {"name": "proxy", "securityContext": {"runAsUser": 1337}},
+                    {"name": "app", "securityContext": security, "volumeMounts": [{"name": "data", "subPath": sub_path}]},
+                ],
+                "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "files"}}],
+            }});
+
+            let mut results = CheckResults::default();
+            evaluate(
+                &mut results,
+                &MountGroup::of(&pod, "files"),
+                "/volumes/files",
+                &format!("{DENIED} {mode}"),
+            );
+
+            assert_eq!(results.findings.first().map(|finding| finding.outcome), expected, "{mode}: {pod}");
+            assert_eq!(results.gaps.is_empty(), expected.is_some(), "{mode}: {pod}");
+        }
+    }
 }

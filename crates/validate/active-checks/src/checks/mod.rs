@@ -9,7 +9,8 @@ mod volumes;
 use crate::error::ActiveCheckError;
 use crate::resources::{NODES, TestResources};
 use object::{ObjectExt, Value};
-use report::{CheckResult, Code, Finding, ObjectRef, Rule};
+use report::{CheckResult, Code, Finding, Gap, ObjectRef, Rule};
+use rules::Stage;
 use std::pin::Pin;
 use steps::temporary_pod::is_linux;
 
@@ -27,6 +28,9 @@ pub struct Check {
     run: for<'a> fn(&'a TestResources<'a>, CheckResults) -> CheckFuture<'a>,
 }
 
+/// The active checks test what a new or upgraded cluster must provide.
+const STAGES: [&str; 2] = [Stage::Provisioning.as_str(), Stage::PostUpgrade.as_str()];
+
 type CheckFuture<'a> = Pin<Box<dyn Future<Output = CheckResults> + 'a>>;
 
 /// All checks, in report order. It is a static so that dependent crates do not instantiate their code again.
@@ -35,22 +39,29 @@ pub static CHECKS: &[&Check] =
 
 impl Check {
     pub(crate) async fn run<'a>(&'static self, resources: &'a TestResources<'a>) -> CheckResult {
-        let results =
-            CheckResults { findings: Vec::new(), errors: Vec::new(), notes: Vec::new(), skipped: None };
-        let results = (self.run)(resources, results).await;
-        let result = CheckResult::new(&format!("active-{}", self.name), self.layer, self.proves)
+        let mut results = (self.run)(resources, CheckResults::default()).await;
+        for finding in &mut results.findings {
+            finding.stages = STAGES.map(str::to_owned).to_vec();
+        }
+
+        let mut result = CheckResult::new(&format!("active-{}", self.name), self.layer, self.proves)
+            .with_stages(STAGES)
             .with_findings(results.findings)
             .with_errors(results.errors)
             .with_notes(results.notes);
+        result.gaps = results.gaps;
+
         results.skipped.map_or(result.clone(), |reason| result.with_skipped(reason))
     }
 }
 
 /// The findings, errors and notes that a check has collected.
+#[derive(Default)]
 pub(crate) struct CheckResults {
     findings: Vec<Finding>,
     errors: Vec<String>,
     notes: Vec<String>,
+    gaps: Vec<Gap>,
     skipped: Option<String>,
 }
 

@@ -10,10 +10,11 @@ report::define_codes! {
         causes: &[
             "The storage backend, such as an NFS server, is unreachable.",
             "The mount is stale, or the file system has I/O errors.",
+            "The owner or mode of the volume does not allow the pod's user, for example after a restore.",
         ],
         why: "the pod is Running, but it cannot access its data",
         remedy: &[
-            "check the storage backend and the CSI driver on the node",
+            "check the owner and mode of the volume, the storage backend, and the CSI driver on the node",
             "restart the pod to mount the volume again",
         ],
         advice: &["Also read the log of the CSI driver on the node."],

@@ -94,8 +94,8 @@ impl<'f> Executor<'f> {
 
     /// Returns the scope with `passed`, `failed` and the other status variables. With `own`, they describe
     /// that step.
-    fn status_scope(&self, own: Option<&StepResult>) -> Scope {
-        let mut scope = self.scope.clone().with("always", true).with("never", false);
+    pub(super) fn status_scope(&self, scope: &Scope, own: Option<&StepResult>) -> Scope {
+        let mut scope = scope.clone().with("always", true).with("never", false);
         let has_failed = self.has_failed;
         let words = [
             ("passed", !has_failed),
@@ -124,7 +124,12 @@ impl<'f> Executor<'f> {
         scope
     }
 
-    fn evaluate_condition(&self, step: &Step, condition: &str, scope: Scope) -> Result<bool, StepError> {
+    pub(super) fn evaluate_condition(
+        &self,
+        step: &Step,
+        condition: &str,
+        scope: Scope,
+    ) -> Result<bool, StepError> {
         let mut scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.config);
         if condition.contains("env.") {
             let container = object::value!({"env": step.container["env"].clone(), "envFrom": step.container["envFrom"].clone()});
@@ -145,14 +150,16 @@ impl<'f> Executor<'f> {
 
         let skip_reason = match &step.condition {
             None => self.group_has_failed.then(|| "an earlier step failed".to_owned()),
-            Some(condition) => match self.evaluate_condition(step, condition, self.status_scope(None)) {
-                Ok(true) => None,
-                Ok(false) => Some(format!("the condition is false: {condition}")),
-                Err(error) => {
-                    result.abort(format!("could not evaluate the condition {condition}: {error}"));
-                    return result;
+            Some(condition) => {
+                match self.evaluate_condition(step, condition, self.status_scope(&self.scope, None)) {
+                    Ok(true) => None,
+                    Ok(false) => Some(format!("the condition is false: {condition}")),
+                    Err(error) => {
+                        result.abort(format!("could not evaluate the condition {condition}: {error}"));
+                        return result;
+                    }
                 }
-            },
+            }
         };
 
         let canceled = || {
@@ -212,7 +219,7 @@ impl<'f> Executor<'f> {
             }
 
             let until = step.retry.as_ref().map_or("always", |retry| retry.until.as_str());
-            match self.evaluate_condition(step, until, self.status_scope(Some(&result))) {
+            match self.evaluate_condition(step, until, self.status_scope(&self.scope, Some(&result))) {
                 Ok(false) if outer_cancel.reason().is_none() => {}
                 Ok(_) => break,
                 Err(error) => {
@@ -330,8 +337,11 @@ impl<'f> Executor<'f> {
     }
 
     fn command(&mut self, step: &Step, container: &Value, result: &mut StepResult) -> Result<(), StepError> {
-        let mut scope =
-            content::with_runtime_functions(self.status_scope(None), &self.sandbox, &self.run.config);
+        let mut scope = content::with_runtime_functions(
+            self.status_scope(&self.scope, None),
+            &self.sandbox,
+            &self.run.config,
+        );
         if container["shell"].str().contains(".results")
             || container["env"].items().iter().any(|env| env["value"].str().contains(".results"))
         {

@@ -7,10 +7,11 @@ use super::result::{StepResult, StepStatus};
 use super::sandbox::{ContainerTask, ExitOutcome, Sandbox, SandboxSpec};
 use super::task::{outline, render_all};
 use super::{CancelReason, CancelToken, RunEvent, content};
-use crate::expression::{render, text};
+use crate::expression::{Scope, render, text};
 use crate::interpolate::interpolate_any;
 use crate::plan::{Action, Step};
 use object::{Value, value};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
@@ -21,6 +22,8 @@ const STARTUP_GRACE: Duration = Duration::from_millis(300);
 const DEFAULT_TIMEOUT: Duration = Duration::from_mins(5);
 /// The upper limit for `periodSeconds`.
 const PERIOD_MAX: Duration = Duration::from_secs(10);
+/// How many of its last lines a service keeps until its `logs` condition can be evaluated.
+const HELD_LINES_MAX: usize = 1000;
 
 struct RunningService {
     name: String,
@@ -31,6 +34,19 @@ struct RunningService {
     sandbox: Arc<dyn Sandbox>,
     cancel: CancelToken,
     outcome: Mutex<Option<ExitOutcome>>,
+    /// The variables of this instance, such as `index`.
+    scope: Scope,
+    held_lines: Mutex<VecDeque<String>>,
+}
+
+impl RunningService {
+    fn hold(&self, line: &str) {
+        let mut held = self.held_lines.lock().unwrap_or_else(PoisonError::into_inner);
+        if held.len() == HELD_LINES_MAX {
+            held.pop_front();
+        }
+        held.push_back(line.to_owned());
+    }
 }
 
 impl Executor<'_> {
@@ -61,11 +77,18 @@ impl Executor<'_> {
         let run = self.run;
         std::thread::scope(|threads| {
             for service in &all {
-                threads.spawn(|| {
-                    let shows_logs = !matches!(service.spec["logs"].as_str(), None | Some("never" | "false"));
+                // If the result of the step makes no difference, the lines need not wait for it.
+                let streams = [StepStatus::Passed, StepStatus::Failed].into_iter().all(|status| {
+                    let assumed = StepResult { status, ..StepResult::default() };
+                    self.shows_log(service, step, &assumed).unwrap_or(false)
+                });
+
+                threads.spawn(move || {
                     let on_line = |line: &str| {
-                        if shows_logs {
+                        if streams {
                             (run.on_event)(RunEvent::Line(&service.name, line));
+                        } else {
+                            service.hold(line);
                         }
                     };
 
@@ -96,14 +119,48 @@ impl Executor<'_> {
             }
         });
 
-        for service in all {
+        for service in &all {
             Self::report_exit(service, result);
+        }
+        for service in &all {
+            self.print_held_lines(service, step, result);
+        }
+    }
+
+    /// Evaluates the `logs` condition of a service for a result of its step.
+    fn shows_log(
+        &self,
+        service: &RunningService,
+        step: &Step,
+        result: &StepResult,
+    ) -> Result<bool, StepError> {
+        let condition = &service.spec["logs"];
+        if condition.is_null() {
+            return Ok(false);
+        }
+        self.evaluate_condition(step, &text(condition), self.status_scope(&service.scope, Some(result)))
+    }
+
+    fn print_held_lines(&self, service: &RunningService, step: &Step, result: &StepResult) {
+        let print = |line: &str| (self.run.on_event)(RunEvent::Line(&service.name, line));
+
+        match self.shows_log(service, step, result) {
+            Ok(false) => return,
+            Ok(true) => {}
+            Err(error) => {
+                print(&format!("could not evaluate the condition of logs, so the log is shown: {error}"))
+            }
+        }
+
+        let held = service.held_lines.lock().unwrap_or_else(PoisonError::into_inner);
+        for line in &*held {
+            print(line);
         }
     }
 
     /// Fails or aborts the step if a service ended with an error before it was stopped.
-    fn report_exit(service: RunningService, result: &mut StepResult) {
-        let outcome = service.outcome.into_inner().unwrap_or_else(PoisonError::into_inner);
+    fn report_exit(service: &RunningService, result: &mut StepResult) {
+        let outcome = service.outcome.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let (status, reason) = match outcome {
             None | Some(ExitOutcome::Exited(0) | ExitOutcome::Stopped(_)) => return,
             Some(ExitOutcome::Exited(code)) => {
@@ -181,6 +238,8 @@ impl Executor<'_> {
                 sandbox,
                 cancel,
                 outcome: Mutex::default(),
+                scope,
+                held_lines: Mutex::default(),
             });
         }
 
