@@ -8,7 +8,7 @@ use rules::baseline::Baseline;
 use std::path::Path;
 
 /// Four times the size of the report of a very unhealthy cluster with 150,000 pods.
-const BYTES_MAX: u64 = 512 << 20;
+pub(crate) const BYTES_MAX: u64 = 512 << 20;
 
 /// Reads a report that `--save-baseline` or `--format json` wrote. A file that does not exist yet is an empty baseline.
 pub(crate) fn read(path: &Path, command: &str) -> Result<Baseline, Failure> {

@@ -118,6 +118,11 @@ impl CheckArgs {
         let checks = CheckOptions {
             active: self.active.wanted()?,
             probe: self.active.probe,
+            probe_namespaces: self.active.probe_namespaces.clone(),
+            probe_changed: std::env::var_os("SEAWORTHY_PROBE_CHANGED").is_some_and(|value| value == "true"),
+            previous_report: std::env::var_os("SEAWORTHY_PREVIOUS_REPORT")
+                .filter(|path| !path.is_empty())
+                .map(Into::into),
             dry_run: self.active.dry_run,
             image: canary::image(self.active.image.as_deref()),
             pull_secrets: canary::pull_secrets(),

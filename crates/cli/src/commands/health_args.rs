@@ -76,7 +76,7 @@ pub(super) struct HealthArgs {
     advice: bool,
 
     /// A file or directory with an earlier export of the cluster's objects. Seaworthy uses the export to count recent
-    /// container restarts
+    /// container restarts. For check --probe, it can instead be the JSON report of the previous run
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 

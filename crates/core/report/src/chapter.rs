@@ -10,7 +10,8 @@ use crate::figure::number;
 use crate::headline::KINDS_MAX;
 use crate::phrase::plural;
 use crate::{
-    Chart, Examined, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, Standing, Table, TooNew,
+    Chart, Examined, Figure, Finding, Gap, Note, NoteKind, ObjectRef, Outcome, ProbeRecord, Standing, Table,
+    TooNew,
 };
 
 /// The number of objects of one resource that a check read.
@@ -97,6 +98,9 @@ pub struct CheckResult {
     /// The objects that have no finding but are not healthy. They are taken from the notes when a report is concluded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsettled: Vec<ObjectRef>,
+    /// The result of each call or route, if the check probes them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub probes: Vec<ProbeRecord>,
     /// What it did not cover. The report collects these in its coverage record.
     #[serde(skip)]
     pub gaps: Vec<Gap>,
@@ -121,6 +125,7 @@ impl CheckResult {
             too_new: Vec::new(),
             notes: Vec::new(),
             unsettled: Vec::new(),
+            probes: Vec::new(),
             gaps: Vec::new(),
         }
     }

@@ -148,6 +148,13 @@ pub(super) fn defined_names(paths: &[PathBuf]) -> BTreeSet<(&'static str, String
     names
 }
 
+impl ClientConfig {
+    /// Returns whether this process runs in a pod of the selected cluster, and can therefore reach its pods and Services.
+    pub fn is_own_cluster(&self) -> bool {
+        self.in_cluster && resolve(self).is_ok_and(|context| context.name.is_none())
+    }
+}
+
 /// Reads the kubeconfigs and resolves the selected context.
 pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenError> {
     let mut files = Vec::new();

@@ -3,6 +3,7 @@
 mod in_trial;
 mod logs;
 mod only;
+mod previous;
 mod probes;
 mod required;
 mod usage;
@@ -15,12 +16,12 @@ use crate::load::namespaces;
 use crate::stages::{Cluster, Job, Needs, Pipeline};
 use active_checks::dependencies::{self, Reach};
 use object::Time;
-use report::{Chapter, CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Table};
+use previous::Previous;
+use report::{Chapter, CheckResult, Draft, Gap, GapKind, Table};
 use rules::baseline::{Baseline, FindingChange};
 use rules::calls::CallGraph;
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, FileRule, Layer, Rule, Stage};
-use source::{LoadProblem, Loaded};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -47,10 +48,15 @@ pub struct CheckOptions {
     /// Whether the checks are only listed, which includes those that must otherwise be named.
     pub list: bool,
     pub previous: Option<PathBuf>,
+    /// The report that `serve` passes. Unlike `previous`, it may be missing or damaged.
+    pub previous_report: Option<PathBuf>,
     pub without_secrets: bool,
     pub require_secrets: Option<bool>,
     pub active: Vec<&'static active_checks::Check>,
     pub probe: Option<Reach>,
+    pub probe_namespaces: Vec<String>,
+    /// Whether only the workloads with new pods since the previous report are probed.
+    pub probe_changed: bool,
     pub dry_run: bool,
     pub image: String,
     pub pull_secrets: Vec<String>,
@@ -211,14 +217,8 @@ impl<'a> Checks<'a> {
                 .push(Failure::unchecked(format!("--require-secrets is set, but {unread}")).problem());
         }
 
-        let options = source::Options { namespace: cluster.input.namespace(), ..source::Options::default() };
-        let previous =
-            self.options.previous.as_deref().map(|path| source::read_path(path, &options)).transpose()?;
-        if let Some(previous) = &previous {
-            note_previous(draft, previous);
-        }
-
-        let earlier = previous.as_ref().map(|loaded| &loaded.view);
+        let previous = Previous::read(cluster, &self.options, draft)?;
+        let earlier = previous.objects.as_ref().map(|loaded| &loaded.view);
         let parameters = &cluster.pipeline.config.parameters;
         let observe = |views: &[View]| {
             let results = views.iter().map(|view| rules::observe(view, earlier, parameters, &self.names));
@@ -238,7 +238,7 @@ impl<'a> Checks<'a> {
         }
 
         // The probes are the last evidence. A cause may be in any of the namespaces that were read.
-        probes::run(cluster, &self.options, &mut results)?;
+        probes::run(cluster, &self.options, previous.report.as_ref(), &mut results)?;
         let logs = views.first().and_then(View::logs).cloned();
         let all = logs.into_iter().fold(cluster.loaded.view.clone(), View::with_logs);
         let all = measured.usage.iter().cloned().fold(all, View::with_usage);
@@ -395,18 +395,4 @@ fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -
         rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code.as_str()).collect()
     };
     wanted.iter().flat_map(of_check).collect()
-}
-
-/// Adds a note about the `--previous` input, and its read errors.
-fn note_previous(draft: &mut Draft, previous: &Loaded) {
-    let objects = previous.objects;
-    let then = previous.view.now().rfc3339();
-    draft.notes.push(format!(
-        "restarts are counted since {then} (--previous has {})",
-        report::plural(objects, "object")
-    ));
-    let message = |problem: &LoadProblem| format!("--previous: {problem}");
-    let problems =
-        previous.problems.iter().map(|problem| Problem::new(ProblemKind::CouldNotLook, message(problem)));
-    draft.problems.extend(problems);
 }

@@ -3,27 +3,40 @@
 use super::CheckOptions;
 use crate::failure::Failure;
 use crate::stages::Cluster;
-use active_checks::dependencies::{Probes, Reach};
-use report::{Chapter, CheckResult};
+use active_checks::dependencies::{Probes, Reach, Settings};
+use report::{Chapter, CheckResult, Report};
 
-fn plan<'a>(cluster: &'a Cluster<'_>, reach: Reach) -> Probes<'a> {
-    let is_partial = !cluster.input.namespaces().is_empty();
-    Probes::plan(&cluster.loaded.view, reach, is_partial, &|object| cluster.scope.has_object(object))
+fn plan<'a>(
+    cluster: &'a Cluster<'_>,
+    options: &'a CheckOptions,
+    reach: Reach,
+    previous: Option<&'a Report>,
+) -> Probes<'a> {
+    let settings = Settings {
+        reach,
+        is_partial: !cluster.input.namespaces().is_empty(),
+        is_in_cluster: cluster.input.live().is_some_and(|access| access.is_own_cluster()),
+        namespaces: &options.probe_namespaces,
+        previous,
+        only_changed: options.probe_changed,
+    };
+    Probes::plan(&cluster.loaded.view, settings, &|object| cluster.scope.has_object(object))
 }
 
 /// Returns the chapter that lists the probes of a dry run.
 pub(super) fn dry_run(cluster: &Cluster<'_>, options: &CheckOptions) -> Option<Chapter> {
-    options.probe.filter(|_| options.dry_run).map(|reach| plan(cluster, reach).describe())
+    options.probe.filter(|_| options.dry_run).map(|reach| plan(cluster, options, reach, None).describe())
 }
 
 /// Adds the checks of the probes to `health`, if the options ask for them.
 pub(super) fn run(
     cluster: &Cluster<'_>,
     options: &CheckOptions,
+    previous: Option<&Report>,
     health: &mut Vec<CheckResult>,
 ) -> Result<(), Failure> {
     let Some(reach) = options.probe.filter(|_| !options.dry_run) else { return Ok(()) };
-    let probes = plan(cluster, reach);
+    let probes = plan(cluster, options, reach, previous);
 
     let access = cluster.input.live().ok_or_else(|| {
         Failure::usage("--probe needs a live cluster").hint("to list the probes for files, add --dry-run")

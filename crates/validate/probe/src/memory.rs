@@ -57,7 +57,7 @@ impl fmt::Display for Memory {
 }
 
 /// Returns the status of a route that passes only because an application may have nothing to GET at that path.
-fn doubtful_status(target: &Target, result: &ProbeResult) -> Option<u16> {
+pub(crate) fn doubtful_status(target: &Target, result: &ProbeResult) -> Option<u16> {
     let path_match = target.http.route?;
     result.http_status.filter(|status| path_match.tolerates(*status) && !matches!(status, 401 | 403))
 }

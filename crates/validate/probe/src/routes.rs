@@ -3,6 +3,8 @@
 mod findings;
 mod gateway;
 mod ingress;
+mod internal;
+mod run;
 mod upgrade;
 
 pub use upgrade::LoadTargetError;
@@ -11,9 +13,8 @@ use crate::spec::ProbeSpec;
 use crate::target::Target;
 use crate::target::http::PathMatch;
 use object::Value;
-use report::{Chapter, ObjectRef};
+use report::ObjectRef;
 use std::net::Ipv6Addr;
-use std::time::Duration;
 use view::View;
 
 const INGRESSES: &str = "ingresses.networking.k8s.io";
@@ -42,11 +43,23 @@ pub struct RouteProbe {
     host: String,
 }
 
+impl RouteProbe {
+    /// Returns the URL by which two runs compare the route. One without a host is probed at an address that may change.
+    fn stable_url(&self) -> String {
+        match &self.spec.connect_to {
+            Some(address) => self.spec.url.replacen(&format!("//{address}"), "//*", 1),
+            None => self.spec.url.clone(),
+        }
+    }
+}
+
 /// Routes that cannot be probed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnverifiedRoute {
     /// The object, such as `Ingress shop/web`, or a resource that could not be read.
     pub name: String,
+    /// `None` if it stands for several objects.
+    pub object: Option<ObjectRef>,
     pub reason: String,
     /// Whether something is missing, such as an address. Otherwise no plain GET request can test such a route.
     pub is_error: bool,
@@ -95,7 +108,12 @@ impl Routes {
             if Self::RESOURCES.contains(&name.as_str()) {
                 // A role that was written for Ingresses alone keeps working, and the report says what it lacks.
                 let is_error = !(unread.is_forbidden() && name.ends_with(".gateway.networking.k8s.io"));
-                routes.unverified.push(UnverifiedRoute { name, reason: unread.to_string(), is_error });
+                routes.unverified.push(UnverifiedRoute {
+                    name,
+                    object: None,
+                    reason: unread.to_string(),
+                    is_error,
+                });
             }
         }
         routes
@@ -104,21 +122,6 @@ impl Routes {
     /// Returns whether the cluster is known to have no route.
     pub fn is_empty(&self) -> bool {
         self.probes.is_empty() && self.unverified.is_empty()
-    }
-
-    /// Probes every route from this process, each within `limit`, and returns the chapter `routes`.
-    pub async fn probe(&self, limit: Duration) -> Result<Chapter, crate::SpecError> {
-        let targets = self.probes.iter().map(|route| target(&route.spec));
-        let mut targets: Vec<Target> = targets.collect::<Result<_, _>>()?;
-        Target::number_duplicates(&mut targets);
-
-        let results = crate::probe_all(&targets, limit).await;
-
-        let mut chapter = crate::chapter(&targets, &results);
-        "routes".clone_into(&mut chapter.id);
-        "Routes".clone_into(&mut chapter.title);
-        self.attribute(&mut chapter);
-        Ok(chapter)
     }
 
     fn add(&mut self, object: &Value, route: Declared<'_>, choice: RouteAddress<'_>) {
@@ -157,7 +160,11 @@ impl Routes {
     }
 
     fn leave_out(&mut self, object: &Value, reason: String, is_error: bool) {
-        let unverified = UnverifiedRoute { name: ObjectRef::of(object).to_string(), reason, is_error };
+        self.add_unverified(ObjectRef::of(object), reason, is_error);
+    }
+
+    fn add_unverified(&mut self, object: ObjectRef, reason: String, is_error: bool) {
+        let unverified = UnverifiedRoute { name: object.to_string(), object: Some(object), reason, is_error };
         if !self.unverified.contains(&unverified) {
             self.unverified.push(unverified);
         }

@@ -24,8 +24,8 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// Also probe every route, and every server that a workload is configured to call. Each workload gets a temporary pod
-    /// with its labels and credentials. With --probe=external, addresses outside the cluster are probed too
+    /// Also probe every route, and every server that a workload is configured to call. Calls are made from temporary pods
+    /// with the workloads' credentials. With --probe=external, addresses outside the cluster are probed too
     #[arg(
         long,
         value_name = "REACH",
@@ -37,6 +37,10 @@ pub(super) struct ActiveArgs {
         conflicts_with_all = ["watch", "list"]
     )]
     pub probe: Option<Reach>,
+
+    /// Create probe pods only in these namespaces, separated by commas [default: all namespaces]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "probe")]
+    pub probe_namespaces: Vec<String>,
 
     /// List the probes of --probe instead of running them
     #[arg(long, requires = "probe", conflicts_with = "active")]

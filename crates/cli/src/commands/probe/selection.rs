@@ -39,7 +39,7 @@ impl Selection {
         if args.ingresses {
             let address =
                 from_flags.connect_to.as_deref().map_or(RouteAddress::StatusOrDns, RouteAddress::Given);
-            selection.routes = read_routes(&args.source.input(), console, address)?;
+            selection.routes = read_routes(args, console, address)?;
             found.extend(selection.routes.probes.iter().map(|route| route.spec.clone()));
         }
 
@@ -109,8 +109,18 @@ fn read_services(input: &Input, console: &Console, fetch: Fetch<'_>) -> Result<A
     })
 }
 
-fn read_routes(input: &Input, console: &Console, address: RouteAddress<'_>) -> Result<Routes, Failure> {
+fn read_routes(args: &ProbeArgs, console: &Console, address: RouteAddress<'_>) -> Result<Routes, Failure> {
+    let input = args.source.input();
     let view = input.load(console, Some(&[Routes::RESOURCES, Routes::GATEWAY_RESOURCES].concat()))?.view;
+
+    let is_inside = args.remote.namespace().is_some() || input.access().is_own_cluster();
+    let find = |gateways: &view::View| {
+        let mut routes = Routes::find(&view, gateways, address);
+        if !is_inside && address == RouteAddress::StatusOrDns {
+            routes.leave_out_internal(gateways);
+        }
+        routes
+    };
 
     // A shared Gateway is outside the namespace of its routes. A user who may not see it still has the namespace's own.
     let [_, http_routes] = Routes::RESOURCES;
@@ -119,8 +129,8 @@ fn read_routes(input: &Input, console: &Console, address: RouteAddress<'_>) -> R
         let whole = Input { namespace: Vec::new(), ..input.clone() };
         let whole = whole.load(console, Some(&Routes::GATEWAY_RESOURCES))?.view;
         if whole.listed(gateways).is_ok() {
-            return Ok(Routes::find(&view, &whole, address));
+            return Ok(find(&whole));
         }
     }
-    Ok(Routes::find(&view, &view, address))
+    Ok(find(&view))
 }

@@ -110,6 +110,26 @@ fn matches(pattern: &str, text: &str) -> bool {
     }
 }
 
+fn probe_record() -> report::ProbeRecord {
+    report::ProbeRecord {
+        object: report::ObjectRef::new("apps/v1", "Deployment", "shop", "web"),
+        server: Some(report::ObjectRef::new("v1", "Service", "shop", "db")),
+        port: Some(5432),
+        url: "postgres://db:5432".into(),
+        origin: "variable DB_HOST".into(),
+        status: report::ProbeStatus::NotTested,
+        reason: "text".into(),
+        probed_at: Some("2020-01-01T00:00:00Z".into()),
+        problems: vec![report::ProbeProblem {
+            code: "CODE".into(),
+            impact: Impact::AtRisk,
+            title: "text".into(),
+        }],
+        rejected_logins: Some(1),
+        last_good_status: Some(200),
+    }
+}
+
 fn fixes() -> report::Fixes {
     let object = report::ObjectRef::new("v1", "Service", "shop", "web");
     let finding =
@@ -169,6 +189,7 @@ fn samples() -> Vec<Value> {
     let note = report::Note::unsettled(report::ObjectRef::new("v1", "Pod", "shop", "web"), String::new());
     chapter.checks.push(report::CheckResult::new("pod-health", "compute", "").with_notes([note]));
     chapter.checks[0].too_new.push(report::TooNew::of(chapter.findings[0].clone()));
+    chapter.checks[0].probes.push(probe_record());
     chapter.checks[0].unknown.push("secrets".to_owned());
     draft.chapters.push(chapter);
 

@@ -1,6 +1,6 @@
 //! The connectivity and load tests of a live upgrade, with the probes of `check --probe` and `probe --load`.
 
-use active_checks::dependencies::{self, Probes, Reach};
+use active_checks::dependencies::{self, Probes, Settings};
 use kubeclient::{Client, ClientConfig};
 use probe::{LoadOptions, Measurement, Routes};
 use rehearse::{Connection, LoadTest, Prober};
@@ -38,14 +38,15 @@ impl Prober for ClusterProber<'_> {
         let view = self.read(&resources).await?;
 
         // Addresses outside the cluster are left out, because those of a staging copy may be production's.
-        let probes = Probes::plan(&view, Reach::Cluster, false, &|_| true);
+        let settings = Settings { is_in_cluster: self.access.is_own_cluster(), ..Settings::default() };
+        let probes = Probes::plan(&view, settings, &|_| true);
         let problems = probes.problems(self.access, self.pods).await?;
         Ok(problems.into_iter().map(|(name, problem)| Connection { name, problem }).collect())
     }
 
     async fn load(&self, test: &LoadTest, baseline: Option<&Chapter>) -> Result<Chapter, BoxError> {
         let view = self.read(&[Routes::RESOURCES, Routes::GATEWAY_RESOURCES].concat()).await?;
-        let targets = [Routes::load_target(&view, &test.url)?];
+        let targets = [Routes::load_target(&view, &test.url, self.access.is_own_cluster())?];
 
         let load = LoadOptions { rate: test.rate.into(), lasts: test.duration, limit: REQUEST_TIMEOUT };
         let blocks = probe::run_load(&targets, &load, &|_| {}).await?.swap_remove(0);

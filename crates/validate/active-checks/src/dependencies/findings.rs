@@ -1,15 +1,14 @@
 //! The check `call-probes`: one finding for each server and problem, however many workloads call it.
 
-use super::LAYER;
-use super::plan::{Plan, Probe, server_name};
+use super::plan::Plan;
+use super::records::Records;
 use super::runner::Visited;
-use probe::ProbeFinding;
-use probe::caller::CallResult;
 use report::{
-    CheckResult, Code, Evidence, Finding, Gap, GapKind, Impact, Note, ObjectRef, Outcome, Protection,
-    ResourceCount, abbreviate, first_items,
+    CheckResult, Code, Evidence, Finding, Impact, Note, ObjectRef, Outcome, ProbeProblem, ProbeRecord,
+    ProbeStatus, Protection, ResourceCount, abbreviate, first_items,
 };
-use rules::calls::{Call, IGNORE_CALLS, Origin, Server};
+use rules::Layer;
+use rules::calls::IGNORE_CALLS;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const NAME: &str = "call-probes";
@@ -23,7 +22,7 @@ const SUSPICIONS: [Code; 5] = [
     rules::codes::CALL_SERVICE_MISSING,
 ];
 /// The problems of a connection that does not arrive. Behind a sidecar, it is accepted first.
-const NOT_ARRIVING: [Code; 4] = [
+pub(super) const NOT_ARRIVING: [Code; 4] = [
     probe::codes::SERVER_ANSWER,
     probe::codes::SERVER_NAME_UNKNOWN,
     probe::codes::SERVER_SILENT,
@@ -35,56 +34,44 @@ const NAMED_MAX: usize = 3;
 const DESCRIBED_MAX: usize = 5;
 
 /// A problem, as one probe has seen it.
-struct Sighting<'p, 'a> {
-    probe: &'p Probe<'a>,
-    found: &'p ProbeFinding,
-    /// Whether the caller's requests depend on the server, which they do not for telemetry or an init container.
-    is_needed: bool,
-    /// Whether they do, and the caller cannot use it at all.
-    is_outage: bool,
+struct Sighting<'r> {
+    record: &'r ProbeRecord,
+    server: &'r ObjectRef,
+    port: u16,
+    code: Code,
+    problem: &'r ProbeProblem,
 }
 
 /// Builds the check. A failure that a finding in `health` has predicted confirms that finding instead.
 pub(super) fn check(plan: &Plan<'_>, visited: Visited<'_>, health: &mut [CheckResult]) -> CheckResult {
-    let mut check =
-        CheckResult::new(NAME, LAYER, "every workload can use the servers that it is configured to call");
-    check.gaps = [&plan.gaps[..], &visited.gaps].concat();
+    let mut check = super::new_check(
+        NAME,
+        Layer::Dependencies,
+        "every workload can use the servers that it is configured to call",
+    );
+    let Records { calls, gaps } = Records::of(plan, &visited, health);
 
-    let mut problems: BTreeMap<(ObjectRef, u16, &str), Vec<Sighting<'_, '_>>> = BTreeMap::new();
-    for (probe, result) in &visited.results {
-        record_coverage(probe, result, &mut check);
+    let mut by_cause: BTreeMap<String, Vec<Sighting<'_>>> = BTreeMap::new();
+    for record in &calls {
+        let (Some(server), Some(port)) = (&record.server, record.port) else { continue };
 
-        if result.findings.is_empty() && result.untested.is_none() {
-            rules::causes::record_working_port(health, &probe.server(), probe.callee.port);
+        if is_working(record) {
+            let text = format!("{} reaches {}{}", record.object, record.url, age(plan, record));
+            check.notes.push(Note::about([record.object.clone()], text));
+            rules::causes::record_working_port(health, server, port);
         }
 
-        for found in &result.findings {
-            let is_down = result.is_down && found.outcome == Outcome::Fail;
-            let is_lost = is_down && NOT_ARRIVING.contains(&found.code);
-            let predicted = suspicion(probe, health).filter(|_| is_lost);
+        for problem in &record.problems {
+            // The previous report may be that of a later version.
+            let code = Code::parse(&problem.code).unwrap_or(probe::codes::SERVER_ANSWER);
+            let sighting = Sighting { record, server, port, code, problem };
 
-            // A Service that does not exist is often an optional component, which only `check` can rule out.
-            let is_absent = matches!(probe.call.server, Server::Missing { .. })
-                && found.code == probe::codes::SERVER_NAME_UNKNOWN;
-            let may_be_unused = is_lost
-                && predicted.is_none()
-                && (is_absent && !probe.call.is_of_store() || may_be_for_others(probe, &visited.results));
-            let is_needed = probe.call.is_needed && !may_be_unused;
-            let sighting = Sighting { probe, found, is_needed, is_outage: is_down && is_needed };
-
-            match predicted {
+            let is_lost = NOT_ARRIVING.contains(&code) && problem.impact != Impact::Degraded;
+            let mut suspected = health.iter_mut().flat_map(|check| &mut check.findings);
+            match suspected.find(|finding| is_lost && is_suspicion_of(finding, record)) {
                 Some(finding) => confirm(plan, finding, &sighting),
-                // `check` has not seen an address in a Secret, so that one is still worth a warning.
-                None if is_absent && (plan.is_partial || probe.shown_host() != redact::MASK) => {
-                    let subject = format!("probe of {}", server_name(&probe.call));
-                    check.gaps.push(Gap::new(
-                        GapKind::NotVerified,
-                        subject,
-                        "the cluster has no such Service, which may be optional",
-                    ));
-                }
-                None => problems
-                    .entry((probe.server(), probe.callee.port, found.code.as_str()))
+                None => by_cause
+                    .entry(format!("{} of {}", problem.code, backend(plan, server)))
                     .or_default()
                     .push(sighting),
             }
@@ -92,130 +79,130 @@ pub(super) fn check(plan: &Plan<'_>, visited: Visited<'_>, health: &mut [CheckRe
     }
     health.iter_mut().for_each(CheckResult::judge);
 
-    check.findings.extend(problems.values().map(|sightings| finding(plan, sightings, &visited.results)));
-    check.looked_at = callers_by_resource(plan, &visited.results);
+    for (cause, sightings) in &by_cause {
+        let mut by_address: BTreeMap<(&ObjectRef, u16), Vec<&Sighting<'_>>> = BTreeMap::new();
+        for sighting in sightings {
+            by_address.entry((sighting.server, sighting.port)).or_default().push(sighting);
+        }
 
-    check.errors.clone_from(&plan.errors);
-    for (error, workloads) in visited.errors {
-        let gap = |workload| Gap::new(GapKind::Unreadable, format!("probes from {workload}"), &error);
-        check.gaps.extend(workloads.iter().map(gap));
-
-        let names = abbreviate(&workloads, NAMED_MAX);
-        check.errors.push(if names.is_empty() {
-            error
-        } else {
-            format!("cannot probe from {names}: {error}")
-        });
+        for own in by_address.values() {
+            let mut finding = finding(plan, own, sightings, &calls);
+            finding.shared_cause = Some(cause.clone());
+            check.findings.push(finding);
+        }
     }
 
-    if visited.results.is_empty() && check.errors.is_empty() {
+    check.looked_at = callers_by_resource(plan, &calls);
+    check.errors = errors(plan, &visited);
+    check.probes = calls;
+    check.gaps = gaps;
+
+    if check.looked_at.is_empty() && check.errors.is_empty() {
         check.skipped = Some("no call can be probed".to_owned());
     }
     check.judge();
     check
 }
 
-fn record_coverage(probe: &Probe<'_>, result: &CallResult, check: &mut CheckResult) {
-    let caller = &probe.call.caller.workload;
-
-    match &result.untested {
-        Some(reason) => {
-            let subject = format!("part of the probe of {}", server_name(&probe.call));
-            check.gaps.push(Gap::new(GapKind::NotVerified, subject, format!("from {caller}: {reason}")));
-        }
-        None if result.findings.is_empty() => {
-            check.notes.push(Note::about([caller.clone()], format!("{caller} reaches {}", probe.url())));
-        }
-        None => {}
+fn errors(plan: &Plan<'_>, visited: &Visited<'_>) -> Vec<String> {
+    let mut callers: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for miss in visited.missed.iter().filter(|miss| miss.is_error) {
+        callers.entry(&miss.reason).or_default().push(plan.visits[miss.visit].caller.workload.to_string());
     }
+
+    let mut errors = plan.errors.clone();
+    for (reason, workloads) in callers {
+        errors.push(format!("cannot probe from {}: {reason}", abbreviate(&workloads, NAMED_MAX)));
+    }
+    errors.extend(visited.cleanup_error.clone());
+    errors
 }
 
-/// Returns whether the address is in a ConfigMap or Secret that the caller gets whole, as does a workload that can use it.
-fn may_be_for_others(probe: &Probe<'_>, results: &[(Probe<'_>, CallResult)]) -> bool {
-    let Call { caller, container, origin, .. } = &probe.call;
-    let is_imported = match origin {
-        Origin::Variable { name, .. } => {
-            container["env"].items().iter().all(|own| own["name"] != name.as_str())
-        }
-        other => matches!(other, Origin::File { .. }),
-    };
-
-    let is_sharing = |other: &Probe<'_>| {
-        other.call.caller.namespace() == caller.namespace()
-            && other.call.origin == *origin
-            && other.has_address_of(probe)
-    };
-    is_imported && results.iter().any(|(other, result)| !result.is_down && is_sharing(other))
+fn is_working(record: &ProbeRecord) -> bool {
+    record.status == ProbeStatus::Passed && record.problems.is_empty()
 }
 
-fn suspicion<'h>(probe: &Probe<'_>, health: &'h mut [CheckResult]) -> Option<&'h mut Finding> {
-    let server = probe.call.service()?;
-    let caller = &probe.call.caller.workload;
-
-    health.iter_mut().flat_map(|check| &mut check.findings).find(|finding| {
-        SUSPICIONS.iter().any(|code| finding.code == *code)
-            && (finding.object == *caller || finding.affected.contains(caller))
-            && finding.affected.contains(&server)
-    })
+/// Returns a remark for a result that an earlier run has found.
+fn age(plan: &Plan<'_>, record: &ProbeRecord) -> String {
+    let earlier = record.probed_at.as_ref().filter(|time| **time != plan.view.now().rfc3339());
+    earlier.map(|time| format!(" (probed at {time})")).unwrap_or_default()
 }
 
-fn confirm(plan: &Plan<'_>, finding: &mut Finding, sighting: &Sighting<'_, '_>) {
-    let Sighting { probe, found, is_outage, .. } = sighting;
-    finding.evidence.push(Evidence::new("probe", &found.title));
+/// Names the workloads behind a server, which may have both a normal and a headless Service.
+fn backend(plan: &Plan<'_>, server: &ObjectRef) -> String {
+    let service = (server.kind == "Service")
+        .then(|| plan.view.get("services", &server.namespace, &server.name))
+        .flatten();
+    let behind =
+        plan.graph.callers().iter().filter(|other| service.is_some_and(|service| other.is_behind(service)));
+    let names: Vec<String> = behind.map(|other| other.workload.to_string()).collect();
 
-    if *is_outage {
+    if names.is_empty() { server.to_string() } else { names.join(", ") }
+}
+
+/// Returns whether a finding predicts that a call does not arrive.
+pub(super) fn is_suspicion_of(finding: &Finding, record: &ProbeRecord) -> bool {
+    SUSPICIONS.iter().any(|code| finding.code == *code)
+        && (finding.object == record.object || finding.affected.contains(&record.object))
+        && record.server.as_ref().is_some_and(|server| finding.affected.contains(server))
+}
+
+fn confirm(plan: &Plan<'_>, finding: &mut Finding, sighting: &Sighting<'_>) {
+    let Sighting { record, problem, .. } = sighting;
+    finding.evidence.push(Evidence::new("probe", format!("{}{}", problem.title, age(plan, record))));
+
+    if problem.impact == Impact::Outage {
         finding.outcome = Outcome::Fail;
         finding.impact = Some(Impact::Outage);
 
         // This replaces what the warning has said may happen.
         finding.paths.clear();
-        finding.consequences = vec![consequence(plan, probe, finding)];
+        finding.consequences = vec![consequence(plan, sighting, finding)];
     }
 }
 
-fn finding(plan: &Plan<'_>, sightings: &[Sighting<'_, '_>], results: &[(Probe<'_>, CallResult)]) -> Finding {
-    let worst =
-        sightings.iter().rev().max_by_key(|sighting| sighting.found.outcome).expect("a problem was seen");
-    let Sighting { probe, found, .. } = worst;
-    let server = probe.server();
-    let callers = || sightings.iter().map(|sighting| &sighting.probe.call.caller.workload);
+/// Returns the finding for one address. `of_backend` also has the sightings at the server's other addresses.
+fn finding(
+    plan: &Plan<'_>,
+    sightings: &[&Sighting<'_>],
+    of_backend: &[Sighting<'_>],
+    calls: &[ProbeRecord],
+) -> Finding {
+    let worst = sightings.iter().min_by_key(|sighting| sighting.problem.impact).expect("a problem was seen");
+    let Sighting { server, port, code, problem, .. } = **worst;
+    let callers = || sightings.iter().map(|sighting| &sighting.record.object);
 
     let names = abbreviate(callers().map(ObjectRef::full_name), NAMED_MAX);
-    let title = format!("{} (from {names} to port {})", found.title, probe.callee.port);
-    let mut finding = found
-        .code
-        .finding(server.clone(), title)
-        .about([server.to_string().as_str(), &format!("port {}", probe.callee.port)])
-        .affecting([&server].into_iter().chain(callers()).cloned());
+    let mut finding = code
+        .finding(server.clone(), format!("{} (from {names} to port {port})", problem.title))
+        .about([server.to_string().as_str(), &format!("port {port}")])
+        .affecting([server].into_iter().chain(callers()).cloned());
+    finding.outcome = if problem.impact == Impact::AtRisk { Outcome::Warn } else { Outcome::Fail };
+    finding.impact = Some(problem.impact);
 
-    let is_needed = sightings.iter().any(|sighting| sighting.is_needed);
-    finding.outcome = if is_needed { found.outcome } else { Outcome::Warn };
-    finding.impact = Some(match finding.outcome {
-        _ if sightings.iter().any(|sighting| sighting.is_outage) => Impact::Outage,
-        Outcome::Fail => Impact::Degraded,
-        _ => Impact::AtRisk,
-    });
+    // A notification has only one of a server's findings, so each outage names all callers.
+    if problem.impact == Impact::Outage {
+        let broken = of_backend.iter().filter(|sighting| sighting.problem.impact == Impact::Outage);
+        let sentences: Vec<String> =
+            broken.map(|sighting| consequence(plan, sighting, &mut finding)).collect();
+        finding.consequences = first_items(sentences, DESCRIBED_MAX);
+    }
 
-    let broken = sightings.iter().filter(|sighting| sighting.is_outage);
-    let sentences: Vec<String> =
-        broken.map(|sighting| consequence(plan, sighting.probe, &mut finding)).collect();
-    finding.consequences = first_items(sentences, DESCRIBED_MAX);
-
-    for Sighting { probe, found: own, .. } in sightings.iter().take(DESCRIBED_MAX) {
+    for Sighting { record, problem: own, .. } in sightings.iter().take(DESCRIBED_MAX) {
         // Callers can get different errors, for example about different databases.
-        let observed =
-            if own.title == found.title { probe.url() } else { format!("{}: {}", probe.url(), own.title) };
-        finding.evidence.push(
-            Evidence::new(probe.call.origin.to_string(), observed).on(probe.call.caller.workload.clone()),
-        );
+        let error = if own.title == problem.title { String::new() } else { format!(": {}", own.title) };
+        let observed = format!("{}{error}{}", record.url, age(plan, record));
+        finding.evidence.push(Evidence::new(&record.origin, observed).on(record.object.clone()));
     }
 
     // If another caller gets through, the server is probably not at fault.
-    let works = |(other, result): &&(Probe<'_>, CallResult)| {
-        other.has_address_of(probe) && result.findings.is_empty()
+    let works = |other: &&ProbeRecord| {
+        other.server.as_ref() == Some(server) && other.port == Some(port) && is_working(other)
     };
-    if let Some((other, _)) = results.iter().find(works) {
-        finding.evidence.push(Evidence::new("probe", "passed").on(other.call.caller.workload.clone()));
+    if let Some(other) = calls.iter().find(works) {
+        finding
+            .evidence
+            .push(Evidence::new("probe", format!("passed{}", age(plan, other))).on(other.object.clone()));
     }
 
     // The flags of `seaworthy probe` do not apply here.
@@ -227,9 +214,9 @@ fn finding(plan: &Plan<'_>, sightings: &[Sighting<'_, '_>], results: &[(Probe<'_
 }
 
 /// Describes what a failed call breaks, and adds the paths that lead to it.
-fn consequence(plan: &Plan<'_>, probe: &Probe<'_>, finding: &mut Finding) -> String {
-    let caller = &probe.call.caller.workload;
-    let server = probe.server();
+fn consequence(plan: &Plan<'_>, sighting: &Sighting<'_>, finding: &mut Finding) -> String {
+    let caller = &sighting.record.object;
+    let server = sighting.server;
 
     let affected = plan.graph.affected_by_workload(caller);
     if affected.paths.is_empty() && finding.paths.len() < DESCRIBED_MAX {
@@ -241,9 +228,9 @@ fn consequence(plan: &Plan<'_>, probe: &Probe<'_>, finding: &mut Finding) -> Str
     format!("{caller} cannot use {server}{}", others.unwrap_or_default())
 }
 
-fn callers_by_resource(plan: &Plan<'_>, results: &[(Probe<'_>, CallResult)]) -> Vec<ResourceCount> {
+fn callers_by_resource(plan: &Plan<'_>, calls: &[ProbeRecord]) -> Vec<ResourceCount> {
     let mut callers: BTreeMap<String, BTreeSet<&ObjectRef>> = BTreeMap::new();
-    for caller in results.iter().map(|(probe, _)| &probe.call.caller.workload) {
+    for caller in calls.iter().filter(|call| call.probed_at.is_some()).map(|call| &call.object) {
         let group = caller.api_version.rsplit_once('/').map_or("", |(group, _)| group);
         callers.entry(plan.view.resource_of(group, &caller.kind).to_string()).or_default().insert(caller);
     }

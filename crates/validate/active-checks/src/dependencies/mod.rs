@@ -1,11 +1,15 @@
 //! `check --probe`: probes every call of a cluster's workloads, and every route.
 //!
-//! Each caller gets a pod that resembles its own and runs the probes. Routes are probed from this process.
+//! Callers that the network treats alike share a pod, which resembles their own and runs the probes. Each call ends as a
+//! [`report::ProbeRecord`], from which the findings follow, also in a later run. Routes are probed from this process.
 
 pub(crate) mod agent;
 mod findings;
+mod memory;
 mod plan;
 mod pod;
+mod quota;
+mod records;
 mod routes;
 mod runner;
 
@@ -16,12 +20,9 @@ use kubeclient::{Client, ClientConfig};
 use object::Value;
 use plan::Plan;
 use probe::Routes;
-use report::{Chapter, CheckResult, Examined, Gap, GapKind, Outcome, Table, plural};
-use rules::calls::CallGraph;
+use report::{Chapter, CheckResult, Examined, Gap, GapKind, Outcome, Report, Table, plural};
+use rules::{Layer, Stage};
 use view::View;
-
-/// The report's layer for both checks.
-const LAYER: &str = "dependencies";
 
 /// What the probes need in a view, besides the resources of [`Routes`].
 const READS: [&str; 13] = [
@@ -41,17 +42,38 @@ const READS: [&str; 13] = [
 ];
 
 /// Which addresses are probed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
     /// Those of Services.
+    #[default]
     Cluster,
     /// Also those outside the cluster.
     External,
 }
 
+/// What a run probes, and what it already knows.
+#[derive(Clone, Copy, Default)]
+pub struct Settings<'a> {
+    pub reach: Reach,
+    /// Whether the view has only some namespaces.
+    pub is_partial: bool,
+    /// Whether this process runs in the cluster.
+    pub is_in_cluster: bool,
+    /// The namespaces in which pods may be created. An empty list allows all.
+    pub namespaces: &'a [String],
+    pub previous: Option<&'a Report>,
+    /// Whether the workloads that have no new pod keep their results from `previous`.
+    pub only_changed: bool,
+}
+
+fn new_check(name: &str, layer: Layer, description: &str) -> CheckResult {
+    CheckResult::new(name, layer.as_str(), description)
+        .with_stages([Stage::Dependency, Stage::PostUpgrade].map(Stage::as_str))
+}
+
 /// Returns the resources that the probes read.
 pub fn reads() -> impl Iterator<Item = &'static str> {
-    READS.into_iter().chain(Routes::RESOURCES).chain(Routes::GATEWAY_RESOURCES)
+    READS.into_iter().chain([quota::RESOURCE]).chain(Routes::RESOURCES).chain(Routes::GATEWAY_RESOURCES)
 }
 
 /// Returns the RBAC permissions that the probes need in addition to `list` on [`reads`].
@@ -69,11 +91,11 @@ pub struct Probes<'a> {
 }
 
 impl<'a> Probes<'a> {
-    /// Plans the probes of the workloads and routes that `is_covered` accepts. A partial view has only some namespaces.
-    pub fn plan(view: &'a View, reach: Reach, is_partial: bool, is_covered: &dyn Fn(&Value) -> bool) -> Self {
+    /// Plans the probes of the workloads and routes that `is_covered` accepts.
+    pub fn plan(view: &'a View, settings: Settings<'a>, is_covered: &dyn Fn(&Value) -> bool) -> Self {
         Self {
-            plan: Plan::new(view, CallGraph::of(view), reach, is_partial, is_covered),
-            routes: routes::find(view, is_covered),
+            plan: Plan::new(view, settings, is_covered),
+            routes: routes::find(view, settings.is_in_cluster, is_covered),
         }
     }
 
@@ -85,7 +107,7 @@ impl<'a> Probes<'a> {
             for probe in &visit.probes {
                 table.row([caller.clone(), probe.url(), probe.call.origin.to_string()]);
             }
-            for holder in visit.unread.iter().flat_map(|unread| &unread.holders) {
+            for holder in visit.unread.iter().flat_map(|unread| unread.holders.union(&unread.mounted)) {
                 table.row([
                     caller.clone(),
                     "the addresses that its pod finds".to_owned(),
@@ -104,7 +126,7 @@ impl<'a> Probes<'a> {
         chapter.skipped = Some("this is a dry run".to_owned());
         chapter.tables.extend((!table.rows.is_empty()).then_some(table));
 
-        chapter.gaps = self.plan.gaps;
+        chapter.gaps = self.plan.without_pod.gaps;
         chapter.gaps.extend(routes::gaps(&self.routes));
         chapter.gaps.push(Gap::new(GapKind::Excluded, "all probes", "set by --dry-run"));
         chapter.errors = self.plan.errors;
@@ -159,10 +181,11 @@ impl<'a> Probes<'a> {
             problems.push((name(probe), failure.or(first).map(|finding| finding.title.clone())));
         }
 
-        for (error, callers) in &visited.errors {
-            let is_affected = |visit: &&plan::Visit<'_>| callers.contains(&visit.caller.workload.to_string());
-            let probes = self.plan.visits.iter().filter(is_affected).flat_map(|visit| &visit.probes);
-            problems.extend(probes.map(|probe| (name(probe), Some(format!("cannot be probed: {error}")))));
+        for miss in &visited.missed {
+            let problem = format!("cannot be probed: {}", miss.reason);
+            problems.extend(
+                self.plan.visits[miss.visit].probes.iter().map(|probe| (name(probe), Some(problem.clone()))),
+            );
         }
         problems.extend(self.plan.errors.iter().map(|error| ("calls".to_owned(), Some(error.clone()))));
         Ok(problems)
@@ -171,7 +194,8 @@ impl<'a> Probes<'a> {
     fn summary(&self) -> String {
         let workloads = plural(self.plan.visits.len(), "workload");
         format!(
-            "the calls of {workloads} from temporary pods, and {}",
+            "the calls of {workloads} from {}, and {}",
+            plural(self.plan.pods().len(), "temporary pod"),
             plural(self.routes.probes.len(), "route")
         )
     }

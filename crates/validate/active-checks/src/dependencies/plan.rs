@@ -1,18 +1,22 @@
 //! Decides which calls are probed, and in which protocol.
 
-use super::Reach;
+use super::memory::Memory;
 use super::pod::Template;
+use super::records::{self, Records};
+use super::{Reach, Settings};
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use probe::caller::{Callee, known_scheme, scheme_of_port};
-use report::{Gap, GapKind, ObjectRef, plural};
+use report::{GapKind, ObjectRef, plural};
 use rules::calls::{Call, CallGraph, Caller, Origin, Server, UnreadVariables};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
-/// The number of workloads that get a pod in one run.
+/// The number of workloads that are probed in one run.
 const CALLERS_MAX: usize = 500;
 /// The number of probes in one pod, which runs them all at once.
-const PROBES_MAX: usize = 64;
+pub(super) const PROBES_MAX: usize = 64;
+/// The number of workloads that share a pod.
+const SHARING_MAX: usize = 16;
 
 /// The probe of one call.
 #[derive(Clone)]
@@ -32,11 +36,9 @@ impl Probe<'_> {
         if self.call.server_name() == redact::MASK { redact::MASK } else { &self.callee.host }
     }
 
-    /// Returns the Service, or else a stand-in for the server.
-    pub(super) fn server(&self) -> ObjectRef {
-        let stand_in = || ObjectRef::new("", "Server", "", &server_name(&self.call));
-
-        self.call.service().filter(|_| self.shown_host() != redact::MASK).unwrap_or_else(stand_in)
+    /// Returns whether the result depends on the caller's node.
+    fn is_node_local(&self) -> bool {
+        matches!(self.call.server, Server::Service(service) if service["spec"]["internalTrafficPolicy"] == "Local")
     }
 
     pub(super) fn has_address_of(&self, other: &Self) -> bool {
@@ -52,37 +54,39 @@ pub(super) struct Visit<'a> {
     pub caller: Caller<'a>,
     pub template: Template,
     pub probes: Vec<Probe<'a>>,
-    /// The containers in whose variables the pod looks for further addresses.
+    /// The containers in which the pod looks for further addresses.
     pub unread: Vec<UnreadVariables<'a>>,
+    /// The origins of the addresses whose server has recently rejected the login.
+    pub without_login: Vec<String>,
 }
 
 pub(super) struct Plan<'a> {
     pub view: &'a View,
     pub graph: CallGraph<'a>,
-    reach: Reach,
-    /// Whether the view has only some namespaces.
-    pub is_partial: bool,
+    pub settings: Settings<'a>,
+    pub memory: Memory<'a>,
     pub visits: Vec<Visit<'a>>,
-    pub gaps: Vec<Gap>,
+    /// The calls that are not probed in this run.
+    pub without_pod: Records,
+    /// The namespaces in which this run or an earlier one may have created pods.
+    pub namespaces: BTreeSet<&'a str>,
     pub errors: Vec<String>,
 }
 
 impl<'a> Plan<'a> {
-    pub(super) fn new(
-        view: &'a View,
-        graph: CallGraph<'a>,
-        reach: Reach,
-        is_partial: bool,
-        is_covered: &dyn Fn(&Value) -> bool,
-    ) -> Self {
+    pub(super) fn new(view: &'a View, settings: Settings<'a>, is_covered: &dyn Fn(&Value) -> bool) -> Self {
         let unread = super::READS.into_iter().filter_map(|resource| view.listed(resource).err());
-        let errors = unread.filter(|unread| !unread.is_not_given).map(ToString::to_string).collect();
-        let mut plan = Self { view, graph, reach, is_partial, visits: Vec::new(), gaps: Vec::new(), errors };
-
-        // Without all Services, a probe pod might receive the traffic of one.
-        if plan.errors.is_empty() {
-            plan.add_visits(is_covered);
-        }
+        let mut plan = Self {
+            view,
+            graph: CallGraph::of(view),
+            settings,
+            memory: Memory::new(view, settings.previous),
+            visits: Vec::new(),
+            without_pod: Records::default(),
+            namespaces: BTreeSet::new(),
+            errors: unread.filter(|unread| !unread.is_not_given).map(ToString::to_string).collect(),
+        };
+        plan.add_callers(is_covered);
 
         if plan.visits.len() > CALLERS_MAX {
             let workloads = plural(plan.visits.split_off(CALLERS_MAX).len(), "workload");
@@ -90,87 +94,162 @@ impl<'a> Plan<'a> {
                 "{workloads} beyond the limit of {CALLERS_MAX} got no probe pod; select fewer with --namespace"
             ));
         }
+
+        for name in settings.namespaces {
+            if view.has_namespace(name)
+                && view.listed("namespaces").is_ok()
+                && view.get("namespaces", "", name).is_none()
+            {
+                plan.errors.push(format!("--probe-namespaces has {name:?}, but there is no such namespace"));
+            }
+        }
         plan
     }
 
-    fn add_visits(&mut self, is_covered: &dyn Fn(&Value) -> bool) {
-        let mut work: BTreeMap<&ObjectRef, (Vec<Call<'a>>, Vec<UnreadVariables<'a>>)> = BTreeMap::new();
+    fn add_callers(&mut self, is_covered: &dyn Fn(&Value) -> bool) {
+        let mut work: BTreeMap<ObjectRef, (Vec<Call<'a>>, Vec<UnreadVariables<'a>>)> = BTreeMap::new();
         for call in self.graph.calls() {
-            work.entry(&call.caller.workload).or_default().0.push(call.clone());
+            work.entry(call.caller.workload.clone()).or_default().0.push(call.clone());
         }
         for unread in self.graph.unread() {
-            work.entry(&unread.caller.workload).or_default().1.push(unread.clone());
+            work.entry(unread.caller.workload.clone()).or_default().1.push(unread.clone());
         }
 
         let pods = running_pods(self.view);
-        let mut gaps = Vec::new();
-        for caller in self.graph.callers().iter().filter(|caller| is_covered(caller.object)) {
+        let callers: Vec<Caller<'a>> =
+            self.graph.callers().iter().filter(|caller| is_covered(caller.object)).cloned().collect();
+        for caller in callers {
             let (calls, unread) = work.remove(&caller.workload).unwrap_or_default();
-            let probes = self.probes(calls, &[], &mut gaps);
-            if probes.is_empty() && unread.is_empty() {
-                continue;
-            }
+            let probes = self.probes(calls);
+            let running = pods.get(&caller.workload).copied();
 
-            match Template::new(self.view, caller, pods.get(&caller.workload).copied()) {
-                Ok(template) => self.visits.push(Visit { caller: caller.clone(), template, probes, unread }),
-                Err(obstacle) => {
-                    let subject = format!("probes from {}", caller.workload);
-                    gaps.push(Gap::new(GapKind::NotVerified, subject, obstacle.to_string()));
-                }
+            if !probes.is_empty() || !unread.is_empty() {
+                self.add_caller(caller, probes, unread, running);
             }
         }
-        self.gaps = gaps;
     }
 
-    /// Returns the probes for the calls of one caller, except for addresses that `done` has. The others become gaps.
-    pub(super) fn probes(
-        &self,
-        calls: Vec<Call<'a>>,
-        done: &[Probe<'a>],
-        gaps: &mut Vec<Gap>,
-    ) -> Vec<Probe<'a>> {
-        let mut probes: Vec<Probe<'a>> = Vec::new();
+    fn add_caller(
+        &mut self,
+        caller: Caller<'a>,
+        probes: Vec<Probe<'a>>,
+        unread: Vec<UnreadVariables<'a>>,
+        running: Option<&Value>,
+    ) {
+        let Self { memory, without_pod, .. } = self;
+        let workload = &caller.workload;
 
-        // Servers that are not probed count too.
-        let schemes: Vec<String> = calls.iter().filter_map(|call| Some(callee(call).ok()?.scheme)).collect();
-        let is_only = |scheme: &String| {
-            let others = schemes.iter().chain(done.iter().map(|probe| &probe.callee.scheme));
-            others.filter(|other| *other == scheme).count() == 1
+        let allowed = self.settings.namespaces;
+        if !allowed.is_empty() && !allowed.contains(&workload.namespace) {
+            let reason = "its namespace is not in --probe-namespaces";
+            return without_pod.skip_caller(workload, &probes, GapKind::Excluded, reason, &Memory::default());
+        }
+
+        // Without all Services, a probe pod might receive the traffic of one.
+        if let Some(error) = self.errors.first() {
+            return without_pod.skip_caller(workload, &probes, GapKind::Unreadable, error, memory);
+        }
+        self.namespaces.insert(caller.namespace());
+
+        let template = match Template::new(self.view, &caller, running) {
+            Ok(template) => template,
+            Err(obstacle) => {
+                return without_pod.skip_caller(
+                    workload,
+                    &probes,
+                    GapKind::NotVerified,
+                    &obstacle.to_string(),
+                    memory,
+                );
+            }
         };
 
-        for mut call in calls {
-            // `db.data` may be a Service in a namespace that was not read, so it is probed as one.
-            if let [name, namespace] = call.address.host.split('.').collect::<Vec<_>>()[..]
-                && matches!(call.server, Server::External)
-                && self.is_partial
-                && self.reach == Reach::Cluster
-            {
-                call.server = Server::Missing { namespace: namespace.to_owned(), name: name.to_owned() };
-            }
+        let has_result = |probe: &Probe<'_>| {
+            memory.earlier(&records::of_probe(probe)).is_some_and(|earlier| earlier.probed_at.is_some())
+        };
+        if self.settings.only_changed && memory.is_current(workload) && probes.iter().all(has_result) {
+            return without_pod.keep(memory.calls_of(workload));
+        }
 
-            let subject = format!("probe of {}", server_name(&call));
-            let callee = match callee(&call) {
-                _ if matches!(call.server, Server::External) && self.reach == Reach::Cluster => {
-                    Err("an address outside the cluster needs --probe=external".to_owned())
+        let rejected = memory.calls_of(workload).into_iter().filter(|earlier| memory.backs_off(earlier));
+        let without_login = rejected.map(|earlier| earlier.origin.clone()).collect();
+        self.visits.push(Visit { caller, template, probes, unread, without_login });
+    }
+
+    /// Returns the probes for the calls of one caller, and records the calls that get none.
+    fn probes(&mut self, calls: Vec<Call<'a>>) -> Vec<Probe<'a>> {
+        let mut probes: Vec<Probe<'a>> = Vec::new();
+
+        for call in calls {
+            match probe_of(self.view, call.clone(), self.settings.reach, self.settings.is_partial) {
+                Ok(probe) if probes.iter().any(|known| known.has_address_of(&probe)) => {}
+                Ok(_) if probes.len() == PROBES_MAX => {
+                    self.without_pod.skip_call(&call, &format!("a pod runs at most {PROBES_MAX} probes"))
                 }
-                _ if probes.len() == PROBES_MAX => Err(format!("a pod runs at most {PROBES_MAX} probes")),
-                callee => callee.map_err(str::to_owned),
-            };
-
-            let callee = callee.map(|callee| Callee {
-                is_only: is_only(&callee.scheme),
-                endpoints: ready_endpoints(self.view, &call),
-                ..callee
-            });
-
-            match callee.map(|callee| Probe { call, callee }) {
-                Ok(probe) if done.iter().chain(&probes).any(|known| known.has_address_of(&probe)) => {}
-                Ok(probe) => probes.push(probe),
-                Err(reason) => gaps.push(Gap::new(GapKind::Excluded, subject, reason)),
+                Ok(mut probe) => {
+                    let earlier = self.memory.earlier(&records::of_probe(&probe));
+                    probe.callee.skips_login = earlier.is_some_and(|earlier| self.memory.backs_off(earlier));
+                    probes.push(probe);
+                }
+                Err(reason) => self.without_pod.skip_call(&call, &reason),
             }
         }
         probes
     }
+
+    /// Returns the positions of the visits that each pod makes. A pod has the template of its first.
+    pub(super) fn pods(&self) -> Vec<Vec<usize>> {
+        let mut pods: Vec<Vec<usize>> = Vec::new();
+
+        // A workload without a ready pod may lack something that the probe pod needs too, such as its ServiceAccount.
+        let mut order: Vec<usize> = (0..self.visits.len()).collect();
+        order.order_by_key(|at| self.visits[*at].template.node.is_none());
+
+        for at in order {
+            match pods.iter_mut().find(|pod| self.may_join(pod, &self.visits[at])) {
+                Some(pod) => pod.push(at),
+                None => pods.push(vec![at]),
+            }
+        }
+        pods
+    }
+
+    fn may_join(&self, pod: &[usize], visit: &Visit<'a>) -> bool {
+        let template = &self.visits[pod[0]].template;
+        let needs_other_node =
+            template.node != visit.template.node && visit.probes.iter().any(Probe::is_node_local);
+
+        // Half of the probes are reserved for the addresses that the pod finds.
+        let planned: usize = pod.iter().map(|at| self.visits[*at].probes.len()).sum();
+        let has_room = pod.len() < SHARING_MAX && planned + visit.probes.len() <= PROBES_MAX / 2;
+
+        // A policy in a namespace that was not read may tell any two callers apart.
+        !self.settings.is_partial && has_room && !needs_other_node && template.stands_for(&visit.template)
+    }
+}
+
+/// Returns the probe of a call, or why it gets none.
+pub(super) fn probe_of<'a>(
+    view: &View,
+    mut call: Call<'a>,
+    reach: Reach,
+    is_partial: bool,
+) -> Result<Probe<'a>, String> {
+    if matches!(call.server, Server::External) && reach == Reach::Cluster {
+        // `db.data` may be a Service in a namespace that was not read, so it is probed as one.
+        call.server = match call.address.host.split('.').collect::<Vec<_>>()[..] {
+            [name, namespace] if is_partial => {
+                Server::Missing { namespace: namespace.to_owned(), name: name.to_owned() }
+            }
+            _ => return Err("an address outside the cluster needs --probe=external".to_owned()),
+        };
+    }
+
+    let mut callee = callee(&call)?;
+    if let Server::Service(service) = call.server {
+        callee.endpoints = ready_endpoints(view, service);
+    }
+    Ok(Probe { call, callee })
 }
 
 /// Names a server, if its host is secret by the place that has it.
@@ -212,10 +291,6 @@ fn callee(call: &Call<'_>) -> Result<Callee, &'static str> {
         None => (guess, true),
     };
 
-    let variable = match &call.origin {
-        Origin::Variable { name, .. } => name.clone(),
-        _ => String::new(),
-    };
     let via = match &call.server {
         // The search domains of the node could lead a short name out of the cluster.
         Server::Missing { namespace, name } if !call.address.names_service() => {
@@ -225,12 +300,11 @@ fn callee(call: &Call<'_>) -> Result<Callee, &'static str> {
     };
 
     let host = call.address.host.clone();
-    Ok(Callee { scheme: scheme.to_owned(), is_guess, host, via, port, variable, ..Callee::default() })
+    Ok(Callee { scheme: scheme.to_owned(), is_guess, host, via, port, ..Callee::default() })
 }
 
 /// Counts the endpoints among which kube-proxy spreads a call. A client of a headless Service chooses for itself.
-fn ready_endpoints(view: &View, call: &Call<'_>) -> usize {
-    let Server::Service(service) = call.server else { return 0 };
+pub(super) fn ready_endpoints(view: &View, service: &Value) -> usize {
     if service["spec"]["clusterIP"] == "None" {
         return 0;
     }

@@ -1,7 +1,14 @@
 //! The pod that stands in for a caller. The network treats it as one of the caller's pods, but Services and controllers do not.
 
+mod identity;
+mod source;
+
+pub(super) use source::Source;
+
+use super::quota;
 use crate::pod::{CanaryPod, NEVER_READY};
-use object::{ObjectExt, Quantity, Selector, Value, value};
+use identity::Identity;
+use object::{GroupResource, ObjectExt, Quantity, Selector, Value, value};
 use rules::calls::Caller;
 use std::time::Duration;
 use steps::temporary_pod::{Mesh, RunAs, TemporaryPod};
@@ -44,12 +51,17 @@ pub(super) enum Obstacle {
     Traffic { service: String },
     #[error("its controller would adopt a pod with the same labels")]
     Adoption,
+    #[error("PodDisruptionBudget {budget} would count a pod with the same labels")]
+    Budget { budget: String },
+    #[error("a probe pod would take the last place in ResourceQuota {quota}")]
+    Quota { quota: String },
 }
 
 /// A probe pod without its name, image, arguments and variables.
 pub(super) struct Template {
     pod: Value,
     run_as: RunAs,
+    identity: Option<Identity>,
     /// The node of one of the caller's pods.
     pub node: Option<String>,
 }
@@ -63,7 +75,18 @@ impl Template {
 
         let namespace = caller.namespace();
         let mut labels = Labels::new(view, caller);
-        let owner = labels.avoid_budgets(namespace).then_some(running).flatten();
+
+        // A Deployment ignores the pods that it owns directly, and a PDB counts its replicas only once. Other controllers
+        // would release the pod, and one of their pods may be deleted at any time.
+        let is_deployment = caller.object.kind() == "Deployment" && caller.object.api_version() == "apps/v1";
+        let owner = if is_deployment {
+            Some(caller.object)
+        } else {
+            view.get("namespaces", "", namespace).or(running)
+        };
+        if let Some(budget) = labels.avoid_budgets(namespace).filter(|_| !is_deployment) {
+            return Err(Obstacle::Budget { budget: budget.name().to_owned() });
+        }
         if owner.is_none() && !NEVER_ADOPTING.contains(&caller.workload.kind.as_str()) {
             return Err(Obstacle::Adoption);
         }
@@ -86,7 +109,7 @@ impl Template {
 
         // No controller adopts a pod that has one, and `kubectl drain` stops at a pod that has none.
         if let Some(owner) = owner {
-            let reference = value!({"apiVersion": "v1", "kind": "Pod", "name": owner.name(), "uid": owner.uid(), "controller": true});
+            let reference = value!({"apiVersion": owner.api_version(), "kind": owner.kind(), "name": owner.name(), "uid": owner.uid(), "controller": true});
             pod.push(&["metadata", "ownerReferences"], reference);
         }
 
@@ -98,17 +121,26 @@ impl Template {
             fit(container(&mut pod).slot(&["resources"]), range);
         }
 
+        if let Some(quota) = quota::nearly_full(view, &pod) {
+            return Err(Obstacle::Quota { quota: quota.name().to_owned() });
+        }
+
         let run_as = RunAs::in_namespace(view.get("namespaces", "", namespace));
         let node = running.filter(|pod| pod.is_ready()).map(|pod| pod.node_name().to_owned());
-        Ok(Self { pod, run_as, node })
+        Ok(Self { pod, run_as, identity: Identity::of(view, caller, running), node })
     }
 
-    /// Returns the pod for a request of the agent. It gets the variables of `sources`, each of which has its prefix.
+    /// Returns whether the network treats the pods of both templates alike.
+    pub(super) fn stands_for(&self, other: &Self) -> bool {
+        self.identity.is_some() && self.identity == other.identity
+    }
+
+    /// Returns the pod for a request of the agent.
     pub(super) fn pod(
         &self,
         image: &str,
         request: &str,
-        sources: &[(String, &Value)],
+        sources: &[Source<'_>],
         lifetime: Duration,
     ) -> Value {
         let settings = TemporaryPod {
@@ -124,14 +156,8 @@ impl Template {
         // The kubelet would expand `$(NAME)`.
         own.set(&["args"], value!(["calls", request.replace('$', "$$")]));
 
-        for (prefix, source) in sources {
-            for import in source["envFrom"].items() {
-                let prefix = format!("{prefix}{}", import["prefix"].str());
-                own.push(&["envFrom"], optional(import.clone()).with(&["prefix"], prefix));
-            }
-            for variable in source["env"].items().iter().filter_map(|variable| prefixed(variable, prefix)) {
-                own.push(&["env"], variable);
-            }
+        for source in sources {
+            source.add_to(&mut pod);
         }
         pod
     }
@@ -140,12 +166,15 @@ impl Template {
 /// The labels of a probe pod. One is removed only if no NetworkPolicy then treats the pod differently.
 struct Labels<'a> {
     view: &'a View,
+    /// The selectors with which NetworkPolicies choose among the callers of the namespace.
+    selectors: Vec<&'a Value>,
     labels: Value,
 }
 
 impl<'a> Labels<'a> {
     fn new(view: &'a View, caller: &Caller<'_>) -> Self {
-        let mut labels = Self { view, labels: Value::map() };
+        let mut labels =
+            Self { view, selectors: source_selectors(view, caller.namespace()), labels: Value::map() };
         for (key, text) in
             caller.labels().entries().filter(|(key, _)| !CONTROLLER_LABELS.contains(&key.as_str()))
         {
@@ -161,18 +190,19 @@ impl<'a> Labels<'a> {
         labels
     }
 
-    /// Returns whether the labels can avoid the PDBs that count the replicas of each pod's controller. Such a PDB allows no
-    /// eviction while it selects a pod whose controller has no replicas (pkg/controller/disruption, `getExpectedScale`).
-    /// A PDB that still selects the pod gets an `UnmanagedPods` event.
-    fn avoid_budgets(&mut self, namespace: &str) -> bool {
+    /// Avoids the PDBs that count the replicas of each pod's controller, and returns one that cannot be avoided. Such a PDB allows
+    /// no eviction while it selects a pod whose controller has no replicas (pkg/controller/disruption, `getExpectedScale`).
+    fn avoid_budgets(&mut self, namespace: &str) -> Option<&'a Value> {
         let view = self.view;
-        let budgets = view.list_in("poddisruptionbudgets.policy", namespace).map(|budget| &budget["spec"]);
-        let counting = budgets
-            .filter(|spec| !spec["maxUnavailable"].is_null() || spec["minAvailable"].as_str().is_some());
 
-        counting
-            .filter_map(|spec| Selector::from_label_selector(&spec["selector"]).ok())
-            .all(|selector| self.avoid(&selector))
+        view.list_in("poddisruptionbudgets.policy", namespace).find(|budget| {
+            let spec = &budget["spec"];
+            let is_counting = !spec["maxUnavailable"].is_null() || spec["minAvailable"].as_str().is_some();
+
+            is_counting
+                && Selector::from_label_selector(&spec["selector"])
+                    .is_ok_and(|selector| !self.avoid(&selector))
+        })
     }
 
     /// Returns whether a selector does not match the labels, if necessary after one was removed.
@@ -191,7 +221,7 @@ impl<'a> Labels<'a> {
             Selector::from_label_selector(selector)
                 .is_ok_and(|own| own.matches(&fewer) == own.matches(&self.labels))
         };
-        let mut selectors = self.view.list("networkpolicies.networking.k8s.io").flat_map(pod_selectors);
+        let mut selectors = self.selectors.iter().copied();
         let is_removable = !is_of_mesh(key) && !has_other_policies(self.view) && selectors.all(is_unaffected);
 
         if is_removable {
@@ -201,20 +231,33 @@ impl<'a> Labels<'a> {
     }
 }
 
-/// Returns the selectors of a NetworkPolicy that can match the source of a connection.
-fn pod_selectors(policy: &Value) -> impl Iterator<Item = &Value> {
-    let peers = policy["spec"]["ingress"].items().iter().flat_map(|rule| rule["from"].items());
+/// Returns the selectors of NetworkPolicies that can match the source of a connection from a namespace.
+fn source_selectors<'a>(view: &'a View, namespace: &str) -> Vec<&'a Value> {
+    let mut selectors = Vec::new();
 
-    peers.chain([&policy["spec"]]).filter_map(|peer| peer.get("podSelector"))
+    for policy in view.list("networkpolicies.networking.k8s.io") {
+        let spec = &policy["spec"];
+        let is_local = policy.namespace() == namespace;
+
+        let limits_egress =
+            !spec["egress"].is_empty() || spec["policyTypes"].items().iter().any(|kind| *kind == "Egress");
+        selectors.extend(spec.get("podSelector").filter(|_| is_local && limits_egress));
+
+        for peer in spec["ingress"].items().iter().flat_map(|rule| rule["from"].items()) {
+            selectors
+                .extend(peer.get("podSelector").filter(|_| is_local || !peer["namespaceSelector"].is_null()));
+        }
+    }
+    selectors
 }
 
 /// Returns whether there are policies of Cilium, Calico or the like, which may depend on any label.
 fn has_other_policies(view: &View) -> bool {
-    view.resources().any(|resource| {
-        resource.resource.ends_with("networkpolicies")
-            && &*resource.group != "networking.k8s.io"
-            && view.count(resource) > 0
-    })
+    view.resources().any(|resource| is_other_policy(resource) && view.count(resource) > 0)
+}
+
+fn is_other_policy(resource: &GroupResource) -> bool {
+    resource.resource.ends_with("networkpolicies") && &*resource.group != "networking.k8s.io"
 }
 
 fn is_of_mesh(key: &str) -> bool {
@@ -247,33 +290,6 @@ fn fit(resources: &mut Value, range: &Value) {
             }
         }
     }
-}
-
-/// Returns a variable under a prefix, or `None` if its value depends on the caller's containers or volumes.
-fn prefixed(variable: &Value, prefix: &str) -> Option<Value> {
-    let name = format!("{prefix}{}", variable["name"].str());
-    let from = &variable["valueFrom"];
-
-    if from.is_null() {
-        // `$$` is an escaped dollar sign, so the parenthesis after it starts no reference.
-        let parts =
-            variable["value"].str().split("$$").map(|part| part.replace("$(", &format!("$({prefix}")));
-        return Some(value!({"name": name, "value": parts.collect::<Vec<_>>().join("$$")}));
-    }
-
-    let is_available =
-        ["configMapKeyRef", "fieldRef", "secretKeyRef"].iter().any(|kind| from.get(kind).is_some());
-    is_available.then(|| value!({"name": name, "valueFrom": optional(from.clone())}))
-}
-
-/// Makes a reference optional, so that the other calls are probed even if its Secret or ConfigMap is missing.
-fn optional(mut source: Value) -> Value {
-    for kind in ["configMapKeyRef", "configMapRef", "secretKeyRef", "secretRef"] {
-        if source.get(kind).is_some() {
-            source.set(&[kind, "optional"], true);
-        }
-    }
-    source
 }
 
 #[cfg(test)]

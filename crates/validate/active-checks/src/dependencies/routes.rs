@@ -1,10 +1,10 @@
 //! The check `route-probes`.
 
-use super::LAYER;
 use super::plan::Plan;
 use object::Value;
 use probe::{RouteAddress, Routes, UnverifiedRoute};
 use report::{CheckResult, Code, EdgeKind, Finding, Gap, GapKind, Impact, ObjectRef, ResourceCount, plural};
+use rules::Layer;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
@@ -13,8 +13,10 @@ pub(super) const NAME: &str = "route-probes";
 
 const ROUTES_MAX: usize = 1500;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a failed route is requested again.
+const PATIENCE: Duration = Duration::from_secs(12);
 
-pub(super) fn find(view: &View, is_covered: &dyn Fn(&Value) -> bool) -> Routes {
+pub(super) fn find(view: &View, is_in_cluster: bool, is_covered: &dyn Fn(&Value) -> bool) -> Routes {
     let objects = Routes::RESOURCES.into_iter().flat_map(|resource| view.list(resource));
     let uncovered: BTreeSet<String> = objects
         .filter(|object| !is_covered(object))
@@ -22,13 +24,16 @@ pub(super) fn find(view: &View, is_covered: &dyn Fn(&Value) -> bool) -> Routes {
         .collect();
 
     let mut routes = Routes::find(view, view, RouteAddress::Status);
+    if !is_in_cluster {
+        routes.leave_out_internal(view);
+    }
     routes.probes.retain(|route| !uncovered.contains(&route.object.to_string()));
     routes.unverified.retain(|route| !uncovered.contains(&route.name));
 
     if routes.probes.len() > ROUTES_MAX {
         let name = plural(routes.probes.split_off(ROUTES_MAX).len(), "route");
         let reason = format!("a run probes at most {ROUTES_MAX} routes; select fewer with --namespace");
-        routes.unverified.push(UnverifiedRoute { name, reason, is_error: true });
+        routes.unverified.push(UnverifiedRoute { name, object: None, reason, is_error: true });
     }
 
     // The CA may be a private one, and the requests have no credentials. An expired certificate is still a warning.
@@ -44,7 +49,8 @@ pub(super) fn gaps(routes: &Routes) -> impl Iterator<Item = Gap> {
 }
 
 pub(super) async fn check(routes: &Routes, plan: &Plan<'_>) -> CheckResult {
-    let mut check = CheckResult::new(NAME, LAYER, "every route responds through its ingress controller");
+    let mut check =
+        super::new_check(NAME, Layer::Networking, "every route responds through its ingress controller");
     check.gaps.extend(gaps(routes));
 
     for (resource, kind) in Routes::RESOURCES.into_iter().zip(["Ingress", "HTTPRoute"]) {
@@ -52,13 +58,9 @@ pub(super) async fn check(routes: &Routes, plan: &Plan<'_>) -> CheckResult {
         check.looked_at.push(ResourceCount::new(resource, objects.collect::<BTreeSet<_>>().len()).judged());
     }
 
-    let probed = match routes.probe(TIMEOUT).await {
-        Ok(chapter) => chapter.checks,
-        Err(error) => return check.with_errors([error.to_string()]),
-    };
-    for CheckResult { name, findings, errors, .. } in probed {
-        check.findings.extend(findings);
-        check.errors.extend(errors.iter().map(|error| format!("{name}: {error}")));
+    if let Err(error) = routes.probe(TIMEOUT, PATIENCE, plan.memory.routes, plan.view.now(), &mut check).await
+    {
+        return check.with_errors([error.to_string()]);
     }
 
     for finding in &mut check.findings {

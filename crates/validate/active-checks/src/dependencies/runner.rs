@@ -1,20 +1,21 @@
 //! Creates the probe pods, reads their results, and deletes them.
 
-use super::agent::{self, Response};
+use super::agent::{self, Part, Request, Response};
 use super::plan::{Plan, Probe, Visit};
+use super::pod::Source;
+use super::quota;
 use crate::error::ActiveCheckError;
 use crate::pod::CONTAINER;
 use crate::resources::{PODS, TestResources};
 use crate::{LABEL, Options};
 use futures_util::{StreamExt, stream};
-use kubeclient::Client;
-use kubeclient::pods::{self, PodError, Until, lacks_image};
-use object::{CollectMap, ObjectExt, Value, value};
+use kubeclient::pods::{self, PodError, Until, container_status, lacks_image};
+use kubeclient::{Client, RequestError};
+use object::{ObjectExt, Value, value};
 use probe::caller::CallResult;
-use report::Gap;
-use rules::calls::{Caller, UnreadVariables};
-use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
+use rules::calls::Call;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
 use view::externally_managed::PROBE_POD_LABEL;
@@ -23,14 +24,26 @@ use view::externally_managed::PROBE_POD_LABEL;
 const PODS_AT_ONCE: usize = 8;
 /// The time for all pods together. It leaves room within the 15 minutes of the chart's CronJob.
 const DURATION_MAX: Duration = Duration::from_mins(10);
+/// A run reads the log of its pod at once, so a pod that exited this long ago belongs to a run that was killed.
+const ABANDONED_AFTER: Duration = Duration::from_mins(1);
 
 /// What the pods of a run have found out.
 #[derive(Default)]
 pub(super) struct Visited<'a> {
     pub results: Vec<(Probe<'a>, CallResult)>,
-    pub gaps: Vec<Gap>,
-    /// The workloads for which each error occurred.
-    pub errors: BTreeMap<String, Vec<String>>,
+    /// The calls that a pod has found but not probed, each with the reason.
+    pub unprobed: Vec<(Call<'a>, String)>,
+    pub missed: Vec<Miss>,
+    pub cleanup_error: Option<String>,
+}
+
+/// A visit whose pod gave no result.
+pub(super) struct Miss {
+    /// Its position in the plan.
+    pub visit: usize,
+    pub reason: String,
+    /// False if the pod has given way to the cluster's own work.
+    pub is_error: bool,
 }
 
 struct Runner<'r, 'a> {
@@ -46,64 +59,84 @@ pub(super) async fn run<'a>(client: &Client, plan: &Plan<'a>, options: Options<'
         Runner { plan, resources: TestResources::new(client, options), options, created: Cell::new(0) };
     let stop = tokio::time::timeout(DURATION_MAX, host::shutdown::requested());
 
-    let visits = stream::iter(plan.visits.iter().enumerate()).map(async |(at, visit)| {
-        let mut visited = Visited::default();
-        let error = runner.visit(visit, &mut visited).await.err();
-        (at, (visited, error))
+    let pods = plan.pods();
+    let finished = RefCell::new(BTreeMap::new());
+    let queues = stream::iter(queues(plan, &pods)).map(async |queue| {
+        for at in queue {
+            let visits: Vec<&Visit<'a>> = pods[at].iter().map(|visit| &plan.visits[*visit]).collect();
+            let responses = runner.run_pod(&visits).await;
+            finished.borrow_mut().insert(at, responses);
+        }
     });
-    let mut finished: BTreeMap<_, _> =
-        visits.buffer_unordered(PODS_AT_ONCE).take_until(pin!(stop)).collect().await;
+    queues.buffer_unordered(PODS_AT_ONCE).take_until(pin!(stop)).collect::<()>().await;
 
+    let mut finished = finished.into_inner();
     let mut all = Visited::default();
-    for (at, visit) in plan.visits.iter().enumerate() {
-        let stopped = || (Visited::default(), Some(ActiveCheckError::ProbesStopped { limit: DURATION_MAX }));
-        let (visited, error) = finished.remove(&at).unwrap_or_else(stopped);
-
-        all.results.extend(visited.results);
-        all.gaps.extend(visited.gaps);
-        if let Some(error) = error {
-            all.errors
-                .entry(runner.without_pod_name(&error))
-                .or_default()
-                .push(visit.caller.workload.to_string());
+    for (at, visits) in pods.iter().enumerate() {
+        match finished.remove(&at).unwrap_or(Err(ActiveCheckError::ProbesStopped { limit: DURATION_MAX })) {
+            Ok(responses) => {
+                for (visit, response) in visits.iter().zip(responses) {
+                    let planned = plan.visits[*visit].probes.iter().cloned().zip(response.results);
+                    all.results.extend(planned.chain(response.found).map(masked));
+                    all.unprobed.extend(response.unprobed);
+                }
+            }
+            Err(error) => {
+                let reason = runner.without_pod_name(&error);
+                let is_error = !has_given_way(&error);
+                all.missed.extend(visits.iter().map(|&visit| Miss {
+                    visit,
+                    reason: reason.clone(),
+                    is_error,
+                }));
+            }
         }
     }
 
-    if let Err(error) = runner.clean_up().await {
-        all.errors.entry(error.to_string()).or_default();
-    }
+    all.cleanup_error = runner.clean_up(client).await.err().map(|error| error.to_string());
     all
 }
 
-impl<'a> Runner<'_, 'a> {
-    async fn visit(&self, visit: &Visit<'a>, visited: &mut Visited<'a>) -> Result<(), ActiveCheckError> {
-        let first = self.run_pod(visit, &visit.probes, &visit.unread).await?;
-        visited.results.extend(visit.probes.iter().cloned().zip(first.results).map(masked));
+/// Groups the positions of the pods that run one after another, because their quota may have room for only one.
+fn queues(plan: &Plan<'_>, pods: &[Vec<usize>]) -> Vec<Vec<usize>> {
+    let mut limited: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    let mut others = Vec::new();
 
-        // The pod cannot tell a Service from a server outside the cluster, so it only reports the addresses in Secrets.
-        let found = visit.unread.iter().zip(first.found).flat_map(|(unread, found)| {
-            found.into_iter().filter_map(|found| self.plan.graph.found_later(unread, found))
-        });
-        let further = self.plan.probes(found.collect(), &visit.probes, &mut visited.gaps);
-
-        if !further.is_empty() {
-            let second = self.run_pod(visit, &further, &[]).await?;
-            visited.results.extend(further.into_iter().zip(second.results).map(masked));
+    for (at, visits) in pods.iter().enumerate() {
+        let namespace = plan.visits[visits[0]].caller.namespace();
+        if quota::counting(plan.view, namespace).is_empty() {
+            others.push(vec![at]);
+        } else {
+            limited.entry(namespace).or_default().push(at);
         }
-        Ok(())
     }
+    limited.into_values().chain(others).collect()
+}
 
-    async fn run_pod(
-        &self,
-        visit: &Visit<'a>,
-        probes: &[Probe<'a>],
-        unread: &[UnreadVariables<'a>],
-    ) -> Result<Response, ActiveCheckError> {
-        let pod = self.pod(visit, probes, unread);
+/// Returns whether a quota had no room for the pod, or something such as a drain has removed it.
+fn has_given_way(error: &ActiveCheckError) -> bool {
+    match error {
+        ActiveCheckError::Create { source, .. } => {
+            matches!(&**source, RequestError::Status { message, .. } if message.contains("exceeded quota"))
+        }
+        other => matches!(other, ActiveCheckError::Pod(PodError::Deleted)),
+    }
+}
+
+impl<'a> Runner<'_, 'a> {
+    async fn run_pod(&self, visits: &[&Visit<'a>]) -> Result<Vec<Response<'a>>, ActiveCheckError> {
+        let Plan { view, graph, settings, .. } = self.plan;
+
+        let mut parts = Vec::new();
+        for Visit { caller, probes, unread, without_login, .. } in visits {
+            parts.push(Part { caller, probes, unread, without_login });
+        }
+        let request = Request { view, parts: &parts, reach: settings.reach, is_partial: settings.is_partial };
+        let pod = self.pod(visits, &request.argument(graph));
 
         // The caller's node has its routes and firewall rules, and needs no scheduling, which the caller's anti-affinity may
         // forbid. If the node is full or runs Windows, or a policy rejects `nodeName`, any other node will do.
-        let log = match &visit.template.node {
+        let log = match &visits[0].template.node {
             Some(node) => match self.log_of(pod.clone().with(&["spec", "nodeName"], node.as_str())).await {
                 Err(ActiveCheckError::Create { .. } | ActiveCheckError::ProbePodRejected { .. }) => {
                     self.log_of(pod).await
@@ -113,33 +146,33 @@ impl<'a> Runner<'_, 'a> {
             None => self.log_of(pod).await,
         }?;
 
-        let is_complete = |response: &Response| {
-            response.results.len() == probes.len() && response.found.len() == unread.len()
-        };
         let image = self.options.image.to_owned();
-        agent::read_response(&log).filter(is_complete).ok_or(ActiveCheckError::NoProbeResult { image })
+        request.read_response(graph, &log).ok_or(ActiveCheckError::NoProbeResult { image })
     }
 
-    fn pod(&self, visit: &Visit<'a>, probes: &[Probe<'a>], unread: &[UnreadVariables<'a>]) -> Value {
-        let prefix = |container: &Value| prefix(&visit.caller, container);
-        let callees: Vec<_> =
-            probes.iter().map(|probe| (&probe.callee, prefix(probe.call.container))).collect();
-        let searched: Vec<String> = unread.iter().map(|unread| prefix(unread.container)).collect();
+    fn pod(&self, visits: &[&Visit<'a>], request: &str) -> Value {
+        let mut sources: Vec<Source<'_>> = Vec::new();
 
-        // A pod that has no use for the caller's Secrets does not get them.
-        let logging_in =
-            probes.iter().filter(|probe| probe.callee.may_log_in()).map(|probe| probe.call.container);
-        let containers = logging_in.chain(unread.iter().map(|unread| unread.container));
-        let sources: BTreeMap<String, &Value> =
-            containers.map(|container| (prefix(container), container)).collect_map();
+        for (at, Visit { caller, probes, unread, .. }) in visits.iter().enumerate() {
+            // A pod that has no use for the caller's Secrets does not get them.
+            let logging_in =
+                probes.iter().filter(|probe| probe.callee.may_log_in()).map(|probe| probe.call.container);
 
-        let request = agent::request(&callees, &searched);
-        let mut pod = visit.template.pod(
-            self.options.image,
-            &request,
-            &Vec::from_iter(sources),
-            self.resources.lifetime(),
-        );
+            for container in logging_in.chain(unread.iter().map(|unread| unread.container)) {
+                let prefix = agent::prefix(at, caller, container);
+                if sources.iter().all(|known| known.prefix != prefix) {
+                    sources.push(Source {
+                        prefix,
+                        root: agent::root(at, caller, container),
+                        spec: caller.spec,
+                        container,
+                    });
+                }
+            }
+        }
+
+        let mut pod =
+            visits[0].template.pod(self.options.image, request, &sources, self.resources.lifetime());
         pod.set(&["metadata", "labels", PROBE_POD_LABEL], "true");
         for name in self.options.pull_secrets {
             if !pod["spec"]["imagePullSecrets"].items().iter().any(|known| known["name"] == name.as_str()) {
@@ -169,19 +202,29 @@ impl<'a> Runner<'_, 'a> {
             Err(error) => Err(error.into()),
         };
 
-        // The cleanup tries again, and reports an error.
-        drop(self.resources.delete(PODS, &created).await);
+        // The cleanup tries again, and reports an error. Under a quota, the next pod waits until this one is gone.
+        if quota::counting(self.plan.view, &namespace).is_empty() {
+            drop(self.resources.delete(PODS, &created).await);
+        } else {
+            drop(self.resources.runner().delete(&pods::collection(&namespace), &name).await);
+        }
         log
     }
 
-    /// Deletes the remaining pods of this run, and those of killed runs that have passed their deadline.
-    async fn clean_up(&self) -> Result<(), ActiveCheckError> {
-        let is_own = |pod: &Value| pod.label(LABEL) == Some(self.resources.run_id());
+    /// Deletes the remaining pods of this run, and those of killed runs.
+    async fn clean_up(&self, client: &Client) -> Result<(), ActiveCheckError> {
+        let is_unused = |pod: &Value| {
+            let exited = container_status(pod, CONTAINER)["state"]["terminated"]["finishedAt"].as_time();
+            let is_abandoned = exited
+                .zip(client.server_time())
+                .is_some_and(|(exited, now)| now.since(exited) > ABANDONED_AFTER);
 
-        let namespaces: BTreeSet<&str> =
-            self.plan.visits.iter().map(|visit| visit.caller.namespace()).collect();
-        for namespace in namespaces {
-            let deleted = self.resources.runner().delete_leftovers(namespace, PROBE_POD_LABEL, is_own).await;
+            is_abandoned || pod.label(LABEL) == Some(self.resources.run_id())
+        };
+
+        for &namespace in &self.plan.namespaces {
+            let deleted =
+                self.resources.runner().delete_leftovers(namespace, PROBE_POD_LABEL, is_unused).await;
             deleted.map_err(|error| ActiveCheckError::RemoveProbePods {
                 namespace: namespace.to_owned(),
                 source: error.into(),
@@ -211,11 +254,4 @@ fn masked((probe, mut result): (Probe<'_>, CallResult)) -> (Probe<'_>, CallResul
         *text = text.replace(&probe.callee.host, probe.shown_host());
     }
     (probe, result)
-}
-
-/// Returns the prefix for the variables of one of the caller's containers.
-fn prefix(caller: &Caller<'_>, container: &Value) -> String {
-    let mut all = caller.spec["containers"].items().iter().chain(caller.spec["initContainers"].items());
-
-    format!("CALLER{}_", all.position(|own| own["name"] == container["name"]).unwrap_or_default())
 }

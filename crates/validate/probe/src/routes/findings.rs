@@ -46,7 +46,7 @@ impl Cause<'_> {
 }
 
 impl RouteProbe {
-    fn address(&self) -> &str {
+    pub(super) fn address(&self) -> &str {
         self.spec.connect_to.as_deref().unwrap_or(&self.host)
     }
 

@@ -1,5 +1,6 @@
 //! The routes as tests of an upgrade, which are compared with their results from before it.
 
+use super::internal::InternalAddresses;
 use super::{RouteAddress, Routes, target};
 use crate::spec::{ProbeSpec, SpecError};
 use crate::target::Target;
@@ -14,6 +15,8 @@ pub enum LoadTargetError {
     Invalid(#[from] SpecError),
     #[error("{0} has no load balancer address, and its host name may lead to another cluster")]
     NoAddress(String),
+    #[error("the address of {0} exists only inside the cluster")]
+    InternalAddress(String),
 }
 
 impl Routes {
@@ -33,12 +36,7 @@ impl Routes {
                 (None, _) => result.unknown.first().cloned(),
             };
 
-            // A route without a host is probed at the load balancer's address, which an upgrade may change.
-            let url = match &route.spec.connect_to {
-                Some(address) => route.spec.url.replacen(&format!("//{address}"), "//*", 1),
-                None => route.spec.url.clone(),
-            };
-            (format!("route {url} of {}", route.object), problem)
+            (format!("route {} of {}", route.stable_url(), route.object), problem)
         });
 
         let unverified = self.unverified.iter().map(|route| (route.name.clone(), Some(route.reason.clone())));
@@ -49,7 +47,7 @@ impl Routes {
     ///
     /// If a route has the URL's host, the requests go to that route's load balancer. A staging cluster often has the host names
     /// of production, so DNS would send the load there.
-    pub fn load_target(view: &View, url: &str) -> Result<Target, LoadTargetError> {
+    pub fn load_target(view: &View, url: &str, is_in_cluster: bool) -> Result<Target, LoadTargetError> {
         let mut spec = ProbeSpec { url: url.to_owned(), ..ProbeSpec::default() };
         let given = target(&spec)?;
         let host = given.hosts.first().map_or("", |address| address.host.as_str()).to_ascii_lowercase();
@@ -64,6 +62,10 @@ impl Routes {
             })
         };
         let Some(route) = exact.or_else(wildcard) else { return Ok(given) };
+
+        if !is_in_cluster && InternalAddresses::of(view).contains(route.address()) {
+            return Err(LoadTargetError::InternalAddress(route.object.to_string()));
+        }
 
         let no_address = || LoadTargetError::NoAddress(route.object.to_string());
         spec.connect_to = Some(route.spec.connect_to.clone().ok_or_else(no_address)?);
