@@ -3,7 +3,7 @@ use super::*;
 use object::{Time, yaml};
 use probe::ProbeFinding;
 use probe::caller::CallResult;
-use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use report::{Code, Draft, Finding, Impact, ObjectRef, Outcome, ProbeStatus, Source};
 
 fn workload(name: &str, address: &str) -> String {
     format!(
@@ -17,8 +17,8 @@ fn object(kind: &str, name: &str) -> ObjectRef {
     ObjectRef::new(if kind == "Service" { "v1" } else { "apps/v1" }, kind, "shop", name)
 }
 
-/// Returns all findings if `web` calls `orders`, if `orders` and `reports` call `db`, and if the probes of some hosts fail.
-fn check(failing: &[(&str, Code)], earlier: (&str, Vec<Finding>)) -> Vec<Finding> {
+/// Returns a cluster in which `web` calls `orders`, and `orders` and `reports` call `db`.
+fn shop(minute: i64, more: &str) -> View {
     let calls = [
         ("db", ""),
         ("orders", "postgres://db:80"),
@@ -28,12 +28,28 @@ fn check(failing: &[(&str, Code)], earlier: (&str, Vec<Finding>)) -> Vec<Finding
     let text: String = calls.iter().map(|(name, address)| workload(name, address)).collect();
     let text =
         text + "---\n{apiVersion: v1, kind: Service, metadata: {name: kube-dns, namespace: kube-system}}";
-    let view = View::from_objects(yaml::parse_all(&text).unwrap(), Time::from_unix_seconds(0));
-    let plan = Probes::plan(&view, Reach::Cluster, false, &|_| true).plan;
+    View::from_objects(
+        yaml::parse_all(&format!("{text}\n{more}")).unwrap(),
+        Time::from_unix_seconds(minute * 60),
+    )
+}
 
+fn plan<'a>(view: &'a View, settings: Settings<'a>) -> Plan<'a> {
+    Probes::plan(view, settings, &|_| true).plan
+}
+
+/// Returns all findings if the probes of some hosts fail.
+fn check(failing: &[(&str, Code)], earlier: (&str, Vec<Finding>)) -> Vec<Finding> {
+    let checks = vec![CheckResult::new(earlier.0, "", "").with_findings(earlier.1)];
+    findings_of(&run(&plan(&shop(0, ""), Settings::default()), failing, checks))
+}
+
+/// Returns the report as the next run reads it.
+fn run(plan: &Plan<'_>, failing: &[(&str, Code)], mut checks: Vec<CheckResult>) -> Report {
     let mut visited = Visited::default();
     for probe in plan.visits.iter().flat_map(|visit| &visit.probes) {
-        let codes = failing.iter().filter(|(host, _)| probe.callee.host == *host);
+        let codes =
+            failing.iter().filter(|(host, _)| probe.callee.host == *host && !probe.callee.skips_login);
         let findings: Vec<_> = codes
             .map(|(_, code)| ProbeFinding { code: *code, outcome: Outcome::Fail, title: "failed".to_owned() })
             .collect();
@@ -42,11 +58,32 @@ fn check(failing: &[(&str, Code)], earlier: (&str, Vec<Finding>)) -> Vec<Finding
             .push((probe.clone(), CallResult { is_down: !findings.is_empty(), findings, untested: None }));
     }
 
-    let mut checks = vec![CheckResult::new(earlier.0, "", "").with_findings(earlier.1)];
-    let of_calls = findings::check(&plan, visited, &mut checks);
+    let of_calls = findings::check(plan, visited, &mut checks);
     checks.push(of_calls);
-    rules::conclude(&view, &mut checks);
-    checks.into_iter().flat_map(|check| check.findings).collect()
+    rules::conclude(plan.view, &mut checks);
+
+    let mut draft = Draft::new("check", Source::default());
+    draft.now = Some(plan.view.now().rfc3339());
+    draft.chapters.push(Chapter::of_checks("check", "", checks));
+    report::write::from_json(&report::write::json(&draft.conclude()).unwrap()).unwrap()
+}
+
+fn findings_of(report: &Report) -> Vec<Finding> {
+    report.findings().cloned().collect()
+}
+
+fn statuses(report: &Report) -> Vec<ProbeStatus> {
+    report.checks().flat_map(|check| &check.probes).map(|record| record.status).collect()
+}
+
+/// Returns a pod that a Deployment created in the first minute.
+fn new_pod(name: &str) -> String {
+    format!(
+        "---\n{{apiVersion: apps/v1, kind: ReplicaSet, metadata: {{name: {name}-1, namespace: shop,
+          ownerReferences: [{{apiVersion: apps/v1, kind: Deployment, name: {name}, controller: true}}]}}, spec: {{replicas: 1}}}}
+---\n{{apiVersion: v1, kind: Pod, metadata: {{name: {name}-1-a, namespace: shop, creationTimestamp: '1970-01-01T00:00:30Z',
+          ownerReferences: [{{apiVersion: apps/v1, kind: ReplicaSet, name: {name}-1, controller: true}}]}}}}\n"
+    )
 }
 
 fn roots(findings: &[Finding]) -> Vec<String> {
@@ -108,4 +145,124 @@ fn failed_lookups_are_listed_under_the_cluster_dns() {
     let findings = check(&failing, ("service-health", vec![down]));
     assert_eq!(roots(&findings), ["CLUSTER_DNS_UNAVAILABLE Service kube-system/kube-dns"]);
     assert_eq!(roots(&check(&failing, ("service-health", Vec::new()))).len(), 2);
+}
+
+#[test]
+fn one_server_behind_two_services_is_one_entry_that_names_all_callers() {
+    for (selected, entries, callers) in [("db", 1, 3), ("other", 2, 2)] {
+        let more = format!(
+            "{}---\n{{apiVersion: v1, kind: Service, metadata: {{name: peers, namespace: shop}},
+              spec: {{clusterIP: None, selector: {{app: {selected}}}, ports: [{{port: 80}}]}}}}",
+            workload("audit", "postgres://peers:80")
+        );
+        let failing = ["db", "peers"].map(|host| (host, probe::codes::SERVER_CONNECTIONS));
+        let findings = findings_of(&run(&plan(&shop(0, &more), Settings::default()), &failing, Vec::new()));
+
+        assert_eq!((roots(&findings).len(), findings[0].consequences.len()), (entries, callers));
+    }
+}
+
+#[test]
+fn callers_share_a_pod_unless_the_network_can_tell_them_apart() {
+    let policy = |spec: &str| {
+        format!(
+            "---\n{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: a, namespace: shop}}, spec: {spec}}}"
+        )
+    };
+
+    for (more, expected) in [
+        ("", 1),
+        (policy("{podSelector: {matchLabels: {app: web}}}").as_str(), 1),
+        (policy("{podSelector: {matchLabels: {app: web}}, policyTypes: [Egress]}").as_str(), 2),
+        (policy("{ingress: [{from: [{podSelector: {matchLabels: {app: orders}}}]}]}").as_str(), 2),
+        (
+            "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {istio-injection: enabled}}}",
+            3,
+        ),
+        (
+            "---\n{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: a, namespace: shop}}",
+            3,
+        ),
+    ] {
+        assert_eq!(plan(&shop(0, more), Settings::default()).pods().len(), expected, "{more}");
+    }
+}
+
+#[test]
+fn after_a_rollout_the_other_workloads_keep_their_results() {
+    let first = run(
+        &plan(&shop(0, ""), Settings::default()),
+        &[("db", probe::codes::SERVER_CONNECTIONS)],
+        Vec::new(),
+    );
+    let settings = Settings { previous: Some(&first), only_changed: true, ..Settings::default() };
+
+    let view = shop(2, &new_pod("web"));
+    let second = plan(&view, settings);
+    assert_eq!((second.visits.len(), &*second.visits[0].caller.workload.name), (1, "web"));
+
+    let report = run(&second, &[], Vec::new());
+    assert_eq!(report.ranking, first.ranking);
+    assert_eq!(statuses(&report), [ProbeStatus::Failed, ProbeStatus::Failed, ProbeStatus::Passed]);
+
+    assert_eq!(plan(&shop(60, ""), settings).visits.len(), 3);
+    assert_eq!(plan(&view, Settings { previous: None, ..settings }).visits.len(), 3);
+    assert_eq!(plan(&view, Settings { only_changed: false, ..settings }).visits.len(), 3);
+}
+
+#[test]
+fn a_rejected_login_stays_a_failure_and_is_repeated_less_often() {
+    let mut previous = None;
+    let mut attempts = Vec::new();
+
+    for minute in (0..=130).step_by(5) {
+        let view = shop(minute, "");
+        let plan = plan(&view, Settings { previous: previous.as_ref(), ..Settings::default() });
+        attempts.extend((!plan.visits[0].probes[0].callee.skips_login).then_some(minute));
+
+        let report = run(&plan, &[("db", probe::codes::SERVER_LOGIN)], Vec::new());
+        assert_eq!(roots(&findings_of(&report)), ["SERVER_LOGIN Service shop/db"]);
+        drop(plan);
+        previous = Some(report);
+    }
+    assert_eq!(attempts, [0, 10, 30, 70, 130]);
+}
+
+#[test]
+fn a_new_pod_ends_the_pause_after_a_rejected_login() {
+    let first =
+        run(&plan(&shop(0, ""), Settings::default()), &[("db", probe::codes::SERVER_LOGIN)], Vec::new());
+    let settings = Settings { previous: Some(&first), ..Settings::default() };
+
+    let second = run(&plan(&shop(2, &new_pod("orders")), settings), &[], Vec::new());
+    assert_eq!(statuses(&second), [ProbeStatus::Passed, ProbeStatus::Failed, ProbeStatus::Passed]);
+}
+
+#[test]
+fn a_caller_without_a_pod_keeps_its_failure_and_does_not_pass() {
+    let first = run(
+        &plan(&shop(0, ""), Settings::default()),
+        &[("db", probe::codes::SERVER_CONNECTIONS)],
+        Vec::new(),
+    );
+    let quota = "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: a, namespace: shop},
+        status: {hard: {pods: '2'}, used: {pods: '1'}}}";
+
+    let view = shop(5, &(new_pod("db") + quota));
+    let second =
+        run(&plan(&view, Settings { previous: Some(&first), ..Settings::default() }), &[], Vec::new());
+    assert_eq!(statuses(&second), [ProbeStatus::Failed, ProbeStatus::Failed, ProbeStatus::NotTested]);
+}
+
+#[test]
+fn pods_are_created_only_in_the_chosen_namespaces() {
+    let view = shop(0, "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop}}");
+
+    for (name, status, errors) in [("shop", ProbeStatus::Passed, 0), ("shpo", ProbeStatus::NotTested, 1)] {
+        let namespaces = [name.to_owned()];
+        let plan = plan(&view, Settings { namespaces: &namespaces, ..Settings::default() });
+
+        assert_eq!(statuses(&run(&plan, &[], Vec::new())), [status; 3]);
+        assert_eq!((plan.errors.len(), plan.namespaces.len()), (errors, 1 - errors));
+    }
 }

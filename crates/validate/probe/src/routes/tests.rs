@@ -1,5 +1,9 @@
 use super::*;
 use object::{Time, yaml};
+use report::{CheckResult, ProbeStatus};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use testkit::{HttpReply, HttpServer};
 
 const GATEWAY: &str = "
 - apiVersion: gateway.networking.k8s.io/v1
@@ -136,4 +140,78 @@ fn routes_that_cannot_be_probed_have_a_reason() {
             "skipped: the match for / needs the header version",
         ]
     );
+}
+
+/// Returns a view with one route at an address, the Service 10.96.0.7 and the pod 10.244.1.5.
+fn view_with_route(address: &str) -> View {
+    let route = ingress(
+        "{rules: [{host: shop.test, http: {paths: [{path: /, backend: {service: {name: web}}}]}}]}",
+        address,
+    );
+    let others = "
+- {apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {clusterIP: 10.96.0.7}}
+- {apiVersion: v1, kind: Pod, metadata: {name: web, namespace: shop}, status: {podIPs: [{ip: 10.244.1.5}]}}";
+
+    let objects = [route.as_str(), others].map(|text| yaml::parse(text).unwrap().items().to_vec());
+    View::from_objects(objects.concat(), Time::from_unix_seconds(0))
+}
+
+#[test]
+fn an_address_inside_the_cluster_is_left_out() {
+    for (address, is_partial, probes) in [
+        ("{ip: 10.96.0.7}", false, 0),
+        ("{ip: 10.244.1.5}", false, 0),
+        ("{hostname: edge.infra.svc.cluster.local}", false, 0),
+        ("{ip: 10.100.3.4}", true, 0),
+        ("{ip: 10.100.3.4}", false, 1),
+        ("{ip: 192.0.2.9}", true, 1),
+        ("{hostname: edge.example.com}", false, 1),
+    ] {
+        let view = view_with_route(address);
+        let view = if is_partial { view.with_namespace("shop") } else { view };
+
+        let mut routes = Routes::find(&view, &view, RouteAddress::Status);
+        routes.leave_out_internal(&view);
+        assert_eq!((routes.probes.len(), routes.unverified.len()), (probes, 1 - probes), "{address}");
+    }
+}
+
+#[tokio::test]
+async fn a_route_is_requested_again_and_stays_failed_until_it_recovers() {
+    let runs: [(&'static [u16], ProbeStatus); 7] = [
+        (&[404], ProbeStatus::NotTested),
+        (&[502, 200], ProbeStatus::Passed),
+        (&[404], ProbeStatus::Failed),
+        (&[502], ProbeStatus::Failed),
+        // The Ingress has no address in this run.
+        (&[], ProbeStatus::NotTested),
+        (&[404], ProbeStatus::Failed),
+        (&[200], ProbeStatus::Passed),
+    ];
+    let view = view_with_route("");
+    let mut earlier = Vec::new();
+
+    for (responses, expected) in runs {
+        let count = AtomicUsize::new(0);
+        let server = HttpServer::start(move |_| {
+            HttpReply::json(responses[count.fetch_add(1, Ordering::Relaxed) % responses.len()], "{}")
+        });
+        let url = server.url();
+        let address = if responses.is_empty() {
+            RouteAddress::Status
+        } else {
+            RouteAddress::Given(url.trim_start_matches("http://"))
+        };
+
+        let mut check = CheckResult::new("", "", "");
+        let routes = Routes::find(&view, &view, address);
+        routes
+            .probe(Duration::from_secs(30), Duration::ZERO, &earlier, view.now(), &mut check)
+            .await
+            .unwrap();
+
+        assert_eq!(check.probes[0].status, expected, "{responses:?}");
+        assert_eq!(check.findings.len(), usize::from(expected == ProbeStatus::Failed));
+        earlier = check.probes;
+    }
 }

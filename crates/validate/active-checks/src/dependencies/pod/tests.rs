@@ -14,14 +14,23 @@ spec:
       annotations: {sidecar.istio.io/inject: 'true', prometheus.io/scrape: 'true'}
     spec:
       serviceAccountName: orders
+      volumes:
+      - {name: data, persistentVolumeClaim: {claimName: data}}
+      - {name: tls, secret: {secretName: tls, defaultMode: 256, items: [{key: ca, path: ca.crt, mode: 256}]}}
+      - {name: mixed, projected: {sources: [{serviceAccountToken: {path: token}}, {configMap: {name: app}}]}}
       containers:
       - name: app
+        volumeMounts:
+        - {name: data, mountPath: /data}
+        - {name: tls, mountPath: /etc/ca.crt, subPath: ca.crt}
+        - {name: tls, mountPath: /../../usr/bin}
+        - {name: mixed, mountPath: /etc/app}
         envFrom: [{secretRef: {name: db}}]
         env: [{name: LD_PRELOAD, value: $(LIB)/$$(x).so}, {name: CPUS, valueFrom: {resourceFieldRef: {resource: limits.cpu}}}]
 ";
 const POLICY: &str =
     "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: own, namespace: shop},
-    spec: {podSelector: {matchLabels: {app: orders}}}}";
+    spec: {policyTypes: [Egress], podSelector: {matchLabels: {app: orders}}}}";
 const BUDGET: &str =
     "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: own, namespace: shop},
     spec: {maxUnavailable: 1, selector: {matchLabels: {app: orders}}}}";
@@ -36,7 +45,12 @@ fn check(kind: &str, others: &[&str]) -> Result<Value, Obstacle> {
     let caller = &graph.callers()[0];
 
     let running = value!({"metadata": {"name": "orders-1", "uid": "1"}});
-    let sources = [("CALLER0_".to_owned(), &caller.spec["containers"][0])];
+    let sources = [Source {
+        prefix: "CALLER0_".to_owned(),
+        root: "/callers/0".to_owned(),
+        spec: caller.spec,
+        container: &caller.spec["containers"][0],
+    }];
     Ok(Template::new(&view, caller, Some(&running))?.pod(
         "seaworthy",
         "{}",
@@ -91,8 +105,44 @@ fn a_service_that_ignores_readiness_never_selects_the_pod() {
 #[test]
 fn a_budget_never_selects_a_pod_whose_replicas_it_cannot_count() {
     assert_eq!(check("Deployment", &[BUDGET]).unwrap().label("app"), None);
-    assert!(check("Deployment", &[BUDGET, POLICY]).unwrap().controller_of().is_none());
-    assert!(matches!(check("ReplicaSet", &[BUDGET, POLICY]), Err(Obstacle::Adoption)));
+    assert_eq!(check("Deployment", &[BUDGET, POLICY]).unwrap().controller_of().unwrap().kind, "Deployment");
+    assert!(matches!(check("StatefulSet", &[BUDGET, POLICY]), Err(Obstacle::Budget { .. })));
+}
+
+#[test]
+fn the_pod_mounts_only_secrets_and_config_maps_below_its_own_directory() {
+    let spec = &check("Deployment", &[]).unwrap()["spec"];
+
+    let volumes = value!([
+        {"name": "caller-0", "secret": {"secretName": "tls", "optional": true, "items": [{"key": "ca", "path": "ca.crt"}]}},
+        {"name": "caller-1", "projected": {"sources": [{"configMap": {"name": "app", "optional": true}}]}},
+    ]);
+    let mounts = value!([
+        {"name": "caller-0", "mountPath": "/callers/0/etc/ca.crt", "subPath": "ca.crt", "readOnly": true},
+        {"name": "caller-1", "mountPath": "/callers/0/etc/app", "readOnly": true},
+    ]);
+    assert_eq!((&spec["volumes"], &spec["containers"][0]["volumeMounts"]), (&volumes, &mounts));
+}
+
+#[test]
+fn the_pod_leaves_the_last_place_in_a_quota_to_the_application() {
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: other, namespace: shop},
+        spec: {containers: [{name: app, resources: {limits: {cpu: '1'}}}]}}";
+
+    for (resource, hard, scopes, is_refused) in [
+        ("pods", "2", "", true),
+        ("pods", "3", "", false),
+        ("pods", "2", "NotTerminating", false),
+        ("limits.cpu", "2400m", "", true),
+        ("limits.cpu", "2500m", "", false),
+        ("services", "2", "", false),
+    ] {
+        let quota = format!(
+            "{{apiVersion: v1, kind: ResourceQuota, metadata: {{name: own, namespace: shop}}, spec: {{scopes: [{scopes}]}},
+              status: {{hard: {{{resource}: '{hard}'}}, used: {{{resource}: '1'}}}}}}"
+        );
+        assert_eq!(check("Deployment", &[pod, &quota]).is_err(), is_refused, "{quota}");
+    }
 }
 
 #[test]
