@@ -160,7 +160,7 @@ fn of_probe(base: &TestResult, check: &CheckResult, record: &ProbeRecord) -> Tes
         ProbeStatus::Failed if check.outcome == Outcome::Fail => Status::Failed,
         // Its finding is a warning, or was waived.
         ProbeStatus::Failed => Status::Warning,
-        _ => Status::NotTested,
+        ProbeStatus::NotTested => Status::NotTested,
     };
 
     let target = if record.url.is_empty() { &record.origin } else { &record.url };
