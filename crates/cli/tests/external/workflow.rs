@@ -143,3 +143,23 @@ fn the_environment_sets_the_default_runner_and_namespace() {
     );
     assert!(cli.run(["workflow", "run", "own.yaml", "--rbac"]).stdout.contains("namespace: tests"));
 }
+
+#[test]
+#[ignore = "needs external tools"]
+fn the_log_of_a_service_follows_its_condition() {
+    let services = "
+  services:
+    one: {shell: 'echo failed-$((6*7)); touch /tmp/up; sleep 60', logs: failed, readinessProbe: &up {exec: {command: [test, -e, /tmp/up]}}}
+    two: {shell: 'echo always-$((6*7)); touch /tmp/up; sleep 60', logs: always, readinessProbe: *up}
+";
+    for code in [0, 1] {
+        let (ran, _) = run(&cli(), &format!("{services}  steps: [{{shell: exit {code}}}]"), &[]);
+        let output = ran.transcript();
+        if output.contains("could not create a mount namespace") {
+            return testkit::skip("needs root or user namespaces");
+        }
+
+        assert!(output.contains("always-42"), "{output}");
+        assert_eq!(output.contains("failed-42"), code == 1, "{output}");
+    }
+}

@@ -167,3 +167,15 @@ status: {{phase: Running, containerStatuses: [{{name: app, ready: true, restartC
     let refused = cli.run(["check", "--watch", "-f", "pod.yaml", "--output", "report.json"]);
     assert!(refused.stderr.contains("--watch prints only text"), "{}", refused.transcript());
 }
+
+#[test]
+fn a_cluster_without_declarations_is_never_proven() {
+    let cli = cli();
+    cli.write("running.yaml", DECLARED);
+    assert_eq!(cli.run(["drift", "-f", "running.yaml"]).code, Some(2));
+
+    let ran = cli.run(["drift", "-f", "running.yaml", "--allow-empty", "-o", "json"]);
+    let report: Value = serde_json::from_str(&ran.stdout).unwrap();
+    assert_eq!(ran.code, Some(0), "{}", ran.transcript());
+    assert_eq!(report["verdict"]["result"], "nothing_wrong");
+}

@@ -1,6 +1,7 @@
 //! The job of `check`: the health checks, and optionally the probes and the active checks.
 
 mod in_trial;
+mod logins;
 mod logs;
 mod only;
 mod previous;
@@ -239,6 +240,8 @@ impl<'a> Checks<'a> {
 
         // The probes are the last evidence. A cause may be in any of the namespaces that were read.
         probes::run(cluster, &self.options, previous.report.as_ref(), &mut results)?;
+        logins::compare(cluster, &mut results);
+
         let logs = views.first().and_then(View::logs).cloned();
         let all = logs.into_iter().fold(cluster.loaded.view.clone(), View::with_logs);
         let all = measured.usage.iter().cloned().fold(all, View::with_usage);

@@ -167,16 +167,20 @@ fn checks_match_the_fixtures_and_every_code_is_covered() {
     shown.extend(rules::manifests::CHECK.rules.iter().map(|rule| rule.code.to_string()));
     // Those tests also have kubelets and a Prometheus.
     shown.extend(rules::find("usage-health").unwrap().rules.iter().map(|rule| rule.code.to_string()));
-    // The modules `calls`, `logs` and `traffic` show these.
+    // The modules `calls`, `logs`, `stages` and `traffic` show these.
     shown.extend(rules::find("call-health").unwrap().rules.iter().map(|rule| rule.code.to_string()));
     let of_modules = [
+        "CLASS_DRIVER_MISSING",
+        "CLASS_NONE",
         "POD_IP_DUPLICATE",
         "POD_LOGS_ERRORS",
         "OBJECT_STUCK_DELETING",
+        "SECRET_CHANGED",
         "SERVICE_ENDPOINT_GONE",
         "SERVICE_PORT_UNDECLARED",
         "SERVICE_SELECTS_TOO_MUCH",
         "VARIABLE_DEFINED_TWICE",
+        "WORKLOAD_SCALED",
     ];
     shown.extend(of_modules.map(str::to_owned));
     // Each rule of the operator files has a test in its file.

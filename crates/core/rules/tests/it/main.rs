@@ -25,4 +25,5 @@ mod remedies;
 mod rule_files;
 mod rule_mistakes;
 mod shop;
+mod stages;
 mod traffic;

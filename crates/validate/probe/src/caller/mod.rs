@@ -66,10 +66,15 @@ pub struct Callee {
 }
 
 impl Callee {
-    /// Returns whether the probe looks for credentials. An HTTP or gRPC status shows enough without a login.
+    /// Returns whether the probe looks for credentials.
     pub fn may_log_in(&self) -> bool {
-        !["http", "grpc", "tcp"].iter().any(|start| self.scheme.starts_with(start))
+        has_login(&self.scheme)
     }
+}
+
+/// Returns whether the probe of a URL scheme logs in. An HTTP or gRPC status shows enough without a login.
+pub fn has_login(scheme: &str) -> bool {
+    !["http", "grpc", "tcp"].iter().any(|start| scheme.starts_with(start))
 }
 
 /// What the probe of a call has shown. No text contains a credential.
