@@ -11,6 +11,7 @@ mod charts;
 mod checkouts;
 mod clients;
 mod cluster_workflows;
+mod control_plane;
 mod differential;
 mod dist;
 mod fixes;

@@ -11,11 +11,12 @@ const VERSION: &str = "1.34.3";
 const SERVERS: &str = include_str!("../../fixtures/dependencies/servers.yaml");
 const APPLICATIONS: &str = include_str!("../../fixtures/dependencies/applications.yaml");
 
-/// Apart from `check.probe`, these values only set up the receiver and shorten the test. `keepFiringFor` outlasts one run, because
+/// The values under `serve` only set up the receiver and shorten the test. `keepFiringFor` outlasts one run, because
 /// a run during the repair can see the policy but no longer its effect.
 const VALUES: &str = r#"
 mode: serve
 check: {probe: true}
+admissionPolicy: {enabled: true}
 serve:
   check: {schedule: "@every 20s", triggers: []}
   keepFiringFor: 35s

@@ -3,11 +3,12 @@
 use super::{BROKEN, Cluster, INGRESS, cli};
 use crate::external::tools::conda_program;
 use object::{ObjectExt, Value, yaml};
+use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use testkit::{Cli, CratePath, HttpReply, HttpServer, Unavailable, poll, with_tools};
 
-static CHART: CratePath = CratePath::new("../../chart");
+pub static CHART: CratePath = CratePath::new("../../chart");
 
 /// Runs Helm, and returns its standard output or, if it fails, its standard error.
 fn helm(cli: &Cli, words: &[&str]) -> Result<Result<String, String>, Unavailable> {
@@ -70,6 +71,103 @@ fn the_roles_match_the_rbac_output_of_the_commands() {
         assert_eq!(objects[0].label("app.kubernetes.io/version"), Some(env!("CARGO_PKG_VERSION")));
         cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
         cli.run(["serve", "tasks.yaml", "--dry-run"]).exits(0);
+        Ok(())
+    });
+}
+
+/// Returns what the roles among `objects` allow, as `VERB RESOURCE.GROUP` or `VERB URL`.
+fn permissions(objects: &[Value]) -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for rule in objects.iter().flat_map(|object| object["rules"].items()) {
+        let group = rule["apiGroups"].items().first().map_or("", Value::str);
+
+        for verb in rule["verbs"].items().iter().map(Value::str) {
+            all.extend(rule["resources"].items().iter().map(|name| format!("{verb} {}.{group}", name.str())));
+            all.extend(rule["nonResourceURLs"].items().iter().map(|url| format!("{verb} {}", url.str())));
+        }
+    }
+    all
+}
+
+fn tasks_file(objects: &[Value]) -> Value {
+    yaml::parse(of_kind(objects, "ConfigMap")["data"]["tasks.yaml"].str()).unwrap()
+}
+
+/// Returns one field of every task.
+fn of_tasks<'a>(file: &'a Value, field: &str) -> Vec<&'a str> {
+    file["tasks"].items().iter().map(|task| task[field].str()).collect()
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn all_four_tasks_are_valid_and_have_exactly_the_permissions_that_they_need() {
+    with_tools(|| {
+        let cli = cli();
+        let objects =
+            render(&cli, "mode=serve,check.probe=true,serve.active.enabled=true,serve.notifyAll=true")?;
+        let file = tasks_file(&objects);
+        assert_eq!(of_tasks(&file, "name"), ["check", "active", "drift", "trial"]);
+        assert_eq!(of_tasks(&file, "notify"), ["", "", "", "decision"]);
+        assert!(file["updates"].bool());
+
+        cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
+        cli.run(["serve", "tasks.yaml", "--dry-run"]).exits(0);
+
+        // `drift` has no --rbac, and reads what `trial` does.
+        let mut needed = BTreeSet::from(
+            ["watch nodes.", "watch daemonsets.apps", "watch statefulsets.apps"].map(String::from),
+        );
+        for task in file["tasks"].items().iter().filter(|task| task["name"] != "drift") {
+            let role = cli.run(task["run"].items().iter().map(Value::str).chain(["--rbac"]));
+            needed.extend(permissions(&yaml::parse_all(role.exits(0)).unwrap()));
+        }
+
+        let granted = permissions(&objects);
+        let different: Vec<_> = granted.symmetric_difference(&needed).collect();
+        assert!(different.is_empty(), "update chart/files/rules.yaml: {different:?}");
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn existing_values_gain_no_write_permission_notification_or_policy() {
+    with_tools(|| {
+        let existing = "mode=serve,check.probe=true,check.reports=false";
+        // `helm upgrade --reuse-values` leaves the newer values unset.
+        let reused =
+            "serve.drift=null,serve.trial=null,serve.active=null,serve.notifyAll=null,admissionPolicy=null";
+
+        for values in [existing.to_owned(), format!("{existing},{reused}")] {
+            let objects = render(&cli(), &values)?;
+            let file = tasks_file(&objects);
+            assert_eq!(of_tasks(&file, "notify"), ["", "never", "never"]);
+            assert!(file["updates"].is_null());
+            assert!(objects.iter().all(|object| object.kind() != "ValidatingAdmissionPolicy"));
+
+            let mut writes = permissions(&objects);
+            writes.retain(|line| !["get ", "list ", "watch "].iter().any(|verb| line.starts_with(verb)));
+            assert_eq!(Vec::from_iter(writes), ["create pods.", "delete pods."]);
+        }
+
+        let own = render(&cli(), "mode=serve,serve.tasks[0].name=drift,serve.tasks[0].run={drift,.}")?;
+        assert_eq!(of_tasks(&tasks_file(&own), "notify"), ["", "", "never"]);
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn probing_is_bound_to_the_listed_namespaces() {
+    with_tools(|| {
+        let objects = render(&cli(), "check.probe=true,check.probeNamespaces={shop,billing}")?;
+        assert!(arguments(of_kind(&objects, "CronJob")).contains(&"--probe-namespaces=shop,billing"));
+        assert!(objects.iter().any(|object| object.kind() == "ValidatingAdmissionPolicyBinding"));
+
+        for permission in ["create pods.", "delete pods.", "get pods/log."] {
+            let roles = objects.chunks(1).filter(|role| permissions(role).contains(permission));
+            assert_eq!(roles.map(|role| role[0].namespace()).collect::<Vec<_>>(), ["shop", "billing"]);
+        }
         Ok(())
     });
 }
@@ -215,6 +313,11 @@ fn values_that_would_do_nothing_are_refused() {
             ("mode=server", "serve"),
             ("mode=serve,serve.check.triggers[0].event=rollout", "rolled-out"),
             ("mode=serve,serve.tasks[0].name=check,serve.tasks[0].run={drift}", "names must be unique"),
+            ("mode=serve,serve.drift.shedule=x", "shedule"),
+            ("mode=serve,serve.active.checks={dns}", "network"),
+            ("serve.active.enabled=true", "require mode=serve"),
+            ("check.probeNamespaces={shop}", "requires check.probe"),
+            ("admissionPolicy.tokenAudiences[0]=", "tokenAudiences"),
             ("rbac.apiGroups={*}", "apiGroups"),
             ("rbac.apiGroups[0]=", "apiGroups"),
             ("ingress.enabled=true", "requires mode=serve"),

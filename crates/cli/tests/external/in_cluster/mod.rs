@@ -3,6 +3,7 @@
 mod browser;
 mod chart;
 mod monitoring;
+mod policies;
 mod proxy;
 mod serve;
 mod state;
