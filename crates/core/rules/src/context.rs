@@ -183,6 +183,10 @@ impl<'a> CheckContext<'a> {
         self.findings.iter().any(|finding| codes.iter().any(|code| finding.code == *code))
     }
 
+    pub(crate) fn has_reported_on(&self, object: &ObjectRef, code: Code) -> bool {
+        self.findings.iter().any(|finding| finding.code == code && finding.object == *object)
+    }
+
     /// Lists the objects that the check is about. Any unread part of the resource is an error.
     pub(crate) fn subjects(&mut self, resource: &'static str) -> Vec<&'a Value> {
         for unread in self.view.unread().iter().filter(|unread| !unread.is_not_given) {

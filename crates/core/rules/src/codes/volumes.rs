@@ -280,7 +280,7 @@ report::define_codes! {
     }
 
     CLASS_DRIVER_MISSING {
-        outcome: Warn,
+        outcome: Fail,
         meaning: "the provisioner of a StorageClass is not installed",
         example: "StorageClass gp2: provisioner kubernetes.io/aws-ebs is not installed",
         causes: &[
@@ -290,23 +290,8 @@ report::define_codes! {
         advice: &[
             "List the installed drivers with `kubectl get csidrivers,csinodes`.",
             "Install the driver, or run `kubectl delete storageclass NAME`.",
+            "It is a failure only for the default class of a cluster without PVs. If that cluster needs no volumes, waive it.",
         ],
-        source: "concepts/storage/storage-classes",
-    }
-
-    CLASS_DRIVER_MISSING {
-        outcome: Fail,
-        requires: Some("csinodes.storage.k8s.io"),
-        meaning: "the provisioner of the default StorageClass is not installed",
-        example: "StorageClass gp3: is the default StorageClass, but no node has its CSI driver ebs.csi.aws.com",
-        causes: &[
-            "The cluster was created with a StorageClass, but without the add-on for its CSI driver.",
-            "The node plugin of the driver does not start.",
-        ],
-        why: "a pod whose new PVC has no storageClassName cannot start",
-        remedy: &["install the driver, or make a working StorageClass the default", "kubectl describe csinodes"],
-        advice: &["To test each StorageClass with a new volume, run `seaworthy check --active=volumes`."],
-        parameters: &["pending-grace"],
         source: "concepts/storage/storage-classes",
     }
 

@@ -388,12 +388,6 @@ fn idle_class(context: &mut CheckContext<'_>, class: &Value, drivers: &mut Drive
     if drivers.of(context.view(), class) != Driver::Missing {
         return;
     }
-    let provisioner = class["provisioner"].str();
-    let title = format!("provisioner {provisioner} is not installed");
-    let finding = Finding::new(codes::CLASS_DRIVER_MISSING, Outcome::Warn, ObjectRef::of(class), title)
-        .evidence(Evidence::new("/provisioner", provisioner).expected("an installed provisioner"))
-        .because("new PVCs of this StorageClass, and their pods, will stay Pending")
-        .remedy("kubectl get csidrivers,csinodes")
-        .remedy("install the CSI driver or provisioner, or delete the StorageClass");
-    context.report(finding);
+    let title = format!("provisioner {} is not installed", class["provisioner"].str());
+    context.report(super::provisioning::without_driver(class, Outcome::Warn, title));
 }

@@ -1,7 +1,7 @@
 //! Whether a new PVC could get a volume. In a new cluster, no Pending PVC shows that yet.
 
-use object::{ObjectExt, Value};
-use report::{Evidence, ObjectRef, Outcome};
+use object::Value;
+use report::{Evidence, Finding, ObjectRef, Outcome};
 
 use super::PENDING_GRACE;
 use super::class::{self, Driver};
@@ -46,7 +46,9 @@ fn judge_default(context: &mut CheckContext<'_>, default: &Value) {
     let view = context.view();
     let provisioner = default["provisioner"].str();
     let driver = class::migrated(provisioner);
-    if class::is_on_a_node(view, driver) {
+    if class::is_on_a_node(view, driver)
+        || context.has_reported_on(&ObjectRef::of(default), codes::CLASS_DRIVER_MISSING)
+    {
         return;
     }
 
@@ -61,14 +63,19 @@ fn judge_default(context: &mut CheckContext<'_>, default: &Value) {
         _ => return,
     };
 
-    let mut finding = context
-        .finding(codes::CLASS_DRIVER_MISSING, default, format!("is the default StorageClass, but {problem}"))
-        .evidence(Evidence::new("/provisioner", provisioner).expected("an installed provisioner"));
-
     // The nodes of a declared driver may be scaled to zero, and platforms leave in-tree classes behind.
     let is_certain = is_csi && !is_declared && driver == provisioner;
-    if !is_certain || view.count("persistentvolumes") > 0 {
-        finding.outcome = Outcome::Warn;
-    }
-    context.report(finding);
+    let outcome =
+        if is_certain && view.count("persistentvolumes") == 0 { Outcome::Fail } else { Outcome::Warn };
+    context.report(without_driver(default, outcome, format!("is the default StorageClass, but {problem}")));
+}
+
+pub(super) fn without_driver(class: &Value, outcome: Outcome, title: String) -> Finding {
+    Finding::new(codes::CLASS_DRIVER_MISSING, outcome, ObjectRef::of(class), title)
+        .evidence(
+            Evidence::new("/provisioner", class["provisioner"].str()).expected("an installed provisioner"),
+        )
+        .because("new PVCs of this StorageClass, and their pods, will stay Pending")
+        .remedy("kubectl get csidrivers,csinodes")
+        .remedy("install the CSI driver or provisioner, or delete the StorageClass")
 }

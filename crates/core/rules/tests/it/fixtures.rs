@@ -170,7 +170,6 @@ fn checks_match_the_fixtures_and_every_code_is_covered() {
     // The modules `calls`, `logs`, `stages` and `traffic` show these.
     shown.extend(rules::find("call-health").unwrap().rules.iter().map(|rule| rule.code.to_string()));
     let of_modules = [
-        "CLASS_DRIVER_MISSING",
         "CLASS_NONE",
         "POD_IP_DUPLICATE",
         "POD_LOGS_ERRORS",
