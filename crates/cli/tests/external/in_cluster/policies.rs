@@ -39,9 +39,11 @@ fn the_account_can_create_and_delete_only_its_own_unprivileged_pods_and_test_obj
         kubectl.run(["create", "-f", &format!("{FIXTURES}/cluster.yaml")]).exits(0);
         helm.run(["install", "seaworthy", CHART.as_str(), "-f", &format!("{FIXTURES}/values.yaml")]).exits(0);
 
-        // The API server loads policies in the background, and Helm creates this one last.
-        let delete = || kubectl.run(["delete", "namespace", "probed", "--dry-run=server", AS_CHART]).stderr;
-        poll(delete, |error| error.contains("test-objects"));
+        // The API server loads each policy in the background.
+        for command in ["run a --image=busybox", "delete pod app -n=probed", "delete namespace probed"] {
+            let attempt = || kubectl.run(command.split(' ').chain([AS_CHART, "--dry-run=server"])).stderr;
+            poll(attempt, |error| error.contains("ValidatingAdmissionPolicy"));
+        }
 
         for request in yaml::parse(REQUESTS).unwrap().items() {
             let sent = send(&kubectl, request);
