@@ -114,7 +114,7 @@ fn read_routes(args: &ProbeArgs, console: &Console, address: RouteAddress<'_>) -
     let view = input.load(console, Some(&[Routes::RESOURCES, Routes::GATEWAY_RESOURCES].concat()))?.view;
 
     let is_inside = args.remote.namespace().is_some() || input.access().is_own_cluster();
-    let find = |gateways: &view::View| {
+    let find = |gateways: &_| {
         let mut routes = Routes::find(&view, gateways, address);
         if !is_inside && address == RouteAddress::StatusOrDns {
             routes.leave_out_internal(gateways);
