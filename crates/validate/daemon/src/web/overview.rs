@@ -3,7 +3,7 @@
 use super::page::{Block, Item, ROWS, badge, text, time};
 use super::{RequestContext, WebResult, grid, incidents, runs};
 use crate::incident::{API_SERVER, IncidentRow};
-use crate::results::{Latest, NamespaceFilter, Status, TestResult};
+use crate::results::{Latest, NamespaceFilter, SIMULATION, Status, TestResult};
 use crate::store::DbResult;
 use host::url::escape;
 use report::{abbreviate, plural};
@@ -66,7 +66,10 @@ impl RequestContext<'_> {
             self.server.engine.store.number(&format!("SELECT count(*) FROM last_runs WHERE {condition}"), &[])
         };
         let count = |severity: &str| open.iter().filter(|incident| incident.severity == severity).count();
-        let has = |status: Status| results.iter().any(|result| result.status == status);
+        let (simulated, live): (Vec<&TestResult>, Vec<&TestResult>) =
+            results.iter().partition(|result| result.layer == SIMULATION);
+        let has = |status: Status| live.iter().any(|result| result.status == status);
+        let is_at_risk = simulated.iter().any(|result| result.status == Status::Failed);
 
         // A task that does not notify has no incidents, and a workflow has no cell in the table.
         let others = |state: &str| -> DbResult<bool> {
@@ -80,7 +83,9 @@ impl RequestContext<'_> {
                 "Checks are incomplete".to_owned()
             }
             (0, _) if has_server_errors => "A server component is failing".to_owned(),
-            (0, _) if has(Status::Failed) || others("fail")? => "Some tests failed".to_owned(),
+            (0, _) if has(Status::Failed) => "Some checks failed".to_owned(),
+            (0, _) if is_at_risk => "The next upgrade is at risk".to_owned(),
+            (0, _) if others("fail")? => "A task failed".to_owned(),
             (0, 0) if has(Status::Warning) || others("warn")? => "No failures, but warnings".to_owned(),
             (0, 0) if has(Status::Passed) || has(Status::Partial) || others("pass")? => {
                 "No problems found".to_owned()
