@@ -155,6 +155,11 @@ impl<'a> CheckContext<'a> {
         self.grace != GracePeriods::Quiet
     }
 
+    /// Returns whether the check is part of a run, which only its timers may decide.
+    pub(crate) fn may_be_simulated(&self) -> bool {
+        matches!(self.grace, GracePeriods::Quiet | GracePeriods::WarnOfOutages)
+    }
+
     pub(crate) fn text(&self, parameter: &Parameter) -> String {
         self.arguments.text(parameter.name)
     }

@@ -15,6 +15,11 @@ const CSI_NODES: &str = "csinodes.storage.k8s.io";
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
 
+    // Simulated kubelets register no drivers.
+    if context.may_be_simulated() {
+        return;
+    }
+
     // Every kubelet creates a CSINode, so without any, this is no running cluster or only a part of one.
     let is_omitted = view.unread_of(CSI_NODES.into()).any(|unread| unread.is_not_given);
     if view.namespace().is_some() || is_omitted && view.snapshot().count(CSI_NODES) == 0 {

@@ -140,9 +140,8 @@ pub fn run_idle(state: &InitialState, length: Duration, seed: u64) -> Result<Ini
     Ok(state.after(&run_scenario(state, scenario, &Settings::default(), seed, &RecordOptions::default())?))
 }
 
-/// These codes rest on CSINodes, the times of field managers and kubectl's annotation, which a copy does not keep up.
-const NOT_SIMULATED: [report::Code; 3] =
-    [rules::codes::CLASS_NONE, rules::codes::SECRET_CHANGED, rules::codes::WORKLOAD_SCALED];
+/// These codes rest on the times of field managers and kubectl's annotation, which a copy does not keep up.
+const NOT_SIMULATED: [report::Code; 2] = [rules::codes::SECRET_CHANGED, rules::codes::WORKLOAD_SCALED];
 
 /// Returns the findings of all built-in checks. [`RuleComparison`] evaluates the user's rules.
 pub fn findings(view: &View, parameters: &Parameters) -> Vec<Finding> {
