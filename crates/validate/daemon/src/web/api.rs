@@ -174,7 +174,7 @@ impl RequestContext<'_> {
     fn incident_json(&self, of: &IncidentRow) -> Result<Value, ErrorResponse> {
         let first = FindingRow::get(&self.server.engine.store, of.finding)?;
         Ok(value!({
-            "id": of.id, "object": &of.object, "state": &of.state, "severity": &of.severity,
+            "id": of.id, "object": &of.object, "namespace": &of.namespace, "state": &of.state, "severity": &of.severity,
             "began": time(Some(of.began)), "resolved": time(of.resolved), "finding": first.as_ref().map(finding),
         }))
     }

@@ -543,3 +543,29 @@ fn the_limit_on_series_keeps_a_failure_that_follows_many_warnings() {
         assert!(series[0].contains("POD_CRASH_LOOP"), "{}", series[0]);
     });
 }
+
+#[test]
+fn an_incident_from_before_updates_gets_its_namespace_and_only_news() {
+    check(async |world| {
+        let script = |_: &str, seconds| {
+            let quota = failure(rules::codes::WORKLOAD_OVER_QUOTA, "Deployment", "cart");
+            found([crash_loop()].into_iter().chain((seconds > 300).then_some(quota)))
+        };
+        let downgrade = async {
+            wait(90).await;
+            world.program().crash(Duration::from_secs(10));
+            wait(2).await;
+            world.sql(
+                "DROP TABLE known_problems; DROP VIEW alerting_checks; DROP VIEW alerting_findings;
+                 ALTER TABLE runs DROP COLUMN is_for_rollouts; ALTER TABLE tasks DROP COLUMN is_alerting;
+                 ALTER TABLE incidents DROP COLUMN namespace;",
+            );
+        };
+        let fields = every("1m", &["check"]);
+        let ([all, _], ()) = futures::join!(replay(&world, &fields, 400, script), downgrade);
+
+        assert_eq!(all.changes(), ["new firing", "updated firing"]);
+        assert_eq!(all.0[1].1["code"], "WORKLOAD_OVER_QUOTA");
+        assert!(world.metric("incident_firing")[0].contains("namespace=shop,"));
+    });
+}
