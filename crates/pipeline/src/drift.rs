@@ -52,6 +52,12 @@ pub fn run(input: &Input, options: DriftOptions<'_>, frontend: &dyn Frontend) ->
     };
 
     if declared.is_empty() && allow_empty {
+        // To a role that cannot even list workloads, every cluster looks empty.
+        if let Some(unread) =
+            running.view.listed("deployments.apps").err().filter(|unread| !unread.is_not_given)
+        {
+            return Err(Failure::unchecked(unread.to_string()));
+        }
         draft.headline = draft.headline.clone().passed("Nothing was compared");
     } else if declared.is_empty() && draft.problems.is_empty() {
         let hint = "pass the manifests to compare with, such as: seaworthy drift manifests/";
@@ -79,7 +85,7 @@ pub fn run(input: &Input, options: DriftOptions<'_>, frontend: &dyn Frontend) ->
 /// An object that was not read may hold a declaration, so the result is not proven.
 fn record_unread_declarations(running: &View, draft: &mut Draft) {
     let omission = if running.listed("secrets").is_err_and(|unread| !unread.is_not_given) {
-        "Helm releases were not compared, because Secrets could not be read"
+        "Helm releases are in Secrets, which could not be read"
     } else if running.unread().iter().any(|unread| !unread.is_not_given) {
         "some resources could not be read"
     } else {
