@@ -42,8 +42,8 @@ pub(super) enum Obstacle {
     Uncertain,
     #[error("the file of its setting {0} is not in a mounted Secret or ConfigMap")]
     MissingFile(&'static str),
-    #[error("the workload has a TLS mode that probes do not support")]
-    TlsMode,
+    #[error("the workload has a URL or a TLS mode that probes do not support")]
+    Unsupported,
     #[error("the server's certificate cannot be verified")]
     Unverified,
     #[error("the server has recently rejected it, and another attempt could lock the account")]
@@ -106,6 +106,10 @@ impl Login {
         let written =
             Target::parse(&connection.written).and_then(|url| url.into_secret(own.get("password").is_some()));
 
+        // Without the options of its URL, the probe could send the password less safely than the caller does.
+        let has_lost_options = written.is_err() && connection.written.contains(['?', '@']);
+        let mut obstacle = has_lost_options.then_some(Obstacle::Unsupported);
+
         // In a list of URLs, the credentials may be those of another server.
         let is_for_callee = |url: &Target| {
             std::ptr::eq(url.protocol, bare.protocol) && url.hosts.iter().any(|own| own.host == callee.host)
@@ -120,7 +124,6 @@ impl Login {
             Settings::default()
         };
 
-        let mut obstacle = None;
         let mut options = Vec::new();
         for known in bare
             .protocol
@@ -137,7 +140,7 @@ impl Login {
             if applies && target_with(callee, &[(name, value)]).is_ok() {
                 options.push((name, value));
             } else if name == "sslmode" {
-                obstacle = Some(Obstacle::TlsMode);
+                obstacle = Some(Obstacle::Unsupported);
             }
         }
 

@@ -150,6 +150,7 @@ fn a_password_of_another_server_or_one_in_doubt_is_not_sent() {
         &[("/c/app.py", "connect(host='db', user='app', password=read_it())")],
         &[("/c/application.yaml", SPRING)],
         &[("/c/database.yml", RAILS)],
+        &[("DB_URL", "postgres://db/orders?sslmode=verfy"), ("DB_USER", "app"), ("DB_PASSWORD", PASSWORD)],
         &[("/c/app.yaml", "db: {host: db2, password: first-word}\n---\ndb: {host: db, user: app}")],
         &[("DB_HOST", "db"), ("DB_USER", "app"), ("DB_PASSWORD", "vault:shop/db")],
         &[("DB_HOST", "db"), ("DB_USER", "app"), ("DB_PASSWORD_FILE", "/etc/hostname")],
