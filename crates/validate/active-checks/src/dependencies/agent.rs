@@ -133,3 +133,6 @@ fn read_files(directory: &Path, path: &str, files: &mut BTreeMap<String, String>
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -146,7 +146,7 @@ impl<'t> Index<'t> {
             address,
             key: setting.name().to_owned(),
             port_key: port.map(|port| port.name().to_owned()),
-            is_expected: holds_host(setting.name()) || is_host && has_login(),
+            is_expected: holds_host(setting.name()) || &*setting.node.key == "host" || is_host && has_login(),
         }
     }
 
@@ -172,11 +172,11 @@ pub fn addresses_only(key: &str, value: &str) -> Option<String> {
     let tree = Tree::of_file(key, value, &Variables { is_partial: true, ..Variables::default() });
     let certain = tree.locate().into_iter().filter(Located::is_certain);
 
-    // A plain name is a host only because of its key.
+    // Without a scheme, it is an address only because of its key.
     let write = |Located { found, .. }| match found.address {
-        Address { scheme: None, port: None, host } if is_code(key) => format!("host='{host}'"),
-        Address { scheme: None, port: None, host } if found.key != key => format!("host={host}"),
-        address => address.to_string(),
+        address if address.scheme.is_some() || found.key == key => address.to_string(),
+        address if is_code(key) => format!("host='{address}'"),
+        address => format!("host={address}"),
     };
     let addresses: Vec<String> = certain.map(write).collect();
 

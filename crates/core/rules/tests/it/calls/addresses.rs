@@ -259,6 +259,16 @@ fn only_the_addresses_of_a_secret_are_kept() {
 }
 
 #[test]
+fn what_is_kept_of_a_connection_string_is_still_a_call() {
+    for (port, expected) in
+        [("", "db.example.com (external):"), ("Port=5432;", "db.example.com (external):5432")]
+    {
+        let kept = addresses_only("main", &format!("Host=db.example.com;{port}Password=hunter2")).unwrap();
+        assert_eq!(of_variables(&[("MAIN", &kept)]), expected);
+    }
+}
+
+#[test]
 fn a_host_from_a_secret_is_shown_only_as_the_name_of_a_service() {
     let reads = deployment("orders", "envFrom: [{secretRef: {name: login}}]");
     let secret = object(
