@@ -48,11 +48,12 @@ impl<'a> Cell<'a> {
     pub(crate) fn tally(&self) -> String {
         let mut parts = Vec::new();
         for alike in self.results.chunk_by(|one, next| one.status == next.status) {
+            let count = distinct(alike);
             match alike[0].status {
                 Status::Skipped if parts.is_empty() => parts.push("nothing to check".to_owned()),
                 Status::Skipped => {}
-                Status::Warning => parts.push(report::plural(alike.len(), "warning")),
-                status => parts.push(format!("{} {}", alike.len(), status.words())),
+                Status::Warning => parts.push(report::plural(count, "warning")),
+                status => parts.push(format!("{count} {}", status.words())),
             }
         }
 
@@ -74,6 +75,17 @@ impl<'a> Cell<'a> {
         let counted = self.results.iter().filter(|result| result.status != Status::Skipped);
         counted.map(|result| result.time).min().or(Some(worst.time))
     }
+}
+
+/// Counts results of one status. A finding of the probes repeats the calls that have failed, and is left out.
+fn distinct(alike: &[&TestResult]) -> usize {
+    let calls = alike.iter().filter(|result| matches!(result.reach, Reach::Namespaces(_)));
+    let with_calls: BTreeSet<&str> = calls.map(|result| result.check.as_str()).collect();
+
+    alike
+        .iter()
+        .filter(|result| result.reach != Reach::Finding || !with_calls.contains(result.check.as_str()))
+        .count()
 }
 
 /// Formats a time as `4 minutes ago`.

@@ -257,14 +257,15 @@ impl Latest {
                 status: if row.outcome == "fail" { Status::Failed } else { Status::Warning },
                 subject: row.label,
                 detail: row.title,
-                reach: Reach::All,
+                reach: Reach::Finding,
                 time: row.last_seen,
                 link: format!("/findings/{}", row.id),
             };
 
-            // A route or a Service that is down may have no finding besides that of its cause.
+            // A Service without ready pods may have no finding besides that of their problem.
             let networking = Layer::Networking.as_str();
-            if impact == Some(Impact::Outage) && result.layer != networking {
+            let is_about_pods = ![networking, Layer::Dependencies.as_str()].contains(&result.layer);
+            if impact == Some(Impact::Outage) && is_about_pods {
                 results.push(TestResult {
                     layer: networking,
                     stages: vec![Stage::Dependency],
@@ -282,7 +283,7 @@ fn applies(result: &TestResult, summary: &Summary, namespace: &str) -> bool {
         _ if namespace.is_empty() => true,
         Reach::Covered => summary.source.namespaces.contains(namespace),
         Reach::Namespaces(names) => names.contains(namespace),
-        Reach::All => result.status != Status::Passed,
+        Reach::All | Reach::Finding => result.status != Status::Passed,
         Reach::None => false,
     }
 }

@@ -55,6 +55,8 @@ enum Reach {
     Namespaces(BTreeSet<String>),
     /// A problem of a cluster-scoped object can affect any namespace.
     All,
+    /// Those that the finding affects, by which it was already selected.
+    Finding,
     None,
 }
 

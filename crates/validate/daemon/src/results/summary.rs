@@ -6,7 +6,7 @@ use object::Time;
 use report::claims::{self, Claim};
 use report::{CheckResult, Decision, Finding, Outcome, ProbeRecord, ProbeStatus, Report, Source};
 use rules::Stage;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Less urgent findings are shown with only what the database has.
 const FINDINGS_MAX: usize = 2_000;
@@ -41,7 +41,7 @@ impl Summary {
         summary.gaps = match &report.coverage {
             Some(coverage) if coverage.gaps.is_empty() && coverage.unread_sources.is_empty() => None,
             Some(coverage) => Some(coverage.summary.clone()),
-            None => (!report.problems.is_empty()).then(|| "the run did not complete".to_owned()),
+            None => omission(report),
         };
 
         for finding in report.ranked().into_iter().take(FINDINGS_MAX) {
@@ -53,6 +53,14 @@ impl Summary {
         } else {
             for check in report.checks() {
                 summary.add_check(check);
+            }
+        }
+
+        if let Some(omission) = omission(report) {
+            let passes = summary.results.iter_mut().filter(|result| result.status == Status::Passed);
+            for result in passes.filter(|result| result.reach == Reach::Covered) {
+                result.status = Status::Partial;
+                result.detail = omission.clone();
             }
         }
         summary
@@ -103,9 +111,12 @@ impl Summary {
     fn add_simulation(&mut self, report: &Report) {
         let base = self.untested("decision", SIMULATION, vec![Stage::PostUpgrade]);
 
+        let warnings = report.findings().filter(|finding| finding.outcome == Outcome::Warn);
+        let warnings: BTreeSet<&str> = warnings.map(|finding| finding.identity.as_str()).collect();
+
         for chapter in &report.chapters {
             for claim in chapter.claims.iter().flat_map(|claims| claims.iter()) {
-                self.results.push(of_claim(&base, &chapter.title, claim));
+                self.results.push(of_claim(&base, &chapter.title, claim, &warnings));
             }
         }
 
@@ -121,6 +132,18 @@ impl Summary {
             ..base
         });
     }
+}
+
+/// Returns what a run has missed without any of its checks knowing, such as the Helm releases in unread Secrets.
+fn omission(report: &Report) -> Option<String> {
+    if !report.problems.is_empty() {
+        return Some("the run did not complete".to_owned());
+    }
+
+    // The checks of a command that records its coverage name what they lacked.
+    let unread = report.unread.iter().filter(|unread| !unread.not_given && report.coverage.is_none());
+    let resources: BTreeSet<&String> = unread.map(|unread| &unread.resource).collect();
+    (!resources.is_empty()).then(|| format!("could not read {}", report::abbreviate(resources, 5)))
 }
 
 /// Returns the result of a check for the objects on which it has no finding.
@@ -177,12 +200,17 @@ fn of_probe(base: &TestResult, check: &CheckResult, record: &ProbeRecord) -> Tes
     }
 }
 
-fn of_claim(base: &TestResult, event: &str, claim: &Claim) -> TestResult {
+/// `warnings` has the identities of the findings that do not prevent a Go, such as the downtime of a single replica.
+fn of_claim(base: &TestResult, event: &str, claim: &Claim, warnings: &BTreeSet<&str>) -> TestResult {
+    let mut findings = claim.evidence().iter().filter_map(|evidence| evidence.identity.as_deref());
+    let has_failure = findings.any(|identity| !warnings.contains(identity));
+
     let status = match claim.status() {
         claims::Status::Holds | claims::Status::Assumed => Status::Passed,
         claims::Status::Accepted => Status::Skipped,
         claims::Status::Unknown => Status::NotTested,
-        claims::Status::Violated => Status::Failed,
+        claims::Status::Violated if has_failure => Status::Failed,
+        claims::Status::Violated => Status::Warning,
     };
 
     let detail = match claim.evidence().first() {

@@ -128,6 +128,31 @@ fn an_outage_fails_networking_and_the_namespaces_on_its_path() {
 }
 
 #[test]
+fn a_rejected_login_counts_once_and_does_not_fail_networking() {
+    let mut probes = check("call-probes", "dependencies").with_findings(database_down().findings);
+    probes.probes.push(report::ProbeRecord { status: report::ProbeStatus::Failed, ..Default::default() });
+
+    let mut server = Server::new();
+    server.run("t", report_of([probes, check("service-health", "networking")]));
+
+    let results = server.latest.results(&server.store, &server.latest.filter("")).unwrap();
+    let tally = |layer| Cell::new(&results, layer, Stage::Dependency).tally();
+    assert_eq!(["dependencies", "networking"].map(tally), ["1 failed", "1 passed"]);
+}
+
+#[test]
+fn manifests_are_partly_tested_if_helm_releases_could_not_be_read() {
+    let mut draft = report_of([check("drift", "drift").with_stages(["drift"])]);
+    let mut server = Server::new();
+    server.run("t", draft.clone());
+    assert_eq!(server.status("", MANIFESTS, Stage::Drift), Status::Passed);
+
+    draft.unread.push(report::Unread::new("secrets", "forbidden"));
+    server.run("t", draft);
+    assert_eq!(server.status("", MANIFESTS, Stage::Drift), Status::Partial);
+}
+
+#[test]
 fn a_failed_run_ends_a_pass_but_not_a_failure() {
     for (before, after) in [(healthy(), Status::NotTested), (database_down(), Status::Failed)] {
         let mut server = Server::new();

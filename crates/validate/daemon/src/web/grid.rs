@@ -40,7 +40,7 @@ pub(super) fn table(results: &[TestResult], namespace: &str, now: i64) -> Block 
             let link =
                 format!("/?layer={}&stage={}&namespace={}", escape(layer), stage.as_str(), escape(namespace));
             let age = cell.time().map(|time| age(time, now)).unwrap_or_default();
-            let item = badge(cell.status()).link(link).detail(format!("{}\n{age}", cell.tally()));
+            let item = badge(cell.status()).link(link).detail(format!("{age}\n{}", cell.tally()));
             row.push(if exists { item } else { Item::default() });
         }
         rows.push(row);
