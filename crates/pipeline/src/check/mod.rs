@@ -239,7 +239,7 @@ impl<'a> Checks<'a> {
         }
 
         // The probes are the last evidence. A cause may be in any of the namespaces that were read.
-        probes::run(cluster, &self.options, previous.report.as_ref(), &mut results)?;
+        probes::run(cluster, &self.options, previous.report.as_ref(), &mut results, draft)?;
         logins::compare(cluster, &mut results);
 
         let logs = views.first().and_then(View::logs).cloned();

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::stages::Cluster;
 use crate::{baseline, files};
 use report::{Draft, Gap, GapKind, Problem, ProblemKind, Report};
-use source::{LoadProblem, Loaded};
+use source::{LoadProblem, Loaded, Origin};
 use std::path::Path;
 
 #[derive(Default)]
@@ -46,7 +46,11 @@ impl Previous {
             }
         }
 
-        if let Some(other) = previous.report.take_if(|report| report.source.name != draft.source.name) {
+        // The name of a report's source has the API server's URL, and may also have the selection.
+        if let Origin::Cluster { server, .. } = &cluster.loaded.origin
+            && let Some(other) =
+                previous.report.take_if(|report| !report.source.name.contains(&redact::text(server)))
+        {
             draft.gaps.push(unusable(format!("the previous report is about {}", other.source.name)));
         }
         Ok(previous)

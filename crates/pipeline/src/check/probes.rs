@@ -4,7 +4,7 @@ use super::CheckOptions;
 use crate::failure::Failure;
 use crate::stages::Cluster;
 use active_checks::dependencies::{Probes, Reach, Settings};
-use report::{Chapter, CheckResult, Report};
+use report::{Chapter, CheckResult, Draft, GapKind, ProbeStatus, Report, plural};
 
 fn plan<'a>(
     cluster: &'a Cluster<'_>,
@@ -34,6 +34,7 @@ pub(super) fn run(
     options: &CheckOptions,
     previous: Option<&Report>,
     health: &mut Vec<CheckResult>,
+    draft: &mut Draft,
 ) -> Result<(), Failure> {
     let Some(reach) = options.probe.filter(|_| !options.dry_run) else { return Ok(()) };
     let probes = plan(cluster, options, reach, previous);
@@ -44,5 +45,24 @@ pub(super) fn run(
 
     let progress = |line: &str| cluster.frontend.log(line);
     let ran = cluster.frontend.block_on(probes.run(&access, options.for_pods(), &progress, health));
-    ran.map_err(|error| Failure::unchecked(format!("cannot start the probes: {error}")))
+    ran.map_err(|error| Failure::unchecked(format!("cannot start the probes: {error}")))?;
+
+    record_untested(health, draft);
+    Ok(())
+}
+
+/// Keeps a run from being `proven` while a probe that the user has asked for has no result.
+fn record_untested(checks: &[CheckResult], draft: &mut Draft) {
+    let mut count = 0;
+    for check in checks {
+        if check.skipped.is_some() || check.gaps.iter().any(|gap| gap.kind == GapKind::NotVerified) {
+            count += check.probes.iter().filter(|record| record.status == ProbeStatus::NotTested).count();
+        }
+    }
+
+    if count > 0 {
+        let earlier = draft.omission.take().map(|text| format!("; {text}")).unwrap_or_default();
+        draft.omission = Some(format!("{} without a result{earlier}", plural(count, "probe")));
+        draft.is_partial = true;
+    }
 }
