@@ -1,9 +1,10 @@
 //! `seaworthy drift`, which must give the same result for a live cluster and for files, and `check --watch`.
 
 use crate::common::cli;
-use crate::support::json;
+use crate::support::{discovery, json, kubeconfig};
 use serde_json::Value;
 use std::collections::BTreeSet;
+use testkit::{HttpReply, HttpServer};
 
 const DECLARED: &str = "\
 apiVersion: apps/v1
@@ -178,4 +179,19 @@ fn a_cluster_without_declarations_is_never_proven() {
     let report: Value = serde_json::from_str(&ran.stdout).unwrap();
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     assert_eq!(report["verdict"]["result"], "nothing_wrong");
+}
+
+#[test]
+fn a_forbidden_cluster_is_not_empty() {
+    let server = HttpServer::start(|request| match request.path() {
+        "/version" => HttpReply::json(200, r#"{"gitVersion": "v1.36.3"}"#),
+        "/api" => discovery("", &["secrets Secret"]),
+        "/apis" => discovery("apps", &["deployments Deployment"]),
+        _ => HttpReply::json(403, r#"{"kind": "Status", "code": 403, "message": "you may not"}"#),
+    });
+    let cli = cli();
+    cli.write("config", kubeconfig(&server.url()));
+
+    let ran = cli.run(["drift", "--kubeconfig", "config", "--allow-empty"]);
+    assert!(ran.code == Some(3) && ran.stderr.contains("deployments"), "{}", ran.transcript());
 }

@@ -126,7 +126,7 @@ fn answer(request: &HttpRequest, pages: &AtomicUsize) -> HttpReply {
     }
 }
 
-fn discovery(group: &str, resources: &[&str]) -> HttpReply {
+pub fn discovery(group: &str, resources: &[&str]) -> HttpReply {
     let entries: Vec<String> = resources
         .iter()
         .map(|resource| {
