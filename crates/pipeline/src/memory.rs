@@ -1,6 +1,7 @@
 //! Warns before a simulation that will probably not fit in memory.
 
 use crate::frontend::Frontend;
+use daemon::cgroup::{self, number};
 use object::{ObjectExt, Value};
 use std::path::Path;
 use std::process::Command;
@@ -18,26 +19,6 @@ const BYTES_PER_VALUE: u64 = 20;
 const MEASURED_OBJECTS_MAX: usize = 5_000;
 
 const SYSCTL_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The files of cgroup v2 and of cgroup v1.
-const CGROUPS: [CgroupFiles; 2] = [
-    CgroupFiles { controller: "", limit: "memory.max", used: "memory.current", cache: "inactive_file" },
-    CgroupFiles {
-        controller: "memory",
-        limit: "memory.limit_in_bytes",
-        used: "memory.usage_in_bytes",
-        cache: "total_inactive_file",
-    },
-];
-
-struct CgroupFiles {
-    /// The name in `/proc/self/cgroup`, which is also the directory in `/sys/fs/cgroup`.
-    controller: &'static str,
-    limit: &'static str,
-    used: &'static str,
-    /// The key in `memory.stat` of the page cache that the kernel frees before it kills a process.
-    cache: &'static str,
-}
 
 /// Prints a warning if `parallel` rehearsals of these objects probably need more memory than is available.
 pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, frontend: &dyn Frontend) {
@@ -88,8 +69,7 @@ fn available(root: &Path) -> Option<(u64, &'static str)> {
     let machine = kibibytes.map(|kibibytes| kibibytes.saturating_mul(1024)).or_else(|| physical_memory(root));
     let machine = machine.map(|bytes| (bytes, "on this machine"));
 
-    let memberships = std::fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
-    let cgroups = CGROUPS.iter().filter_map(|files| files.available(root, &memberships));
+    let cgroups = cgroup::limited(root).into_iter().map(|memory| memory.limit.saturating_sub(memory.used));
     cgroups.map(|bytes| (bytes, "within the memory limit of this container (cgroup)")).chain(machine).min()
 }
 
@@ -98,30 +78,6 @@ fn physical_memory(root: &Path) -> Option<u64> {
     let mut sysctl = Command::new(root.join("usr/sbin/sysctl"));
     let output = host::process::output(sysctl.args(["-n", "hw.memsize"]), SYSCTL_TIMEOUT).ok()?;
     String::from_utf8_lossy(&output.stdout).trim().parse().ok()
-}
-
-impl CgroupFiles {
-    /// Returns the least room in the process's cgroup and its ancestors. A container may see only the topmost one.
-    fn available(&self, root: &Path, memberships: &str) -> Option<u64> {
-        let own = memberships.lines().find_map(|line| {
-            let (controllers, path) = line.split_once(':')?.1.split_once(":/")?;
-            controllers.split(',').any(|name| name == self.controller).then_some(path)
-        })?;
-        let room = |cgroup: &Path| {
-            let directory = root.join("sys/fs/cgroup").join(self.controller).join(cgroup);
-            let limit = number(&directory.join(self.limit), "")?;
-            let used = number(&directory.join(self.used), "").unwrap_or_default();
-            let cache = number(&directory.join("memory.stat"), self.cache).unwrap_or_default();
-            Some(limit.saturating_sub(used.saturating_sub(cache)))
-        };
-        Path::new(own).ancestors().filter_map(room).min()
-    }
-}
-
-/// Reads the number after `key` at the start of a line.
-fn number(file: &Path, key: &str) -> Option<u64> {
-    let text = std::fs::read_to_string(file).ok()?;
-    text.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@
 //!   and caches no objects other than Testkube's.
 
 pub mod backup;
+pub mod cgroup;
 pub mod codes;
 mod engine;
 mod events;

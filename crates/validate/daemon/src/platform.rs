@@ -68,6 +68,8 @@ pub struct RunSpec {
     pub series: String,
     /// Whether only the calls of workloads that changed since the previous report need a probe.
     pub probes_only_changes: bool,
+    /// Whether the run is killed before the container reaches its memory limit.
+    pub kill_on_low_memory: bool,
     /// Completes with the reason when the run must stop.
     pub stop: LocalBoxFuture<'static, RunError>,
 }

@@ -159,6 +159,7 @@ impl Engine {
                     probes_only_changes: run.is_for_rollouts && task.cron.is_some(),
                     command,
                     workflows: task.workflows.clone(),
+                    kill_on_low_memory: task.kill_on_low_memory,
                     stop,
                 };
                 self.platform.run(spec).await

@@ -5,6 +5,7 @@
 //! whether a run is still active, has finished, or must be restarted. A run has to survive such a crash, so
 //! it does not use `host::process::Child`, which kills its process group when the parent exits.
 
+use crate::cgroup;
 use crate::log::log_line;
 use crate::platform::RunSpec;
 use crate::previous;
@@ -66,6 +67,8 @@ pub enum RunError {
     TooManyStarts,
     #[error("the task's output exceeded the limit of {} MiB", OUTPUT_BYTES_MAX >> 20)]
     OutputTooLarge,
+    #[error("the task was killed, because the container was close to its memory limit of {} MiB; raise the limit", *.limit >> 20)]
+    LowMemory { limit: u64 },
     #[error("the report is larger than {} MiB; check fewer objects, for example by adding --namespace to the task's command", REPORT_BYTES_MAX >> 20)]
     ReportTooLarge,
     #[error(
@@ -96,6 +99,16 @@ fn size(path: &Path) -> u64 {
             path.read_dir().into_iter().flatten().flatten().map(|entry| size(&entry.path())).sum()
         }
         about => about.map_or(0, |about| about.len()),
+    }
+}
+
+/// Completes with the memory limit when it is nearly reached. With cgroup v2, the kernel would kill the whole container.
+async fn low_memory() -> u64 {
+    loop {
+        if let Some(limit) = cgroup::nearly_reached_limit(Path::new("/")) {
+            return limit;
+        }
+        sleep(POLL).await;
     }
 }
 
@@ -203,7 +216,7 @@ impl ProcessRunner {
     }
 
     async fn run_until_stopped(&self, spec: RunSpec) -> Result<Report, RunError> {
-        let RunSpec { id, command, workflows, series, probes_only_changes, stop } = spec;
+        let RunSpec { id, command, workflows, series, probes_only_changes, kill_on_low_memory, stop } = spec;
         let directory = self.runs.join(id.to_string());
 
         let mut variables = BTreeMap::new();
@@ -234,9 +247,13 @@ impl ProcessRunner {
             biased;
             error = stop => error,
             () = flooding => RunError::OutputTooLarge,
+            limit = low_memory(), if kill_on_low_memory => RunError::LowMemory { limit },
             result = making => return result,
         };
-        self.end(&directory).await;
+
+        // A process that handles SIGTERM could keep growing.
+        let signal = if matches!(error, RunError::LowMemory { .. }) { Signal::KILL } else { Signal::TERM };
+        self.end(&directory, signal).await;
         Err(error)
     }
 
@@ -318,7 +335,7 @@ impl ProcessRunner {
     }
 
     /// Terminates a run's process group, even if a previous server started it. Its report is discarded.
-    async fn end(&self, directory: &Path) {
+    async fn end(&self, directory: &Path, signal: Signal) {
         let own = self.running.borrow().get(directory).map(Pid::from_child);
         let left = || {
             Pid::from_raw(
@@ -337,7 +354,7 @@ impl ProcessRunner {
                     sleep(POLL).await;
                 }
             };
-            if kill_process_group(pid, Signal::TERM).is_ok() && timeout(GRACE, ended).await.is_err() {
+            if kill_process_group(pid, signal).is_ok() && timeout(GRACE, ended).await.is_err() {
                 // The process may have just exited.
                 let _ = kill_process_group(pid, Signal::KILL);
             }
@@ -348,6 +365,7 @@ impl ProcessRunner {
     /// Terminates all runs. The next server restarts them.
     pub(crate) async fn end_all(&self) {
         let directories: Vec<PathBuf> = self.running.borrow().keys().cloned().collect();
-        futures::future::join_all(directories.iter().map(|directory| self.end(directory))).await;
+        futures::future::join_all(directories.iter().map(|directory| self.end(directory, Signal::TERM)))
+            .await;
     }
 }

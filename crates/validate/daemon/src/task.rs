@@ -72,6 +72,7 @@ pub(crate) struct Task {
     pub triggers: Vec<Rc<Trigger>>,
     pub concurrency: Concurrency,
     pub timeout: Duration,
+    pub kill_on_low_memory: bool,
     pub thresholds: Thresholds,
     pub notify: Notify,
 }
@@ -223,6 +224,7 @@ impl Task {
             triggers,
             concurrency: fields.or("concurrency", Concurrency::Queue, |node| node.word(&policies))?,
             timeout: fields.or("timeout", TIMEOUT, Node::duration)?,
+            kill_on_low_memory: fields.or("killOnLowMemory", false, Node::bool)?,
             thresholds: Thresholds::read(&mut fields)?,
             notify: fields.or("notify", Notify::Incidents, |node| node.word(&notified))?,
         };

@@ -292,6 +292,7 @@ impl Engine {
             notify: Notify::Incidents,
             concurrency: Concurrency::Queue,
             timeout,
+            kill_on_low_memory: false,
         }
     }
 }
