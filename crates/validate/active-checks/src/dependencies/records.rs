@@ -4,6 +4,7 @@ use super::findings::{NOT_ARRIVING, is_suspicion_of};
 use super::memory::{Memory, is_same_call};
 use super::plan::{Plan, Probe, server_name};
 use super::runner::Visited;
+use object::OrderBy;
 use probe::caller::CallResult;
 use probe::codes::{SERVER_LOGIN, SERVER_NAME_UNKNOWN};
 use report::{CheckResult, Gap, GapKind, Impact, ObjectRef, Outcome, ProbeProblem, ProbeRecord, ProbeStatus};
@@ -35,7 +36,7 @@ impl Records {
             records.skip_caller(&visit.caller.workload, &visit.probes, kind, &miss.reason, &plan.memory);
         }
 
-        records.calls.sort_by(|a, b| (&a.object, &a.server, a.port).cmp(&(&b.object, &b.server, b.port)));
+        records.calls.order_by(|a, b| (&a.object, &a.server, a.port).cmp(&(&b.object, &b.server, b.port)));
         records
     }
 

@@ -2,6 +2,7 @@
 
 use super::container;
 use object::{Value, value};
+use view::{PodSpec, Reference, ReferenceKind};
 
 /// A container whose configuration the pod gets.
 pub(in crate::dependencies) struct Source<'a> {
@@ -33,8 +34,14 @@ impl Source<'_> {
     }
 
     fn add_mount(&self, mount: &Value, pod: &mut Value) {
-        let volume = self.spec["volumes"].items().iter().find(|volume| volume["name"] == mount["name"]);
-        let Some(volume) = volume.and_then(configuration_volume) else { return };
+        let spec = PodSpec::new(self.spec);
+        let is_mounted = |reference: &Reference<'_>| {
+            reference.volume().is_some_and(|at| spec.volumes()[at]["name"] == mount["name"])
+        };
+        let sources: Vec<Value> = spec.configuration().filter(is_mounted).map(readable_files).collect();
+        if sources.is_empty() {
+            return;
+        }
 
         // With `..`, one workload could replace the program that gets the Secrets of others.
         let path = mount["mountPath"].str().trim_start_matches('/');
@@ -48,32 +55,18 @@ impl Source<'_> {
         own.set_or_omit(&["subPath"], mount["subPath"].clone());
 
         container(pod).push(&["volumeMounts"], own);
-        pod.push(&["spec", "volumes"], volume.with(&["name"], name));
+        pod.push(&["spec", "volumes"], value!({"name": name, "projected": {"sources": sources}}));
     }
 }
 
-/// Returns the Secrets and ConfigMaps of a volume as a volume without a name. A projected token is left out.
-fn configuration_volume(volume: &Value) -> Option<Value> {
-    let sources: Vec<Value> =
-        volume["projected"]["sources"].items().iter().filter_map(readable_files).collect();
+/// Returns the source of a projected volume. It has no file modes, because the probe pod does not have the caller's user.
+fn readable_files(reference: Reference<'_>) -> Value {
+    let kind = if reference.kind == ReferenceKind::Secret { "secret" } else { "configMap" };
+    let items = reference.items().iter().map(|item| value!({"key": &item["key"], "path": &item["path"]}));
 
-    if sources.is_empty() {
-        readable_files(volume)
-    } else {
-        Some(value!({"projected": {"sources": sources}}))
-    }
-}
-
-/// Copies a reference to files without their modes, because the probe pod does not have the caller's user.
-fn readable_files(source: &Value) -> Option<Value> {
-    let kind = ["configMap", "secret"].into_iter().find(|kind| !source[*kind].is_null())?;
-    let items =
-        source[kind]["items"].items().iter().map(|item| value!({"key": &item["key"], "path": &item["path"]}));
-
-    let mut files = source[kind].clone().with(&["optional"], true);
-    files.remove(&["defaultMode"]);
+    let mut files = value!({"name": reference.name, "optional": true});
     files.set_or_omit(&["items"], items.collect::<Value>());
-    Some(Value::map().with(&[kind], files))
+    Value::map().with(&[kind], files)
 }
 
 /// Returns a variable under a prefix, or `None` if its value depends on the caller's containers or volumes.

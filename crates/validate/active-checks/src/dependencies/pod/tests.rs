@@ -114,7 +114,7 @@ fn the_pod_mounts_only_secrets_and_config_maps_below_its_own_directory() {
     let spec = &check("Deployment", &[]).unwrap()["spec"];
 
     let volumes = value!([
-        {"name": "caller-0", "secret": {"secretName": "tls", "optional": true, "items": [{"key": "ca", "path": "ca.crt"}]}},
+        {"name": "caller-0", "projected": {"sources": [{"secret": {"name": "tls", "optional": true, "items": [{"key": "ca", "path": "ca.crt"}]}}]}},
         {"name": "caller-1", "projected": {"sources": [{"configMap": {"name": "app", "optional": true}}]}},
     ]);
     let mounts = value!([
