@@ -41,7 +41,11 @@ pub(super) fn assume_namespaces(directories: &mut [Recipe], others: &[Recipe]) {
         }
     }
 
-    for directory in directories.iter_mut().filter(|directory| directory.unit.namespace.is_none()) {
+    for directory in directories {
+        if directory.unit.namespace.as_ref().is_some_and(|given| given != "default") {
+            continue;
+        }
+
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for object in directory.written().filter(|object| object.kind() != "Namespace") {
             *counts.entry(object.namespace().to_owned()).or_default() += 1;

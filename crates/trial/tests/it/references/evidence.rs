@@ -29,29 +29,29 @@ spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
 ";
 
 const CUSTOM: &str = "
-{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: acme}}
+{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {namespace: shop, name: acme}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway
-metadata: {name: edge, annotations: {cert-manager.io/issuer: acme}}
+metadata: {namespace: shop, name: edge, annotations: {cert-manager.io/issuer: acme}}
 spec: {listeners: [{name: https}]}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
-metadata: {name: www}
+metadata: {namespace: shop, name: www}
 spec: {parentRefs: [{name: edge, sectionName: https}]}
 ---
-{apiVersion: networking.istio.io/v1, kind: Gateway, metadata: {name: public}}
+{apiVersion: networking.istio.io/v1, kind: Gateway, metadata: {namespace: shop, name: public}}
 ---
-{apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {name: api}, spec: {gateways: [shop/public]}}
+{apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {namespace: shop, name: api}, spec: {gateways: [shop/public]}}
 ---
-{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: retail}}
+{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {namespace: shop, name: retail}}
 ---
-{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: app}, spec: {project: retail}}
+{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {namespace: shop, name: app}, spec: {project: retail}}
 ---
-{apiVersion: example.com/v2, kind: Cache, metadata: {name: a}, spec: {zones: [a], tuning: {sizes: [1]}}}
+{apiVersion: example.com/v2, kind: Cache, metadata: {namespace: shop, name: a}, spec: {zones: [a], tuning: {sizes: [1]}}}
 ---
-{kind: Cache, apiVersion: example.com/v2, metadata: {name: b}, spec: {zones: [b], tuning: {sizes: [2]}}}
+{kind: Cache, apiVersion: example.com/v2, metadata: {namespace: shop, name: b}, spec: {zones: [b], tuning: {sizes: [2]}}}
 ";
 
 #[track_caller]
