@@ -26,9 +26,9 @@ pub(crate) const OTHER: &str = "other";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     Failed,
+    Warning,
     NotTested,
     Partial,
-    Warning,
     Passed,
     /// There was nothing to test.
     Skipped,

@@ -148,8 +148,13 @@ fn manifests_are_partly_tested_if_helm_releases_could_not_be_read() {
     assert_eq!(server.status("", MANIFESTS, Stage::Drift), Status::Passed);
 
     draft.unread.push(report::Unread::new("secrets", "forbidden"));
-    server.run("t", draft);
+    server.run("t", draft.clone());
     assert_eq!(server.status("", MANIFESTS, Stage::Drift), Status::Partial);
+
+    let changed = Finding::unregistered("CHANGED", Outcome::Warn, ObjectRef::default(), "");
+    draft.chapters[0].checks[0].findings.push(changed);
+    server.run("t", draft);
+    assert_eq!(server.status("", MANIFESTS, Stage::Drift), Status::Warning);
 }
 
 #[test]

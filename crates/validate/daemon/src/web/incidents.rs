@@ -6,6 +6,7 @@ use crate::history::FindingRow;
 use crate::incident::IncidentRow;
 use crate::results::{CONCERNS, Latest, NamespaceFilter, age};
 use crate::store::{DbResult, Store};
+use object::OrderBy;
 use report::Finding;
 use report::write::{finding_details, finding_summary};
 
@@ -59,6 +60,18 @@ impl IncidentRow {
     }
 }
 
+/// Prepares a finding for a summary, which has room for one path and one line on the impact.
+fn shorten(finding: &mut Finding) {
+    finding.remedy.clear();
+
+    // Any other step than a route starts with a kind.
+    finding.paths.order_by_key(|path| path.first().is_none_or(|step| step.starts_with(char::is_uppercase)));
+
+    if finding.consequences.len() > 1 {
+        finding.consequences = vec![report::first_items(&finding.consequences, 2).join("; ")];
+    }
+}
+
 /// Returns the incidents that affect a namespace and meet an SQL condition.
 pub(super) fn list(store: &Store, filter: &NamespaceFilter, condition: &str) -> DbResult<Vec<IncidentRow>> {
     let sql = format!(
@@ -70,7 +83,7 @@ pub(super) fn list(store: &Store, filter: &NamespaceFilter, condition: &str) -> 
 }
 
 impl RequestContext<'_> {
-    /// Returns an incident as the overview shows it. The fix is left to its own page.
+    /// Returns an incident as the overview shows it.
     pub(super) fn incident_summary(
         &self,
         incident: &IncidentRow,
@@ -78,7 +91,7 @@ impl RequestContext<'_> {
     ) -> Result<Block, ErrorResponse> {
         let engine = &self.server.engine;
         let mut cause = incident.cause(&engine.store, latest)?.shown_as(&incident.object);
-        cause.remedy.clear();
+        shorten(&mut cause);
         if incident.state == "recovering" {
             cause.consequences.clear();
         }
@@ -121,5 +134,23 @@ impl RequestContext<'_> {
 
         let findings = findings::table(&incident.findings(store)?, "");
         self.page(&incident.object, &[("", vec![Block::Facts(facts), cause]), ("Findings", vec![findings])])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_summary_shows_the_path_from_a_route_and_escapes_its_text() {
+        let mut finding =
+            Finding::unregistered("DOWN", report::Outcome::Fail, report::ObjectRef::default(), "<i>");
+        for start in ["Deployment shop/catalog", "shop.example.com"] {
+            finding.paths.push(vec![start.to_owned(), "Service data/db".to_owned()]);
+        }
+
+        shorten(&mut finding);
+        let html = finding_summary(&finding, "/incidents/1", "firing").unwrap();
+        assert!(html.contains("<li>shop.example.com</li>") && !html.contains("<i>"), "{html}");
     }
 }
