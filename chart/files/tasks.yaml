@@ -4,11 +4,13 @@ drift:
   enabled: true
   run: [drift, --allow-empty, --server-dry-run=false]
   schedule: "@every 1h"
+  killOnLowMemory: true
 trial:
   enabled: true
   run: [trial, --current-cluster, --controllers=model]
   schedule: 0 3 * * *
   notify: decision
+  killOnLowMemory: true
 active:
   enabled: false
   run: [check, --only=active]

@@ -143,6 +143,7 @@ fn existing_values_gain_no_write_permission_notification_or_policy() {
             let file = tasks_file(&objects);
             assert_eq!(of_tasks(&file, "notify"), ["", "never", "never"]);
             assert!(file["updates"].is_null());
+            assert!(file["tasks"].items()[1..].iter().all(|task| task["killOnLowMemory"].bool()));
             assert!(objects.iter().all(|object| object.kind() != "ValidatingAdmissionPolicy"));
 
             let mut writes = permissions(&objects);
