@@ -257,7 +257,10 @@ mod tests {
 
     /// The flags of `check` and `rehearse` that `trial` lacks, after the reason.
     const NOT_ON_TRIAL: [(&str, &[&str]); 3] = [
-        ("they create pods, or configure those", &["active", "probe", "dry_run", "image", "step_timeout"]),
+        (
+            "they create pods, or configure those",
+            &["active", "probe", "probe_namespaces", "dry_run", "image", "step_timeout"],
+        ),
         ("they upgrade a real cluster", &["live", "yes", "start_at", "back_from"]),
         ("they repeat the checks, and a trial reads the cluster once", &["watch", "wait", "stable_for"]),
     ];

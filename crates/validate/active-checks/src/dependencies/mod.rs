@@ -139,13 +139,14 @@ impl<'a> Probes<'a> {
     /// # Errors
     /// If the cluster is unreachable. Later errors are part of the checks.
     pub async fn run(
-        self,
+        mut self,
         config: &ClientConfig,
         options: Options<'_>,
         progress: Progress<'_>,
         health: &mut Vec<CheckResult>,
     ) -> Result<(), ActiveCheckError> {
         let client = Client::open(config).await?;
+        self.plan.follow_logged_errors(health);
         progress(&format!("probing {}", self.summary()));
 
         let (visited, of_routes) =

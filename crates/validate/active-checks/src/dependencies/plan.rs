@@ -6,7 +6,7 @@ use super::records::{self, Records};
 use super::{Reach, Settings};
 use object::{CollectMap, ObjectExt, OrderBy, Value};
 use probe::caller::{Callee, known_scheme, scheme_of_port};
-use report::{GapKind, ObjectRef, plural};
+use report::{CheckResult, Gap, GapKind, ObjectRef, ProbeStatus, plural};
 use rules::calls::{Call, CallGraph, Caller, Origin, Server, UnreadVariables};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -58,6 +58,8 @@ pub(super) struct Visit<'a> {
     pub unread: Vec<UnreadVariables<'a>>,
     /// The origins of the addresses whose server has recently rejected the login.
     pub without_login: Vec<String>,
+    /// Whether its results may depend on its node, so that it shares a pod only with callers on the same one.
+    keeps_node: bool,
 }
 
 pub(super) struct Plan<'a> {
@@ -173,7 +175,52 @@ impl<'a> Plan<'a> {
 
         let rejected = memory.calls_of(workload).into_iter().filter(|earlier| memory.backs_off(earlier));
         let without_login = rejected.map(|earlier| earlier.origin.clone()).collect();
-        self.visits.push(Visit { caller, template, probes, unread, without_login });
+
+        let has_failed =
+            memory.calls_of(workload).iter().any(|earlier| earlier.status == ProbeStatus::Failed);
+        let keeps_node = has_failed || probes.iter().any(Probe::is_node_local);
+        self.visits.push(Visit { caller, template, probes, unread, without_login, keeps_node });
+    }
+
+    /// Moves the probes of a caller that logs errors to the node of that pod, whose kube-proxy may be broken.
+    pub(super) fn follow_logged_errors(&mut self, health: &[CheckResult]) {
+        let findings = health.iter().flat_map(|check| &check.findings);
+
+        for finding in findings.filter(|finding| finding.code == rules::codes::POD_LOGS_ERRORS) {
+            let Some(pod) = self.view.get("pods", &finding.object.namespace, &finding.object.name) else {
+                continue;
+            };
+            let workload = rules::workload_of(self.view, pod);
+
+            if let Some(visit) = self.visits.iter_mut().find(|visit| visit.caller.workload == workload) {
+                visit.template.node = Some(pod.node_name().to_owned());
+                visit.keeps_node = true;
+            }
+        }
+    }
+
+    /// Returns a gap for each caller whose shared pod runs on another node than its own.
+    pub(super) fn untested_nodes(&self) -> Vec<Gap> {
+        let mut gaps = Vec::new();
+
+        for pod in self.pods() {
+            let Some(used) = &self.visits[pod[0]].template.node else { continue };
+
+            for visit in pod.iter().map(|at| &self.visits[*at]) {
+                if let Some(own) = visit.template.node.as_ref().filter(|own| *own != used) {
+                    let subject = format!("probes from the node of {}", visit.caller.workload);
+                    let gap = Gap::new(
+                        GapKind::Excluded,
+                        subject,
+                        format!("it runs on {own}, but shares a probe pod on {used}"),
+                    );
+                    gaps.push(
+                        gap.remedy("select its namespace with -n, or test the nodes with --active=network"),
+                    );
+                }
+            }
+        }
+        gaps
     }
 
     /// Returns the probes for the calls of one caller, and records the calls that get none.
@@ -215,9 +262,8 @@ impl<'a> Plan<'a> {
     }
 
     fn may_join(&self, pod: &[usize], visit: &Visit<'a>) -> bool {
-        let template = &self.visits[pod[0]].template;
-        let needs_other_node =
-            template.node != visit.template.node && visit.probes.iter().any(Probe::is_node_local);
+        let Visit { template, keeps_node, .. } = &self.visits[pod[0]];
+        let needs_other_node = template.node != visit.template.node && (*keeps_node || visit.keeps_node);
 
         // Half of the probes are reserved for the addresses that the pod finds.
         let planned: usize = pod.iter().map(|at| self.visits[*at].probes.len()).sum();

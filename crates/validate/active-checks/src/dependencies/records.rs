@@ -21,6 +21,7 @@ impl Records {
     /// Returns the records of all calls. `health` has what `check` suspects from the objects alone.
     pub(super) fn of(plan: &Plan<'_>, visited: &Visited<'_>, health: &[CheckResult]) -> Self {
         let mut records = plan.without_pod.clone();
+        records.gaps.extend(plan.untested_nodes());
 
         for (probe, result) in &visited.results {
             let mut record = records.evaluate(plan, probe, result, visited, health);

@@ -266,3 +266,30 @@ fn pods_are_created_only_in_the_chosen_namespaces() {
         assert_eq!((plan.errors.len(), plan.namespaces.len()), (errors, 1 - errors));
     }
 }
+
+#[test]
+fn a_caller_with_a_failure_or_logged_errors_is_probed_from_its_own_node() {
+    let on_node = |name: &str, node: &str| {
+        let pod = new_pod(name);
+        let start = pod.trim_end().strip_suffix('}').unwrap();
+        format!(
+            "{start}, spec: {{nodeName: {node}}}, status: {{phase: Running, conditions: [{{type: Ready, status: 'True'}}]}}}}\n"
+        )
+    };
+    let view = shop(5, &[on_node("orders", "a"), on_node("web", "b")].concat());
+    let pods_and_gaps = |plan: &Plan<'_>| (plan.pods().len(), plan.untested_nodes().len());
+
+    let mut shared = plan(&view, Settings::default());
+    assert_eq!(pods_and_gaps(&shared), (1, 1));
+
+    let failed = run(&shared, &[("orders", probe::codes::SERVER_UNREACHABLE)], Vec::new());
+    assert_eq!(
+        pods_and_gaps(&plan(&view, Settings { previous: Some(&failed), ..Settings::default() })),
+        (2, 0)
+    );
+
+    let errors =
+        rules::codes::POD_LOGS_ERRORS.finding(ObjectRef::new("v1", "Pod", "shop", "web-1-a"), "logs errors");
+    shared.follow_logged_errors(&[CheckResult::new("log-health", "", "").with_findings([errors])]);
+    assert_eq!(pods_and_gaps(&shared), (2, 0));
+}
