@@ -143,27 +143,40 @@ fn a_crash_loop_is_one_incident_across_codes_and_a_replaced_pod() {
     });
 }
 
+/// The route fails at once, and the missing image is reported after its grace period.
+fn missing_image(_command: &str, seconds: u64) -> Report {
+    let pod = ObjectRef::new("v1", "Pod", "shop", FIRST_POD);
+    let mut service = failure(rules::codes::SERVICE_UNAVAILABLE, "Service", "front").affecting([pod]);
+    service.outcome = Outcome::Warn;
+    let route = failure(rules::codes::ROUTE_NO_ENDPOINTS, "Ingress", "shop");
+    let image = on_pod(rules::codes::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD);
+
+    match seconds {
+        0..120 => found([caused_by(&service, route), service]),
+        120..500 | 800..1_000 => found([caused_by(&image, route), image]),
+        500..800 => found([failure(rules::codes::WORKLOAD_UNAVAILABLE, "Deployment", "cart"), route]),
+        _ => found([]),
+    }
+}
+
 #[test]
 fn a_missing_image_is_one_incident_with_its_service_and_route_while_the_pod_is_replaced() {
     check_intervals(async |world, interval, _| {
-        let script = |_: &str, seconds| {
-            let pod = ObjectRef::new("v1", "Pod", "shop", FIRST_POD);
-            let mut service = failure(rules::codes::SERVICE_UNAVAILABLE, "Service", "front").affecting([pod]);
-            service.outcome = Outcome::Warn;
-            let route = failure(rules::codes::ROUTE_NO_ENDPOINTS, "Ingress", "shop");
-            let image = on_pod(rules::codes::POD_IMAGE_PULL, Outcome::Fail, FIRST_POD);
+        let fields = every(interval, &["check"]).replace("updates: true,", "");
 
-            match seconds {
-                0..120 => found([caused_by(&service, route), service]),
-                120..500 | 800..1_000 => found([caused_by(&image, route), image]),
-                500..800 => found([failure(rules::codes::WORKLOAD_UNAVAILABLE, "Deployment", "cart"), route]),
-                _ => found([]),
-            }
-        };
-
-        for received in replay(&world, &every(interval, &["check"]), 2_200, script).await {
+        for received in replay(&world, &fields, 2_200, missing_image).await {
             received.assert_once(1_600);
         }
+    });
+}
+
+#[test]
+fn a_cause_that_is_found_after_its_symptom_is_one_update() {
+    check(async |world| {
+        let [all, _] = replay(&world, &every("1m", &["check"]), 2_200, missing_image).await;
+
+        assert_eq!(all.changes(), ["new firing", "updated firing", "gone resolved"]);
+        assert_eq!(all.0[1].1["code"], "POD_IMAGE_PULL");
     });
 }
 
