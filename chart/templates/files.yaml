@@ -7,7 +7,8 @@
 {{- if eq .Values.mode "serve" }}
 {{- if hasKey $files "tasks.yaml" }}{{ fail "files cannot contain tasks.yaml, because the chart generates it; put tasks under serve.tasks" }}{{ end }}
 {{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (include "seaworthy.tasks" . | fromJsonArray) }}
-{{- if .Values.serve.notifyAll }}{{ $_ := set $head "updates" true }}{{ end }}
+{{- if .Values.serve.notifyAll }}{{ $_ := set $head "updates" true }}
+{{- else }}{{ $_ := set $head "quietWarnings" (list "CLASS_NONE" "SECRET_CHANGED" "WORKLOAD_SCALED") }}{{ end }}
 {{- with .Values.serve.keepDays }}{{ $_ := set $head "keepDays" (int .) }}{{ end }}
 {{- with .Values.serve.keep }}{{ $_ := set $head "keep" (int .) }}{{ end }}
 {{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel" "for" "keepFiringFor") | toYaml) }}

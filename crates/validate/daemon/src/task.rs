@@ -10,6 +10,7 @@ use document::{Document, Node, Read};
 use object::JsonPath;
 use object::{Key, Time, Value, json, names};
 use regex::{Captures, Regex};
+use report::Code;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -44,6 +45,8 @@ pub struct Config {
     pub(crate) thresholds: Thresholds,
     /// Whether receivers get a message when a firing incident has a new cause.
     pub(crate) sends_updates: bool,
+    /// The codes whose warnings open no incident.
+    pub(crate) quiet_warnings: Vec<Code>,
     pub testkube: TestkubeOptions,
 }
 
@@ -261,6 +264,16 @@ pub(crate) fn read_pattern(node: &Node<'_>) -> Read<Regex> {
     Regex::new(&format!("^{pattern}$")).map_err(|error| node.error(error.to_string()))
 }
 
+fn read_codes(node: &Node<'_>) -> Read<Vec<Code>> {
+    let mut codes = Vec::new();
+    for item in node.items()? {
+        let text = item.text()?;
+        let unknown = || item.error(format!("unknown finding code {text:?}; `seaworthy codes` lists them"));
+        codes.push(Code::parse(text).ok_or_else(unknown)?);
+    }
+    Ok(codes)
+}
+
 /// Reads a list whose items must have unique names.
 fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T) -> &str) -> Read<Vec<T>> {
     if let Some(node) = nodes.get(TASKS_MAX) {
@@ -304,6 +317,7 @@ impl Config {
             keep: fields.or("keep", keep_days.map_or(20, |_| KEEP_MAX), |node| node.int(1, KEEP_MAX))?,
             thresholds: Thresholds::read(&mut fields)?,
             sends_updates: fields.or("updates", false, Node::bool)?,
+            quiet_warnings: fields.or("quietWarnings", Vec::new(), read_codes)?,
             testkube: TestkubeOptions::default(),
         };
         fields.finish()?;

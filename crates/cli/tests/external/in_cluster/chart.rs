@@ -108,7 +108,7 @@ fn all_four_tasks_are_valid_and_have_exactly_the_permissions_that_they_need() {
         let file = tasks_file(&objects);
         assert_eq!(of_tasks(&file, "name"), ["check", "active", "drift", "trial"]);
         assert_eq!(of_tasks(&file, "notify"), ["", "", "", "decision"]);
-        assert!(file["updates"].bool());
+        assert!(file["updates"].bool() && file["quietWarnings"].is_null());
 
         cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
         cli.run(["serve", "tasks.yaml", "--dry-run"]).exits(0);
@@ -143,6 +143,7 @@ fn existing_values_gain_no_write_permission_notification_or_policy() {
             let file = tasks_file(&objects);
             assert_eq!(of_tasks(&file, "notify"), ["", "never", "never"]);
             assert!(file["updates"].is_null());
+            assert!(file["quietWarnings"].items().contains(&Value::from("WORKLOAD_SCALED")));
             assert!(file["tasks"].items()[1..].iter().all(|task| task["killOnLowMemory"].bool()));
             assert!(objects.iter().all(|object| object.kind() != "ValidatingAdmissionPolicy"));
 

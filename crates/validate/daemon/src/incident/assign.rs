@@ -110,7 +110,9 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
     let mut incidents: BTreeMap<&str, i64> = BTreeMap::new();
     for (check, finding) in found {
         let Some(row) = by_identity.get(finding.identity.as_str()) else { continue };
-        if !is_notified(task, history, check) || is_about_own_job(engine, finding)? {
+        let is_quiet = finding.outcome == Outcome::Warn
+            && engine.config.quiet_warnings.iter().any(|code| finding.code == *code);
+        if is_quiet || !is_notified(task, history, check) || is_about_own_job(engine, finding)? {
             store.execute("UPDATE findings SET incident = ? WHERE id = ?", &[&NO_INCIDENT, &row.id])?;
             continue;
         }

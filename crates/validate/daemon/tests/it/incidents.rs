@@ -582,3 +582,19 @@ fn an_incident_from_before_updates_gets_its_namespace_and_only_news() {
         assert!(world.metric("incident_firing")[0].contains("namespace=shop,"));
     });
 }
+
+#[test]
+fn a_quiet_warning_opens_no_incident_and_does_not_hide_its_symptom() {
+    check(async |world| {
+        let script = |_: &str, seconds: u64| {
+            let cause = on_pod(rules::codes::SECRET_CHANGED, Outcome::Warn, FIRST_POD);
+            let symptom = (seconds > 600).then(|| caused_by(&cause, crash_loop()));
+            found([cause].into_iter().chain(symptom))
+        };
+        let fields = format!("quietWarnings: [SECRET_CHANGED], {}", every("1m", &["check"]));
+        let [all, _] = replay(&world, &fields, 700, script).await;
+
+        assert_eq!(all.changes(), ["new firing"]);
+        assert_eq!(all.0[0].1["code"], "POD_CRASH_LOOP");
+    });
+}
