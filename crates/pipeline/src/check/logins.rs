@@ -1,4 +1,4 @@
-//! `--probe` without access to Secrets: reads the callers' logs, to see whether a login that works for a probe fails for them.
+//! `--probe`: reads the callers' logs, to see whether a login that works for a probe fails for them.
 
 use crate::stages::Cluster;
 use kubeclient::Client;
@@ -9,13 +9,17 @@ use rules::causes::Graph;
 use std::collections::{BTreeMap, BTreeSet};
 use view::logs::{LogName, Logs};
 
-/// Adds a finding to the check of the calls for each caller that runs with old credentials.
+/// Adds a finding to the check of the calls for each caller that runs with old credentials, and withdraws the passes that
+/// the running containers contradict.
 pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
+    let mut outdated: BTreeSet<ObjectRef> = results.iter().flat_map(with_changed_secret).collect();
     let Some(check) = results.iter_mut().find(|check| check.probes.iter().any(is_login)) else { return };
     let view = cluster.loaded.view.recording();
 
     let mut readers = SecretReader::all(&view, &logged_in(&check.probes));
-    if readers.is_empty() {
+    let passed = check.probes.iter().filter(|call| is_passed_login(call));
+    let callers: BTreeSet<ObjectRef> = passed.map(|call| call.object.clone()).collect();
+    if readers.is_empty() && callers.is_empty() {
         return;
     }
 
@@ -23,11 +27,19 @@ pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
     let logins = check.probes.iter().filter(|call| is_login(call));
     let services: BTreeSet<ObjectRef> = logins.filter_map(|call| call.server.clone()).collect();
     let servers = Graph::of(&view).dependencies(services);
-    readers.retain(|reader| {
-        !servers.contains(&ObjectRef::new("v1", "Pod", &reader.log.namespace, &reader.log.pod))
-    });
+    let is_of_client =
+        |log: &LogName| !servers.contains(&ObjectRef::new("v1", "Pod", &log.namespace, &log.pod));
+    readers.retain(|reader| is_of_client(&reader.log));
 
-    let logs = read(cluster, readers.iter().map(|reader| reader.log.clone()).collect());
+    let owners = rules::logs_of_callers(&view, &callers);
+    let mut names: Vec<LogName> = readers.iter().map(|reader| reader.log.clone()).collect();
+    for name in owners.keys() {
+        if is_of_client(name) && !names.contains(name) {
+            names.push(name.clone());
+        }
+    }
+
+    let logs = read(cluster, names);
     for mut finding in readers.iter().filter_map(|reader| reader.judge(&logs, view.now())) {
         if check.findings.iter().all(|known| known.identity != finding.identity) {
             finding.stages.clone_from(&check.stages);
@@ -35,7 +47,18 @@ pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
         }
     }
 
-    let errors: Vec<&String> = logs.values().filter_map(|log| log.as_ref().err()).collect();
+    outdated.extend(with_changed_secret(check));
+    withdraw_passes(check, "a Secret has changed since the workload's containers started", |call| {
+        outdated.contains(&call.object)
+    });
+    withdraw_passes(check, "the workload's log has current errors about such a server", |call| {
+        let own = owners.iter().filter(|(_, owner)| **owner == call.object);
+        let mut texts = own.filter_map(|(name, _)| logs.get(name)?.as_ref().ok());
+        texts.any(|log| rules::has_call_errors(log, &call.url, view.now()))
+    });
+
+    let errors: Vec<&String> =
+        readers.iter().filter_map(|reader| logs.get(&reader.log)?.as_ref().err()).collect();
     if let Some(error) = errors.first() {
         let subject = format!("the credentials in {}", plural(errors.len(), "running container"));
         check.gaps.push(Gap::new(GapKind::NotVerified, subject, format!("no log was read: {error}")));
@@ -43,11 +66,30 @@ pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
     check.judge();
 }
 
+fn with_changed_secret(check: &CheckResult) -> Vec<ObjectRef> {
+    let changed = check.findings.iter().filter(|finding| finding.code == rules::codes::SECRET_CHANGED);
+    changed.map(|finding| finding.object.clone()).collect()
+}
+
+fn withdraw_passes(check: &mut CheckResult, reason: &str, applies: impl Fn(&ProbeRecord) -> bool) {
+    for call in check.probes.iter_mut().filter(|call| is_passed_login(call) && applies(call)) {
+        call.status = ProbeStatus::NotTested;
+        call.reason = format!("the login works, but {reason}");
+
+        check.gaps.push(Gap::new(GapKind::NotVerified, format!("probes from {}", call.object), &call.reason));
+        check.notes.retain(|note| !(note.subjects.contains(&call.object) && note.text.contains(&call.url)));
+    }
+}
+
+fn is_passed_login(call: &ProbeRecord) -> bool {
+    is_login(call) && call.status == ProbeStatus::Passed
+}
+
 fn is_login(call: &ProbeRecord) -> bool {
     call.url.split_once("://").is_some_and(|(scheme, _)| probe::caller::has_login(scheme))
 }
 
-/// Returns the callers whose logins have all passed, each with the time of its oldest result.
+/// Returns the callers whose logins were all accepted, each with the time of its oldest result.
 fn logged_in(calls: &[ProbeRecord]) -> BTreeMap<ObjectRef, Time> {
     let mut passed: BTreeMap<ObjectRef, Time> = BTreeMap::new();
     let mut others = BTreeSet::new();
@@ -55,7 +97,7 @@ fn logged_in(calls: &[ProbeRecord]) -> BTreeMap<ObjectRef, Time> {
     for call in calls.iter().filter(|call| is_login(call)) {
         let time = call.probed_at.as_deref().and_then(|time| Time::parse(time).ok());
 
-        if let Some(time) = time.filter(|_| call.status == ProbeStatus::Passed) {
+        if let Some(time) = time.filter(|_| call.rejected_logins == Some(0)) {
             let oldest = passed.entry(call.object.clone()).or_insert(time);
             *oldest = time.min(*oldest);
         } else {

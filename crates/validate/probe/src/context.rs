@@ -50,6 +50,10 @@ impl ProbeContext {
         self.deadline
     }
 
+    pub(crate) fn has_used_tls(&self) -> bool {
+        !self.certificates.is_empty()
+    }
+
     /// Runs one phase within the deadline and records its duration.
     pub(crate) async fn phase<T>(
         &mut self,

@@ -50,6 +50,20 @@ pub(crate) fn random_suffix() -> String {
 
 type OpeningSession<'a> = BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>;
 
+/// What a server says about the rights of a session.
+#[derive(Debug, Default)]
+pub(crate) struct Access {
+    pub is_read_only: bool,
+    /// Whether one of the schemas is missing or denied.
+    pub lacks_schema: bool,
+    /// The number of schemas that exist, if all of those are denied.
+    pub denied_schemas: usize,
+    /// Whether there are tables, and all are denied.
+    pub lacks_tables: bool,
+    /// Whether the same login certainly works without TLS.
+    pub allows_plaintext: bool,
+}
+
 /// An authenticated connection to a server.
 #[async_trait]
 pub(crate) trait Session: Send {
@@ -75,6 +89,11 @@ pub(crate) trait Session: Send {
     /// Collects the server's health information into the context's result.
     async fn examine(&mut self, _context: &mut ProbeContext) -> Result<(), ProbeError> {
         Ok(())
+    }
+
+    /// Asks what the session may do, without trying it. An empty list stands for any schema.
+    async fn access(&mut self, _schemas: &[String]) -> Result<Access, ProbeError> {
+        Ok(Access::default())
     }
 
     /// Returns whether the session can be reused for another query.

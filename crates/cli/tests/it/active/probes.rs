@@ -113,6 +113,14 @@ fn a_demand_to_log_in_fails_only_with_the_callers_password() {
 }
 
 #[test]
+fn a_redis_database_that_is_out_of_range_fails() {
+    let port = failing_redis("ERR DB index is out of range");
+    let cli = cli().with_env("CALLER0_URL", &format!("redis://127.0.0.1:{port}/20"));
+
+    assert_eq!(probe_from_pod(&cli, "redis", port)["findings"][0]["code"], "SERVER_ANSWER");
+}
+
+#[test]
 fn a_pod_logs_in_with_a_mounted_password() {
     let port = failing_redis("WRONGPASS in {}");
     let cli = cli().with_env("CALLER0_CACHE_PASSWORD_FILE", "/run/secrets/cache");

@@ -165,6 +165,8 @@ impl<'a> Walk<'a, '_> {
                 ));
             }
         }
+
+        links.retain(|link| !is_of_other_callers(&self.problems[link.cause], symptom));
         links
     }
 
@@ -329,6 +331,14 @@ pub(super) fn called<'w>(problem: &Problem<'_, 'w>) -> Option<&'w ObjectRef> {
 pub(super) fn is_about_server(problem: &Problem<'_, '_>) -> bool {
     let codes = [codes::CALL_NO_ENDPOINTS, codes::CALL_NO_LOCAL_ENDPOINT, codes::CALL_SERVICE_MISSING];
     codes.iter().any(|code| problem.finding.code == *code)
+}
+
+/// Returns whether probes have found two problems at one server, of which the second has a caller without the first.
+fn is_of_other_callers(cause: &Problem<'_, '_>, symptom: &Problem<'_, '_>) -> bool {
+    cause.is_from_probe()
+        && symptom.is_from_probe()
+        && cause.finding.object == symptom.finding.object
+        && symptom.finding.affected.iter().any(|caller| !cause.finding.affected.contains(caller))
 }
 
 /// Returns whether a pod worked until another problem began, and no longer.

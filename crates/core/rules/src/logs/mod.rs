@@ -1,5 +1,6 @@
 //! Log health: containers that run do not keep logging errors that are new or dominate their logs.
 
+mod calls;
 mod changes;
 pub(crate) mod echoes;
 mod errors;
@@ -24,6 +25,7 @@ use crate::context::CheckContext;
 use crate::format::span;
 use crate::parameters::Parameter;
 use crate::workload;
+pub use calls::{has_call_errors, logs_of_callers};
 use changes::{Doubt, RECENT};
 use echoes::Settings;
 use errors::{Log, Run, Trend};

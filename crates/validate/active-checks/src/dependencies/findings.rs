@@ -183,8 +183,13 @@ fn finding(
     // A notification has only one of a server's findings, so each outage names all callers.
     if problem.impact == Impact::Outage {
         let broken = of_backend.iter().filter(|sighting| sighting.problem.impact == Impact::Outage);
-        let sentences: Vec<String> =
-            broken.map(|sighting| consequence(plan, sighting, &mut finding)).collect();
+
+        let mut sentences = Vec::new();
+        for sighting in broken {
+            let sentence = consequence(plan, sighting, &mut finding);
+            let own = &sighting.problem.title;
+            sentences.push(if *own == problem.title { sentence } else { format!("{sentence} ({own})") });
+        }
         finding.consequences = first_items(sentences, DESCRIBED_MAX);
     }
 

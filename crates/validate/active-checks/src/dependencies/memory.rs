@@ -66,7 +66,7 @@ impl<'a> Memory<'a> {
 
     /// Returns whether it is too early to repeat a rejected login, which could lock the account.
     pub(super) fn backs_off(&self, earlier: &ProbeRecord) -> bool {
-        let Some(count) = earlier.rejected_logins else { return false };
+        let Some(count @ 1..) = earlier.rejected_logins else { return false };
         let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(count.saturating_sub(1))).min(AGE_MAX);
 
         time(&earlier.probed_at).is_some_and(|then| self.is_valid(&earlier.object, then, pause))

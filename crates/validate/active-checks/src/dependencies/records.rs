@@ -104,6 +104,8 @@ impl Records {
         let call = &probe.call;
         let mut record = ProbeRecord { probed_at: Some(plan.view.now().rfc3339()), ..of_probe(probe) };
 
+        record.rejected_logins = result.has_logged_in.then_some(0);
+
         match &result.untested {
             Some(reason) => {
                 let subject = format!("part of the probe of {}", server_name(call));

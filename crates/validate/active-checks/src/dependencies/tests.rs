@@ -53,9 +53,10 @@ fn run(plan: &Plan<'_>, failing: &[(&str, Code)], mut checks: Vec<CheckResult>) 
         let findings: Vec<_> = codes
             .map(|(_, code)| ProbeFinding { code: *code, outcome: Outcome::Fail, title: "failed".to_owned() })
             .collect();
-        visited
-            .results
-            .push((probe.clone(), CallResult { is_down: !findings.is_empty(), findings, untested: None }));
+        visited.results.push((
+            probe.clone(),
+            CallResult { is_down: !findings.is_empty(), findings, ..CallResult::default() },
+        ));
     }
 
     let of_calls = findings::check(plan, visited, &mut checks);
@@ -292,4 +293,22 @@ fn a_caller_with_a_failure_or_logged_errors_is_probed_from_its_own_node() {
         rules::codes::POD_LOGS_ERRORS.finding(ObjectRef::new("v1", "Pod", "shop", "web-1-a"), "logs errors");
     shared.follow_logged_errors(&[CheckResult::new("log-health", "", "").with_findings([errors])]);
     assert_eq!(pods_and_gaps(&shared), (2, 0));
+}
+
+#[test]
+fn the_problem_of_one_caller_does_not_hide_that_of_another_at_the_same_server() {
+    let view = shop(0, &workload("audit", "postgres://db.shop.svc:80"));
+    let failing = [("db", probe::codes::SERVER_LOGIN), ("db.shop.svc", probe::codes::SERVER_ANSWER)];
+
+    let findings = findings_of(&run(&plan(&view, Settings::default()), &failing, Vec::new()));
+    assert_eq!(roots(&findings).len(), 2);
+}
+
+#[test]
+fn an_accepted_login_causes_no_pause() {
+    let view = shop(0, "");
+    let probed_at = Some(view.now().rfc3339());
+    let earlier = report::ProbeRecord { probed_at, rejected_logins: Some(0), ..Default::default() };
+
+    assert!(!plan(&view, Settings::default()).memory.backs_off(&earlier));
 }

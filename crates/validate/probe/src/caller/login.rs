@@ -1,6 +1,7 @@
 //! Turns a connection in the caller's configuration into the target of a probe.
 
 use super::Callee;
+use super::usage::{Doubt, Usage};
 use crate::error::ProbeError;
 use crate::target::{HostPort, Target, TargetError, TlsMode};
 use host::http::ConnectError;
@@ -57,6 +58,7 @@ pub(super) struct Login {
     pub target: Target,
     /// Why the target has no password.
     pub obstacle: Option<Obstacle>,
+    pub usage: Usage,
     /// Whether the configuration leaves no doubt that the caller verifies the server's certificate.
     verifies: bool,
 }
@@ -83,12 +85,19 @@ impl Login {
                 logins.swap_remove(at).without_password(Obstacle::Uncertain)
             }
             Some(at) => logins.swap_remove(at),
-            None if logins.is_empty() => {
-                Self { target: target_with(callee, &[])?, obstacle: None, verifies: false }
-                    .without_password(Obstacle::NoCredentials)
+            None if logins.is_empty() => Self {
+                target: target_with(callee, &[])?,
+                obstacle: None,
+                usage: Usage::default(),
+                verifies: false,
             }
+            .without_password(Obstacle::NoCredentials),
             None => logins.swap_remove(0),
         };
+
+        if logins.iter().any(|other| other.adds_to(&login)) {
+            login.usage.doubt.get_or_insert(Doubt::OtherLogin);
+        }
 
         if !callee.via.is_empty() {
             login.target.connect_to(&callee.via)?;
@@ -162,12 +171,15 @@ impl Login {
         if configuration.is_only_server(&callee.host, callee.port, &callee.scheme) {
             let image =
                 ["postgres", "mysql", "redis"].into_iter().find(|image| callee.scheme.starts_with(image));
-            families.push(of_libpq);
+            families.push(of_libpq.clone());
             families.extend(image.map(|image| configuration.family(image, &callee.host, callee.port)));
         }
         obstacle = obstacle.or(set_credentials(&mut target, &written, &families).err());
 
-        let login = Self { target, obstacle, verifies };
+        let usage = Usage::of(&target, connection, &of_libpq);
+        obstacle = obstacle.or(usage.may_be_safer_than(&target).then_some(Obstacle::Unsupported));
+
+        let login = Self { target, obstacle, usage, verifies };
         Ok(match obstacle {
             Some(obstacle) => login.without_password(obstacle),
             None => login,
@@ -189,7 +201,7 @@ impl Login {
         if !self.verifies || obstacle == Obstacle::Unverified {
             target.skip_verification();
         }
-        Self { target, obstacle: self.obstacle.or(Some(obstacle)), verifies: self.verifies }
+        Self { target, obstacle: self.obstacle.or(Some(obstacle)), ..self }
     }
 
     /// Returns whether an error is about a certificate that the caller rejects too.
@@ -215,7 +227,14 @@ impl Login {
             && self.target.path == other.target.path
             && self.target.options == other.target.options
             && self.target.files == other.target.files
+            && self.usage == other.usage
             && (self.obstacle, self.verifies) == (other.obstacle, other.verifies)
+    }
+
+    /// Returns whether this names an account or a database that a probe of `tested` does not use.
+    fn adds_to(&self, tested: &Self) -> bool {
+        self.obstacle.is_none() && !self.has_account_of(tested)
+            || !["", "0", tested.target.path.as_str()].contains(&self.target.path.as_str())
     }
 
     fn has_account_of(&self, other: &Self) -> bool {
@@ -224,13 +243,19 @@ impl Login {
         own == others && self.target.user == other.target.user
     }
 
-    /// Masks the credentials in a message of the server. Servers put the user's name in quotes.
+    /// Masks the credentials and the database in a message of the server, because each may be from a Secret.
     pub(super) fn mask(&self, text: &str) -> String {
-        let user = &self.target.user;
+        let database = host::url::unescape(&self.target.path);
+
+        // PgBouncer and RabbitMQ put no quotes around a name.
+        let places = [("\"", "\""), ("'", "'"), ("database: ", ""), ("vhost ", " ")];
 
         let mut text = redact::text(text);
-        for quote in ['"', '\''].into_iter().filter(|_| !user.is_empty()) {
-            text = text.replace(&format!("{quote}{user}{quote}"), &format!("{quote}{}{quote}", redact::MASK));
+        for name in [&database, &self.target.user].into_iter().filter(|name| !name.is_empty()) {
+            for (before, after) in places {
+                text = text
+                    .replace(&format!("{before}{name}{after}"), &format!("{before}{}{after}", redact::MASK));
+            }
         }
         text
     }
@@ -271,6 +296,8 @@ fn read_files(target: &mut Target, configuration: &Configuration) -> Result<(), 
 fn set_credentials(target: &mut Target, written: &Target, families: &[Settings]) -> Result<(), Obstacle> {
     let is_amqp = target.scheme.name.starts_with("amqp");
     let path_setting = is_sql(target).then_some("dbname").or(is_amqp.then_some("vhost"));
+    let needs_user = path_setting.is_some();
+    let path_setting = path_setting.or(target.scheme.name.starts_with("redis").then_some("dbindex"));
 
     let mut user = Some(written.user.as_str()).filter(|user| !user.is_empty());
     let mut password = written.password.as_ref().map(Secret::expose);
@@ -306,11 +333,11 @@ fn set_credentials(target: &mut Target, written: &Target, families: &[Settings])
     target.path = escape(&path);
     target.password = password.map(Secret::new);
 
-    let lacks_user = user.is_none() && path_setting.is_some();
+    let lacks_user = user.is_none() && needs_user;
     if lacks_user || password.is_none() { Err(Obstacle::NoCredentials) } else { Ok(()) }
 }
 
-fn is_sql(target: &Target) -> bool {
+pub(super) fn is_sql(target: &Target) -> bool {
     target.protocol.is_postgres() || target.scheme.name == "mysql"
 }
 

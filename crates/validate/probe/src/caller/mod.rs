@@ -5,13 +5,14 @@
 
 mod login;
 mod protocol;
+mod usage;
 
 pub use protocol::{known_scheme, scheme_of_port};
 
 use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::protocols::{GrpcError, HttpError, KafkaError, RedisError};
+use crate::protocols::{Access, GrpcError, HttpError, KafkaError, RedisError};
 use crate::result::{Phase, ProbeFinding};
 use crate::target::Target;
 use crate::target::http::{Redirects, Statuses};
@@ -23,7 +24,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout};
 
 /// The time limit of one attempt.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -83,6 +84,8 @@ pub struct CallResult {
     pub findings: Vec<ProbeFinding>,
     /// Whether the caller cannot use the server at all.
     pub is_down: bool,
+    /// Whether the server has accepted the caller's credentials, or needs none.
+    pub has_logged_in: bool,
     /// Why the probe says less than that the caller can use the server.
     pub untested: Option<String>,
 }
@@ -218,7 +221,11 @@ async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
     let target = Arc::new(target);
 
     let mut context = ProbeContext::new(&target, TIMEOUT);
-    let error = converse(&target, &mut context).await.err();
+    let (access, error) = match converse(&target, &login.usage.schemas, &mut context).await {
+        Ok(access) => (access, None),
+        Err(error) => (Access::default(), Some(error)),
+    };
+    let doubt = login.usage.doubt_with(&access, context.has_used_tls());
     let cause = error.as_ref().and_then(|error| error.without_phase().code());
 
     let mut result = context.result;
@@ -227,7 +234,9 @@ async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
     // A server that needs no password has been tested without one, unless the caller has one that the probe could not use.
     let obstacle = login.obstacle.filter(|obstacle| *obstacle != Obstacle::NoCredentials);
     let mut untested = obstacle.map(not_logged_in).or(result.unknown.pop());
+    let has_logged_in = callee.may_log_in() && error.is_none() && obstacle.is_none();
     let mut is_down = false;
+
     if let Some(error) = error {
         let text = format!("{}: {error}", result.failed.unwrap_or(Phase::Query).failure());
         match failure_code(&error, callee, login) {
@@ -240,24 +249,34 @@ async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
             }
             None => untested = Some(format!("only the TCP connection was tested; {text}")),
         }
+    } else if has_logged_in && login.usage.is_denied(&access) {
+        let title = "the user lacks the USAGE privilege on the schema that the workload is configured to use";
+        result.add_finding_as(codes::SERVER_ANSWER, Outcome::Fail, title);
+        is_down = true;
+    } else if untested.is_none() {
+        untested = doubt.map(|doubt| format!("the login works, but {doubt}"));
     }
 
     let mut findings = result.findings;
     for text in findings.iter_mut().map(|found| &mut found.title).chain(&mut untested) {
         *text = login.mask(text);
     }
-    (CallResult { findings, is_down, untested }, cause)
+    (CallResult { findings, is_down, has_logged_in, untested }, cause)
 }
 
-/// Logs in, sends the protocol's health query and reads the server's status.
-async fn converse(target: &Target, context: &mut ProbeContext) -> Result<(), ProbeError> {
+/// Logs in, sends the protocol's health query and reads the server's status and the session's rights.
+async fn converse(
+    target: &Target,
+    schemas: &[String],
+    context: &mut ProbeContext,
+) -> Result<Access, ProbeError> {
     let mut session = (target.protocol.open)(context).await?;
 
     let query = if target.protocol.is_http() { "status" } else { "" };
     let response = match context.phase(Phase::Query, session.query(query)).await {
         // The health service is optional, and a server that says so is working.
         Err(error) if matches!(error.without_phase(), ProbeError::Grpc(GrpcError::HealthUnimplemented)) => {
-            return Ok(());
+            return Ok(Access::default());
         }
         response => response?,
     };
@@ -266,17 +285,28 @@ async fn converse(target: &Target, context: &mut ProbeContext) -> Result<(), Pro
         // Any other status comes from the application, which need not serve the path `/`.
         let is_unavailable = ["502", "503", "504"].contains(&response.as_str());
         let error = HttpError::Status { status: response, excerpt: String::new() };
-        return if is_unavailable { Err(error.into()) } else { Ok(()) };
+        return if is_unavailable { Err(error.into()) } else { Ok(Access::default()) };
     }
 
     // Kafka's status comes from all brokers, whose addresses may be outside the cluster.
-    if target.scheme.name != "kafka" {
-        let examined = timeout_at(context.deadline(), session.examine(context)).await;
-        if !examined.is_ok_and(|examined| examined.is_ok()) {
-            context.result.add_unknown("the server responds, but its health status could not be read");
-        }
+    if target.scheme.name == "kafka" {
+        return Ok(Access::default());
     }
-    Ok(())
+
+    let examine = async {
+        session.examine(context).await?;
+        session.access(schemas).await
+    };
+    let error = match timeout(TIMEOUT, examine).await {
+        Ok(Ok(access)) => return Ok(access),
+        Ok(Err(error)) => error,
+        Err(_) => ProbeError::Timeout { phase: Phase::Query, limit: TIMEOUT },
+    };
+
+    context
+        .result
+        .add_unknown(format!("the server responds, but its health status could not be read: {error}"));
+    Ok(Access::default())
 }
 
 /// Returns the code with which an error fails the call, or `None` if the caller might not get that error.
@@ -312,6 +342,10 @@ fn failure_code(error: &ProbeError, callee: &Callee, login: &Login) -> Option<Co
         }
         ProbeError::Kafka(KafkaError::LoginRejected { .. }) => has_password.then_some(codes::SERVER_LOGIN),
         ProbeError::WrongProtocol { .. } => None,
+        // Redis has no error code for this.
+        ProbeError::Server { message, .. } if message.contains("DB index is out of range") => {
+            Some(codes::SERVER_ANSWER)
+        }
         // Without the name of the database, the probe has asked for a default that may be missing or forbidden.
         other => other.code().filter(|code| {
             has_password

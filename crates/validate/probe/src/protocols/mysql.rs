@@ -4,7 +4,7 @@
 //! driver would hide the duration of the TLS handshake and the server's certificate.
 
 use super::codec::{ROWS_MAX, rows};
-use super::{Protocol, Session, TEST_VALUE, scheme};
+use super::{Access, Protocol, Session, TEST_VALUE, scheme};
 use crate::codes;
 use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
@@ -333,6 +333,30 @@ impl Session for MySql {
         };
         let dropped = self.run(&format!("drop table {name}")).await;
         read.and_then(|read| dropped.map(|_| read))
+    }
+
+    async fn access(&mut self, _schemas: &[String]) -> Result<Access, ProbeError> {
+        // Each version has only some of these variables.
+        let names = "'read_only', 'innodb_read_only', 'transaction_read_only', 'tx_read_only', 'require_secure_transport'";
+        let variables = self.run(&format!("show variables where variable_name in ({names})")).await?;
+        let enabled = variables.iter().filter(|row| text(row, 1).as_deref() != Some("OFF"));
+        let enabled: Vec<String> = enabled.filter_map(|row| text(row, 0)).collect();
+
+        let grants = self.execute("show grants").await?;
+        let may_write =
+            ["ALL PRIVILEGES", "INSERT", "UPDATE", "EXECUTE"].iter().any(|name| grants.contains(name));
+
+        let account = self.execute("show create user current_user()").await;
+        let requirements =
+            ["SSL", "X509", "ISSUER", "SUBJECT", "CIPHER"].map(|kind| format!("REQUIRE {kind}"));
+        let is_lenient =
+            account.is_ok_and(|account| !requirements.iter().any(|clause| account.contains(clause)));
+
+        Ok(Access {
+            is_read_only: !may_write || enabled.iter().any(|name| name.ends_with("read_only")),
+            allows_plaintext: is_lenient && !enabled.iter().any(|name| name == "require_secure_transport"),
+            ..Access::default()
+        })
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

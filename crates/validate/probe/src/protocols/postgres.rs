@@ -1,10 +1,11 @@
 //! PostgreSQL, on `tokio-postgres`, which does the authentication and the wire format.
 
+mod access;
 mod connect;
 mod health;
 
 use super::codec::{ROWS_MAX, rows};
-use super::{Protocol, Session, TEST_VALUE, scheme};
+use super::{Access, Protocol, Session, TEST_VALUE, scheme};
 use crate::codes;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -203,6 +204,10 @@ impl Session for Postgres {
              insert into {name} values ('{TEST_VALUE}'); select v from {name}; commit"
         ))
         .await
+    }
+
+    async fn access(&mut self, schemas: &[String]) -> Result<Access, ProbeError> {
+        access::read(self, schemas).await
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

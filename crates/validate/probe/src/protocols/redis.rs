@@ -3,7 +3,7 @@
 
 mod health;
 
-use super::{Protocol, Session, TEST_VALUE, scheme};
+use super::{Access, Protocol, Session, TEST_VALUE, scheme};
 use crate::codes;
 use crate::connection::Connection;
 use crate::context::ProbeContext;
@@ -225,6 +225,21 @@ impl Session for Redis {
     async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
         self.run(&["SET", name, TEST_VALUE, "EX", "60"].map(str::to_owned)).await?;
         Ok(text(&self.run(&["GET", name].map(str::to_owned)).await?))
+    }
+
+    async fn access(&mut self, _schemas: &[String]) -> Result<Access, ProbeError> {
+        let is_read_only = match self.node.run("INFO").await {
+            // No ACL denies `HELLO`, which also has the role.
+            Err(error) if is_unavailable(&error) => {
+                text(&self.node.run(("HELLO", "2")).await?).contains("mode\nstandalone\nrole\nreplica")
+            }
+            reply => {
+                // A replica in a cluster redirects writes to its master.
+                let info = text(&reply?);
+                info.contains("slave_read_only:1") && !info.contains("cluster_enabled:1")
+            }
+        };
+        Ok(Access { is_read_only, ..Access::default() })
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

@@ -17,6 +17,8 @@ const GROUPS: [&str; 5] = ["", "auth", "options", "properties", "sasl"];
 pub struct Connection {
     /// The value that has the address. It may be a URL with credentials and options of its own.
     pub written: String,
+    /// The keys that lead to it, in lowercase and without separators.
+    pub path: String,
     pub settings: Settings,
     pub source: Source,
 }
@@ -30,6 +32,36 @@ impl Settings {
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.get(&normalized(name)).map(String::as_str).filter(|value| !value.is_empty())
     }
+
+    /// Returns a copy that also has the options of a URL.
+    pub fn with<'o>(&self, options: impl Iterator<Item = (&'o str, String)>) -> Self {
+        let mut all = self.0.clone();
+        for (name, value) in options {
+            let name = normalized(name);
+            all.insert(common_name(&name).map_or(name, str::to_owned), value);
+        }
+        Self(all)
+    }
+
+    /// Lists the settings that have no common name. Their names are in lowercase, without separators, and have `ssl` for `tls`.
+    pub fn others(&self) -> impl Iterator<Item = (&str, &str)> {
+        let others = self.0.iter().filter(|(name, _)| common_name(name).is_none());
+
+        others.map(|(name, value)| {
+            let inner = ["options", "properties"].iter().find_map(|group| name.split_once(group));
+            (inner.map_or(name.as_str(), |(_, rest)| rest), value.as_str())
+        })
+    }
+}
+
+/// Returns the name in [`SYNONYMS`] for a normalized key.
+fn common_name(key: &str) -> Option<&'static str> {
+    let is_form_of = |synonym: &&str| {
+        let mut suffixes = GROUPS.iter().filter_map(|group| key.strip_prefix(*group)?.strip_prefix(*synonym));
+        suffixes.any(|suffix| ["", "file", "path"].contains(&suffix))
+    };
+
+    SYNONYMS.iter().find(|(_, synonyms)| synonyms.iter().any(is_form_of)).map(|(name, _)| *name)
 }
 
 /// Which source wins if several have a key. The first has the highest precedence.
@@ -56,7 +88,7 @@ impl Configuration {
                 // `DB_DSN="host=db"` has siblings within its value, and beside it.
                 let mut siblings = BTreeMap::new();
                 let stems = std::iter::successors(Some(path), |stem| {
-                    stem_of_host(stem).or(stem.strip_suffix("service"))
+                    stem_of_host(stem).or(stem.strip_suffix("service")).or(stem.strip_suffix("connection"))
                 });
                 for (level, stem) in stems.enumerate().filter(|_| setting.is_value) {
                     if level > 1 && (stem.is_empty() || has_other_server(part, stem, host, port)) {
@@ -70,6 +102,7 @@ impl Configuration {
 
                 let connection = Connection {
                     written: setting.value.clone(),
+                    path: path.to_owned(),
                     settings: self.settings(siblings),
                     source: part.source.clone(),
                 };
@@ -179,6 +212,12 @@ impl Configuration {
 
     /// Gives the usual settings their common names, and reads those that are in a file of their own, such as `DB_PASSWORD_FILE`.
     fn settings(&self, mut siblings: BTreeMap<String, String>) -> Settings {
+        for value in siblings.values_mut() {
+            if let Some(provided) = self.provided(value) {
+                *value = provided.to_owned();
+            }
+        }
+
         for (name, synonyms) in SYNONYMS {
             let find = |suffix: &str| {
                 let keys = GROUPS
@@ -189,7 +228,7 @@ impl Configuration {
 
             let path = find("file").or_else(|| find("path"));
             let in_file = match name {
-                "sslmode" => None,
+                "dbindex" | "schema" | "sslmode" => None,
                 "sslrootcert" | "sslcert" | "sslkey" => path,
                 _ => path.map(|path| self.value_in(path).unwrap_or(UNKNOWN)),
             };
@@ -202,6 +241,15 @@ impl Configuration {
         }
 
         Settings(siblings)
+    }
+
+    /// Resolves Grafana's `$__file{PATH}` and `$__env{NAME}`.
+    fn provided(&self, value: &str) -> Option<&str> {
+        match value.strip_suffix('}')?.split_once('{')? {
+            ("$__file", path) => self.file(path).map(str::trim),
+            ("$__env", name) => self.variables.values.get(name).map(String::as_str),
+            _ => None,
+        }
     }
 
     /// Returns the only value in a file. That of `PGPASSFILE` is a table with five columns instead.

@@ -66,12 +66,28 @@ const INFLECTIONS: [&str; 11] = ["", "s", "d", "ed", "es", "er", "ers", "ing", "
 const PASSWORD: [&str; 4] = ["password", "passwd", "pass", "pwd"];
 
 /// The settings of a connection, each with the keys that programs use for it, in the order of preference.
-pub(super) const SYNONYMS: [(&str, &[&str]); 8] = [
+pub(super) const SYNONYMS: [(&str, &[&str]); 10] = [
     ("user", &["user", "username", "userid", "uid"]),
     ("password", &PASSWORD),
     ("dbname", &["database", "dbname", "databasename", "name", "db"]),
+    (
+        "dbindex",
+        &[
+            "dbindex",
+            "dbid",
+            "dbnumber",
+            "dbnum",
+            "databaseindex",
+            "index",
+            "db",
+            "database",
+            "defaultdatabase",
+            "dbname",
+        ],
+    ),
+    ("schema", &["schema", "currentschema", "searchpath", "schemasearchpath", "schemaname", "defaultschema"]),
     ("vhost", &["vhost", "virtualhost"]),
-    ("sslmode", &["sslmode", "ssl", "usessl", "sslenabled"]),
+    ("sslmode", &["sslmode", "ssl", "usessl", "sslenabled", "enablessl"]),
     ("sslrootcert", &["sslrootcert", "rootcertificate", "sslca", "sslcacert", "sslcacerts", "cacert", "ca"]),
     ("sslcert", &["sslcert", "sslcertificate", "clientcert"]),
     ("sslkey", &["sslkey", "clientkey"]),

@@ -76,7 +76,7 @@ impl Tree {
     }
 
     pub(in crate::calls) fn of_file(name: &str, text: &str, variables: &Variables) -> Self {
-        let mut builder = Builder { is_code: is_code(name), ..Builder::default() };
+        let mut builder = Builder { is_code: is_code(name) || has_interpreter(text), ..Builder::default() };
         let is_password = holds_password(name);
         let marked = builder.placeholders.mark(text.trim(), Some(variables).filter(|_| !is_password));
 
@@ -95,6 +95,13 @@ impl Tree {
 /// Returns whether a file is in a programming language, in which a word without quotes is an expression.
 pub(super) fn is_code(name: &str) -> bool {
     [".js", ".lua", ".php", ".py", ".rb"].iter().any(|ending| name.ends_with(ending))
+}
+
+/// Returns whether the first line of a script names one of the languages of [`is_code`].
+fn has_interpreter(text: &str) -> bool {
+    let command = text.strip_prefix("#!").and_then(|rest| rest.lines().next()).unwrap_or_default();
+
+    ["lua", "node", "php", "python", "ruby"].iter().any(|name| command.contains(name))
 }
 
 /// A pair of brackets.

@@ -88,7 +88,7 @@ pub(super) fn read_found(entry: &Value) -> (Source, Found) {
 }
 
 pub(super) fn write_result(result: &CallResult) -> Value {
-    let mut written = value!({"down": result.is_down, "untested": result.untested.as_deref()});
+    let mut written = value!({"down": result.is_down, "accepted": result.has_logged_in, "untested": result.untested.as_deref()});
     for ProbeFinding { code, outcome, title } in &result.findings {
         written.push(
             &["findings"],
@@ -112,6 +112,7 @@ pub(super) fn read_result(result: &Value) -> Option<CallResult> {
     Some(CallResult {
         findings,
         is_down: result.get("down")?.bool(),
+        has_logged_in: result["accepted"].bool(),
         untested: result["untested"].as_str().map(str::to_owned),
     })
 }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::protocols::Access;
 use object::value;
 
 /// Returns the login to `db` on the scheme's port. A name with a slash is a file, `args` is the command line, and any other a variable.
@@ -100,6 +101,7 @@ fn the_usual_configurations_of_postgresql_have_a_login() {
     for entries in configurations {
         let login = login("postgres", entries);
         assert_eq!(describe(&login), format!("postgres://app@db/orders {PASSWORD}"), "{entries:?}");
+        assert_eq!(login.usage.doubt, None, "{entries:?}");
         assert!(login.target.flag("write").is_none() && login.target.option("hostaddr").is_none());
     }
 }
@@ -185,4 +187,77 @@ fn a_certificate_fails_a_call_only_if_the_caller_rejects_it() {
     assert_eq!(rejects("", &[("PGSSLMODE", "verify-ca"), ("PGSSLROOTCERT", "/ca/ca.crt")]), [true, true]);
     assert_eq!(rejects("sslmode=verify-full", &[]), [true, false], "the CA may be in the image");
     assert_eq!(rejects("sslmode=require", &[]), [false, false]);
+}
+
+const URL: (&str, &str) = ("DB_URL", "postgres://app:first-word@db/orders");
+
+#[test]
+fn a_setting_that_the_probe_does_not_apply_leaves_a_doubt() {
+    for (entry, expected) in [
+        (("DB_POOL_SIZE", "5"), None),
+        (("DB_ENCRYPT", "false"), None),
+        (("DB_ENCRYPT", "true"), Some(Doubt::Unused("TLS"))),
+        (("DB_ROLE", "owner"), Some(Doubt::Unused("a role"))),
+        (("DB_URL", "postgres://app:first-word@db"), Some(Doubt::NoDatabase)),
+        (("JOBS_URL", "postgres://app:first-word@db/jobs"), Some(Doubt::OtherLogin)),
+    ] {
+        assert_eq!(login("postgres", &[URL, entry]).usage.doubt, expected, "{entry:?}");
+    }
+    assert!(login("postgres", &[URL, ("DB_ENCRYPT", "true")]).target.password.is_none());
+}
+
+#[test]
+fn a_login_over_tls_passes_only_if_the_caller_is_known_to_use_it() {
+    let doubt = |entries: &[(&str, &str)], has_used_tls| {
+        login("postgres", entries).usage.doubt_with(&Access::default(), has_used_tls)
+    };
+
+    assert_eq!(doubt(&[URL], true), Some(Doubt::TlsMode));
+    assert_eq!(doubt(&[URL], false), None);
+    assert_eq!(doubt(&[URL, ("DB_SSL_MODE", "prefer")], true), None);
+    assert_eq!(doubt(&[("/c/database.yml", RAILS), ("SECRET", PASSWORD)], true), None);
+}
+
+#[test]
+fn a_read_only_server_passes_only_for_a_connection_that_is_meant_for_reading() {
+    let access = Access { is_read_only: true, ..Access::default() };
+
+    for (name, expected) in [("REDIS_URL", Some(Doubt::ReadOnly)), ("REDIS_REPLICA_URL", None)] {
+        assert_eq!(login("redis", &[(name, "redis://db")]).usage.doubt_with(&access, false), expected);
+    }
+}
+
+#[test]
+fn a_denied_schema_fails_unless_the_caller_changes_its_role() {
+    let access = Access { denied_schemas: 1, ..Access::default() };
+    let in_url = ("DB_URL", "postgres://app:first-word@db/orders?currentSchema=shop");
+
+    for entry in [("DB_SCHEMA", "shop"), ("PGOPTIONS", "-c search_path=shop"), in_url] {
+        let usage = login("postgres", &[URL, entry]).usage;
+        assert!(usage.is_denied(&access) && !usage.is_denied(&Access::default()), "{entry:?}");
+        assert!(!login("postgres", &[URL, entry, ("DB_ROLE", "owner")]).usage.is_denied(&access));
+    }
+}
+
+#[test]
+fn the_database_and_the_password_of_redis_can_be_siblings() {
+    let configurations: &[&[(&str, &str)]] = &[
+        &[("/c/app.yaml", "redis: {host: db, password: first-word, dbid: 20}")],
+        &[("APP_REDIS_CONNECTION_URL", "redis://db/20"), ("APP_REDIS_PASSWORD", "first-word")],
+        &[
+            ("/c/app.ini", "[cache]\nhost = db\ndb = 20\npassword = $__file{/s/word}"),
+            ("/s/word", "first-word\n"),
+        ],
+    ];
+
+    for entries in configurations {
+        assert_eq!(describe(&login("redis", entries)), "redis://db/20 first-word", "{entries:?}");
+    }
+}
+
+#[test]
+fn the_name_of_the_database_is_masked() {
+    for message in ["database \"orders\" does not exist", "no such database: orders"] {
+        assert_eq!(login("postgres", &[URL]).mask(message), message.replace("orders", redact::MASK));
+    }
 }

@@ -139,11 +139,11 @@ fn check_slot(row: &Row, result: &mut ProbeResult) {
     }
 }
 
-fn text(row: &Row, at: usize) -> &str {
+pub(super) fn text(row: &Row, at: usize) -> &str {
     row.get(at).and_then(Option::as_deref).unwrap_or_default()
 }
 
-fn number(row: &Row, at: usize) -> Option<u64> {
+pub(super) fn number(row: &Row, at: usize) -> Option<u64> {
     text(row, at).parse().ok()
 }
 
