@@ -46,7 +46,7 @@ fn links_forms_and_cookies_stay_under_the_prefix_whether_or_not_nginx_strips_it(
                 .filter(|rest| rest.starts_with('/'))
                 .filter_map(|rest| rest.split('"').next())
             {
-                assert_eq!(request(link, &[]).0, 200, "{link}");
+                assert_eq!(request(&link.replace("&#38;", "&"), &[]).0, 200, "{link}");
             }
             assert_eq!(request("/tools/sw/logout", &["-d", ""]).0, 401);
         }
