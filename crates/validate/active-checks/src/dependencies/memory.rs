@@ -18,6 +18,8 @@ pub(super) struct Memory<'a> {
     calls: BTreeMap<&'a ObjectRef, Vec<&'a ProbeRecord>>,
     /// The time of the previous run, if it probed calls without an error.
     completed_at: Option<Time>,
+    /// Whether the previous run was limited to a selection.
+    was_narrowed: bool,
     /// When the newest pod of each workload was created.
     started_at: BTreeMap<ObjectRef, Time>,
     now: Time,
@@ -27,6 +29,7 @@ impl<'a> Memory<'a> {
     pub(super) fn new(view: &View, previous: Option<&'a Report>) -> Self {
         let mut memory = Self { now: view.now(), ..Self::default() };
         let Some(previous) = previous else { return memory };
+        memory.was_narrowed = previous.source.narrowed;
 
         for check in previous.checks() {
             if check.name == routes::NAME {
@@ -62,6 +65,18 @@ impl<'a> Memory<'a> {
         let probed = self.calls_of(caller).into_iter().filter_map(|record| time(&record.probed_at));
 
         probed.chain([completed_at]).all(|then| self.is_valid(caller, then, AGE_MAX))
+    }
+
+    /// Returns whether a pod has already searched a caller's Secrets, and found no address. That holds until the next full hour,
+    /// because a mounted Secret can change without a new pod.
+    pub(super) fn has_found_nothing(&self, caller: &ObjectRef) -> bool {
+        let hour = |time: Time| time.unix_seconds() / 3600;
+        let is_same_hour = self.completed_at.is_some_and(|then| hour(then) == hour(self.now));
+
+        // The report of an older release has no records at all.
+        let would_have_record = !self.was_narrowed && !self.calls.is_empty();
+
+        would_have_record && is_same_hour && !self.calls.contains_key(caller) && self.is_current(caller)
     }
 
     /// Returns whether it is too early to repeat a rejected login, which could lock the account.

@@ -169,7 +169,12 @@ impl<'a> Plan<'a> {
         let has_result = |probe: &Probe<'_>| {
             memory.earlier(&records::of_probe(probe)).is_some_and(|earlier| earlier.probed_at.is_some())
         };
-        if self.settings.only_changed && memory.is_current(workload) && probes.iter().all(has_result) {
+        let keeps_results = if probes.is_empty() && memory.calls_of(workload).is_empty() {
+            memory.has_found_nothing(workload)
+        } else {
+            self.settings.only_changed && memory.is_current(workload) && probes.iter().all(has_result)
+        };
+        if keeps_results {
             return without_pod.keep(memory.calls_of(workload));
         }
 

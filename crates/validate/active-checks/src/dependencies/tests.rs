@@ -212,6 +212,22 @@ fn after_a_rollout_the_other_workloads_keep_their_results() {
 }
 
 #[test]
+fn secrets_without_an_address_are_searched_once_an_hour_and_after_a_rollout() {
+    let mut first = run(&plan(&shop(0, ""), Settings::default()), &[], Vec::new());
+    let is_skipped = |view: &View, previous: &Report, name: &str| {
+        memory::Memory::new(view, Some(previous)).has_found_nothing(&object("Deployment", name))
+    };
+
+    assert!(is_skipped(&shop(5, ""), &first, "db"));
+    assert!(!is_skipped(&shop(5, ""), &first, "web"));
+    assert!(!is_skipped(&shop(60, ""), &first, "db"));
+    assert!(!is_skipped(&shop(5, &new_pod("db")), &first, "db"));
+
+    first.source.narrowed = true;
+    assert!(!is_skipped(&shop(5, ""), &first, "db"));
+}
+
+#[test]
 fn a_rejected_login_stays_a_failure_and_is_repeated_less_often() {
     let mut previous = None;
     let mut attempts = Vec::new();

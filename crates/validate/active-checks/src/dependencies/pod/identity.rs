@@ -6,7 +6,7 @@ use rules::calls::Caller;
 use view::{PodSpec, View};
 
 /// The fields that decide how a pod resolves names, and in which node pool it runs.
-const SPEC_FIELDS: [&str; 5] = ["dnsConfig", "dnsPolicy", "hostAliases", "nodeSelector", "tolerations"];
+const SPEC_FIELDS: [&str; 4] = ["dnsConfig", "dnsPolicy", "hostAliases", "tolerations"];
 /// The annotation of a pod that has its own security groups on EKS.
 const OWN_INTERFACE: &str = "vpc.amazonaws.com/pod-eni";
 
@@ -15,7 +15,8 @@ pub(super) struct Identity {
     namespace: String,
     /// Whether each selector of the NetworkPolicies matches.
     matches: Vec<bool>,
-    fields: [Value; 5],
+    fields: [Value; 4],
+    node_labels: Vec<String>,
     node_affinity: Value,
 }
 
@@ -34,10 +35,15 @@ impl Identity {
             matches.push(Selector::from_label_selector(selector).ok()?.matches(caller.labels()));
         }
 
+        // The nodes of a pool share a pod, and a node's name selects no pool.
+        let selected = caller.spec["nodeSelector"].entries();
+        let of_pool = selected.filter(|(key, _)| key.as_str() != "kubernetes.io/hostname");
+
         Some(Self {
             namespace: caller.namespace().to_owned(),
             matches,
             fields: SPEC_FIELDS.map(|field| caller.spec[field].clone()),
+            node_labels: of_pool.map(|(key, value)| format!("{}={value}", key.as_str())).collect(),
             node_affinity: caller.spec["affinity"]["nodeAffinity"].clone(),
         })
     }
