@@ -23,8 +23,8 @@ const ROLLOUTS: [&str; 6] = ["storefront", "orders", "ledger", "exporter", "sess
 const ROLLOUT_INTERVAL: Duration = Duration::from_mins(9);
 
 const SCHEDULED_CHECKS: usize = 12;
-/// A third of what it costs to probe from each caller separately, which takes 15 pods in every run.
-const PODS_MAX: usize = 15 * (SCHEDULED_CHECKS + ROLLOUTS.len()) / 3;
+/// A third of the 168 pods that one pod for each caller took in an hour, even without rollouts.
+const PODS_MAX: usize = 56;
 
 #[test]
 #[ignore = "needs a real cluster: cargo xtask stages"]
