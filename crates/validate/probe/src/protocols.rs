@@ -50,7 +50,7 @@ pub(crate) fn random_suffix() -> String {
 
 type OpeningSession<'a> = BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>;
 
-/// What a server says about the rights of a session.
+/// What a server says about the permissions of a session.
 #[derive(Debug, Default)]
 pub(crate) struct Access {
     pub is_read_only: bool,

@@ -3,7 +3,7 @@
 mod findings;
 mod gateway;
 mod ingress;
-mod internal;
+pub(crate) mod internal;
 mod run;
 mod upgrade;
 

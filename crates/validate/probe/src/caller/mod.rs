@@ -264,7 +264,7 @@ async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
     (CallResult { findings, is_down, has_logged_in, untested }, cause)
 }
 
-/// Logs in, sends the protocol's health query and reads the server's status and the session's rights.
+/// Logs in, sends the protocol's health query and reads the server's status and the session's permissions.
 async fn converse(
     target: &Target,
     schemas: &[String],
