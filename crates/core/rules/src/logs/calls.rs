@@ -8,6 +8,7 @@ use report::ObjectRef;
 use view::View;
 use view::logs::LogName;
 
+use super::level::Level;
 use super::{lines, patterns};
 use crate::container::containers;
 use crate::workload;
@@ -92,8 +93,9 @@ pub fn has_call_errors(log: &str, url: &str, now: Time) -> bool {
 
         let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-._".contains(letter));
         let names_server = words.any(|word| [host, port].contains(&word.trim_end_matches('.')));
+        let is_error = || Level::of(line.text) >= Level::Error || patterns::find(&text).is_some();
 
-        if is_refusal || names_server && patterns::find(&text).is_some() {
+        if is_refusal || names_server && is_error() {
             times.extend(line.time.filter(|time| now.since(*time) <= WINDOW));
         }
     }
@@ -113,6 +115,7 @@ mod tests {
             ("dial tcp 10.96.0.7:5432: connection refused", 200, false),
             ("dial tcp 10.96.0.8:4317: connection refused", 30, false),
             ("ERROR DB index is out of range", 30, false),
+            ("ERROR the server at db wants something else", 30, true),
             ("connected to db:5432", 30, false),
         ] {
             let log = format!("1970-01-01T00:00:10Z {line}\n1970-01-01T00:00:20Z {line}\n");

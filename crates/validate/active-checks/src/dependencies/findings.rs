@@ -172,7 +172,11 @@ fn finding(
     let Sighting { server, port, code, problem, .. } = **worst;
     let callers = || sightings.iter().map(|sighting| &sighting.record.object);
 
-    let names = abbreviate(callers().map(ObjectRef::full_name), NAMED_MAX);
+    // Each caller has its own credentials, so one's rejection says nothing about another's.
+    let alike =
+        sightings.iter().filter(|it| code != probe::codes::SERVER_LOGIN || it.problem.title == problem.title);
+    let names = abbreviate(alike.map(|sighting| sighting.record.object.full_name()), NAMED_MAX);
+
     let mut finding = code
         .finding(server.clone(), format!("{} (from {names} to port {port})", problem.title))
         .about([server.to_string().as_str(), &format!("port {port}")])

@@ -157,7 +157,7 @@ pub(super) fn assign(engine: &Engine, history: &History<'_>, task: &Task) -> DbR
         {
             cause.level = cause.level.max(level);
         }
-        problems.push(Problem::new(row, level, cause.is_some() || is_leftover));
+        problems.extend(Problem::all_of(finding, row, level, cause.is_some() || is_leftover));
     }
 
     Ok(assignment)

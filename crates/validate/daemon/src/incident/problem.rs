@@ -6,7 +6,7 @@
 use super::sighting::{Level, Sighting, Timing};
 use crate::history::{FindingRow, History};
 use crate::store::{DbResult, Store};
-use report::Code;
+use report::{Code, Finding};
 use rules::codes;
 
 /// These say that a workload is down, but not why.
@@ -21,13 +21,29 @@ pub(crate) struct Problem {
     pub finding: i64,
     /// The worst level of the finding and its symptoms.
     pub level: Level,
+    /// For a rejected login, it is followed by the caller.
     code: String,
     first_seen: i64,
     is_cause: bool,
 }
 
 impl Problem {
-    pub(super) fn new(row: &FindingRow, level: Level, is_symptom: bool) -> Self {
+    /// Returns the problems of a finding. A rejected login is one for each caller, because each has its own credentials.
+    pub(super) fn all_of(finding: &Finding, row: &FindingRow, level: Level, is_symptom: bool) -> Vec<Self> {
+        let whole = Self::new(row, level, is_symptom);
+
+        let mut problems = Vec::new();
+        if finding.code == probe::codes::SERVER_LOGIN {
+            for caller in finding.affected.iter().filter(|object| **object != finding.object) {
+                problems.push(Self { code: format!("{} {caller}", whole.code), ..whole.clone() });
+            }
+        }
+
+        problems.insert(0, whole);
+        problems
+    }
+
+    fn new(row: &FindingRow, level: Level, is_symptom: bool) -> Self {
         let is_among = |codes: &[Code]| codes.iter().any(|code| row.code == *code);
         let code =
             if is_among(&CRASH_LOOP_PHASES) { codes::POD_CRASH_LOOP.as_str() } else { row.code.as_str() };

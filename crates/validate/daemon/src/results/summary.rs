@@ -5,7 +5,7 @@ use crate::queue::Run;
 use object::Time;
 use report::claims::{self, Claim};
 use report::{CheckResult, Decision, Finding, Outcome, ProbeRecord, ProbeStatus, Report, Source};
-use rules::Stage;
+use rules::{Layer, Stage};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Less urgent findings are shown with only what the database has.
@@ -53,6 +53,7 @@ impl Summary {
         } else {
             for check in report.checks() {
                 summary.add_check(check);
+                summary.add_unseen_volumes(report, check);
             }
         }
 
@@ -105,6 +106,25 @@ impl Summary {
         // A check with probes has passed only as far as they have.
         if check.probes.is_empty() || !check.errors.is_empty() {
             self.results.push(of_check(base, check));
+        }
+    }
+
+    /// A volume that is bound and mounted may still be full or read-only, which only usage and logs show.
+    fn add_unseen_volumes(&mut self, report: &Report, check: &CheckResult) {
+        let has_volumes =
+            check.looked_at.iter().any(|read| read.resource == "persistentvolumeclaims" && read.count > 0);
+        if check.layer != Layer::Storage.as_str() || !has_volumes {
+            return;
+        }
+
+        let stages = stages_of(&self.run.command, &check.stages.join(" "));
+        for source in report.coverage.iter().flat_map(|coverage| &coverage.unread_sources) {
+            let base = self.untested(&check.name, &check.layer, stages.clone());
+            self.results.push(TestResult {
+                subject: "full or read-only volumes".to_owned(),
+                detail: format!("not read: {} ({})", source.subject, source.hint),
+                ..base
+            });
         }
     }
 

@@ -111,6 +111,21 @@ fn only_a_check_that_examined_objects_passes() {
 }
 
 #[test]
+fn volumes_pass_only_if_their_usage_was_read() {
+    for (is_read, status) in [(true, Status::Passed), (false, Status::Partial)] {
+        let claims = ResourceCount::new("persistentvolumeclaims", 1);
+        let mut draft = report_of([check("volume-attachment", "storage").with_looked_at([claims])]);
+        draft
+            .unread_sources
+            .extend((!is_read).then(|| report::UnreadSource::new("usage", "add --prometheus")));
+
+        let mut server = Server::new();
+        server.run("t", draft);
+        assert_eq!(server.status("", "storage", Stage::Dependency), status);
+    }
+}
+
+#[test]
 fn an_outage_fails_networking_and_the_namespaces_on_its_path() {
     let mut server = Server::new();
     server.run("t", report_of([database_down(), check("service-health", "networking")]));

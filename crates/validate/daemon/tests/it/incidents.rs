@@ -441,6 +441,28 @@ fn a_new_cause_sends_one_update_if_the_file_asks_for_it() {
 }
 
 #[test]
+fn the_rejected_login_of_another_caller_is_a_new_cause() {
+    check(async |world| {
+        let script = |_: &str, seconds| {
+            let rejected = |callers: &[&str]| {
+                let callers =
+                    callers.iter().map(|name| ObjectRef::new("apps/v1", "Deployment", "shop", name));
+                found([failure(probe::codes::SERVER_LOGIN, "Service", "db").affecting(callers)])
+            };
+
+            match seconds {
+                0..300 | 500..600 => rejected(&["cart"]),
+                300..500 => rejected(&["cart", "orders"]),
+                _ => found([]),
+            }
+        };
+
+        let [all, _] = replay(&world, &every("1m", &["check"]), 1_400, script).await;
+        assert_eq!(all.changes(), ["new firing", "updated firing", "gone resolved"]);
+    });
+}
+
+#[test]
 fn two_tasks_that_warn_of_one_object_send_one_message() {
     check(async |world| {
         let script = |command: &str, _| {
