@@ -115,6 +115,7 @@ fn volumes_pass_only_if_their_usage_was_read() {
     for (is_read, status) in [(true, Status::Passed), (false, Status::Partial)] {
         let claims = ResourceCount::new("persistentvolumeclaims", 1);
         let mut draft = report_of([check("volume-attachment", "storage").with_looked_at([claims])]);
+        draft.records_coverage = true;
         draft
             .unread_sources
             .extend((!is_read).then(|| report::UnreadSource::new("usage", "add --prometheus")));
