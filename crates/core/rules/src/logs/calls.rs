@@ -91,7 +91,8 @@ pub fn has_call_errors(log: &str, url: &str, now: Time) -> bool {
         let is_refusal =
             refusals.is_some_and(|(_, phrases)| phrases.iter().any(|phrase| text.contains(phrase)));
 
-        let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-._".contains(letter));
+        let mut words =
+            line.text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-._".contains(letter));
         let names_server = words.any(|word| [host, port].contains(&word.trim_end_matches('.')));
         let is_error = || Level::of(line.text) >= Level::Error || patterns::find(&text).is_some();
 
