@@ -3,7 +3,7 @@
 mod findings;
 mod gateway;
 mod ingress;
-pub(crate) mod internal;
+mod internal;
 mod run;
 mod upgrade;
 

@@ -32,9 +32,7 @@ impl Selection {
         }
 
         if args.services {
-            let input = args.source.input();
-            let is_outside = input.live().is_some() && !is_inside(args) && from_flags.connect_to.is_none();
-            selection.services = read_services(&input, is_outside, console, fetch)?;
+            selection.services = read_services(&args.source.input(), console, fetch)?;
             found.extend(selection.services.specs.iter().cloned());
         }
 
@@ -95,18 +93,9 @@ fn from_flags(args: &ProbeArgs) -> Result<ProbeSpec, Failure> {
     Ok(spec)
 }
 
-fn is_inside(args: &ProbeArgs) -> bool {
-    args.remote.namespace().is_some() || args.source.input().access().is_own_cluster()
-}
-
-fn read_services(
-    input: &Input,
-    is_outside: bool,
-    console: &Console,
-    fetch: Fetch<'_>,
-) -> Result<AnnotatedServices, Failure> {
+fn read_services(input: &Input, console: &Console, fetch: Fetch<'_>) -> Result<AnnotatedServices, Failure> {
     let view = input.load(console, Some(&["services"]))?.view;
-    let services = AnnotatedServices::find(&view, is_outside, fetch);
+    let services = AnnotatedServices::find(&view, fetch);
     if !services.is_empty() {
         return Ok(services);
     }
@@ -124,9 +113,10 @@ fn read_routes(args: &ProbeArgs, console: &Console, address: RouteAddress<'_>) -
     let input = args.source.input();
     let view = input.load(console, Some(&[Routes::RESOURCES, Routes::GATEWAY_RESOURCES].concat()))?.view;
 
+    let is_inside = args.remote.namespace().is_some() || input.access().is_own_cluster();
     let find = |gateways: &_| {
         let mut routes = Routes::find(&view, gateways, address);
-        if !is_inside(args) && address == RouteAddress::StatusOrDns {
+        if !is_inside && address == RouteAddress::StatusOrDns {
             routes.leave_out_internal(gateways);
         }
         routes

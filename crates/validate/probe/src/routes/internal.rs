@@ -9,14 +9,14 @@ use view::View;
 /// A Service range usually has at most this many host bits, as in kubeadm's 10.96.0.0/12.
 const SERVICE_RANGE_BITS: u32 = 20;
 
-pub(crate) struct InternalAddresses {
+pub(super) struct InternalAddresses {
     of_services: BTreeSet<IpAddr>,
     of_pods: BTreeSet<IpAddr>,
     has_all_services: bool,
 }
 
 impl InternalAddresses {
-    pub(crate) fn of(view: &View) -> Self {
+    pub(super) fn of(view: &View) -> Self {
         let parse = |address: &Value| address.str().parse::<IpAddr>().ok();
 
         let mut of_services = BTreeSet::new();
@@ -33,7 +33,7 @@ impl InternalAddresses {
         Self { of_services, of_pods, has_all_services: view.recording().readable("services").is_ok() }
     }
 
-    pub(crate) fn contains(&self, host: &str) -> bool {
+    pub(super) fn contains(&self, host: &str) -> bool {
         let Ok(address) = host.trim_matches(['[', ']']).parse::<IpAddr>() else {
             let labels: Vec<&str> = host.trim_end_matches('.').split('.').collect();
             return matches!(labels[..], [.., "svc"] | [.., "cluster", "local"]);
