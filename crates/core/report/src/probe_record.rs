@@ -52,7 +52,7 @@ pub struct ProbeRecord {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub origin: String,
     pub status: ProbeStatus,
-    /// Why it has not passed.
+    /// Why it has not passed, or what its pass leaves open.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
     /// The time of the run that probed it, in RFC 3339.

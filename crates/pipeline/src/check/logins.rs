@@ -57,6 +57,8 @@ pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
         texts.any(|log| rules::has_call_errors(log, &call.url, view.now()))
     });
 
+    doubt_running_containers(check, &readers.iter().map(|reader| &reader.workload).collect());
+
     let errors: Vec<&String> =
         readers.iter().filter_map(|reader| logs.get(&reader.log)?.as_ref().err()).collect();
     if let Some(error) = errors.first() {
@@ -64,6 +66,22 @@ pub(super) fn compare(cluster: &Cluster<'_>, results: &mut [CheckResult]) {
         check.gaps.push(Gap::new(GapKind::NotVerified, subject, format!("no log was read: {error}")));
     }
     check.judge();
+}
+
+/// An application need not log its errors, so a quiet log does not show that it has the current values of an unread Secret.
+fn doubt_running_containers(check: &mut CheckResult, readers: &BTreeSet<&ObjectRef>) {
+    let reason =
+        "the login works, but a Secret that was not read may have changed since the containers started";
+
+    for call in check.probes.iter_mut().filter(|call| is_passed_login(call) && readers.contains(&call.object))
+    {
+        call.reason = reason.to_owned();
+        check.gaps.push(Gap::new(
+            GapKind::NotVerified,
+            format!("the credentials of {}", call.object),
+            reason,
+        ));
+    }
 }
 
 fn with_changed_secret(check: &CheckResult) -> Vec<ObjectRef> {
@@ -122,4 +140,30 @@ fn read(cluster: &Cluster<'_>, mut names: Vec<LogName>) -> Logs {
 
     logs.extend(left_out.into_iter().map(|name| (name, Err(format!("log-health.containers is {limit}")))));
     logs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_reader_of_an_unread_secret_has_a_gap_after_its_login() {
+        let [reader, other] =
+            ["orders", "cart"].map(|name| ObjectRef::new("apps/v1", "Deployment", "shop", name));
+
+        let mut check = CheckResult::new("call-probes", "dependencies", "");
+        for object in [reader.clone(), other] {
+            let url = "postgres://db:5432".to_owned();
+            check.probes.push(ProbeRecord {
+                object,
+                url,
+                status: ProbeStatus::Passed,
+                ..ProbeRecord::default()
+            });
+        }
+        doubt_running_containers(&mut check, &BTreeSet::from([&reader]));
+
+        assert_eq!(check.gaps.len(), 1);
+        assert!(!check.probes[0].reason.is_empty() && check.probes[1].reason.is_empty());
+    }
 }

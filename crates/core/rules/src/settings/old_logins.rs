@@ -24,7 +24,7 @@ const PAUSE_MAX: Duration = Duration::from_mins(2);
 /// The oldest running instance of a workload's container that got values from unread Secrets at its start.
 pub struct SecretReader<'a> {
     pub log: LogName,
-    workload: ObjectRef,
+    pub workload: ObjectRef,
     pod: &'a Value,
     started: Time,
     secrets: Vec<&'a str>,

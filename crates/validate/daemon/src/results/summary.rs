@@ -199,7 +199,8 @@ fn of_check(mut result: TestResult, check: &CheckResult) -> TestResult {
 
 fn of_probe(base: &TestResult, check: &CheckResult, record: &ProbeRecord) -> TestResult {
     let status = match record.status {
-        ProbeStatus::Passed => Status::Passed,
+        ProbeStatus::Passed if record.reason.is_empty() => Status::Passed,
+        ProbeStatus::Passed => Status::Partial,
         ProbeStatus::Failed if check.outcome == Outcome::Fail => Status::Failed,
         // Its finding is a warning, or was waived.
         ProbeStatus::Failed => Status::Warning,

@@ -220,11 +220,13 @@ fn dependencies_pass_only_if_every_call_was_probed() {
     server.run("t", report_of([configured.clone()]));
     assert_eq!(server.status("", "dependencies", Stage::Dependency), Status::Partial);
 
-    for (status, expected) in
-        [(report::ProbeStatus::NotTested, Status::Partial), (report::ProbeStatus::Passed, Status::Passed)]
-    {
+    for (status, reason, expected) in [
+        (report::ProbeStatus::NotTested, "", Status::Partial),
+        (report::ProbeStatus::Passed, "", Status::Passed),
+        (report::ProbeStatus::Passed, "a Secret may have changed", Status::Partial),
+    ] {
         let mut probes = check("call-probes", "dependencies");
-        probes.probes.push(report::ProbeRecord { status, ..Default::default() });
+        probes.probes.push(report::ProbeRecord { status, reason: reason.to_owned(), ..Default::default() });
 
         server.run("t", report_of([configured.clone(), probes]));
         assert_eq!(server.status("", "dependencies", Stage::Dependency), expected);
