@@ -58,7 +58,7 @@ pub fn run(input: &Input, options: DriftOptions<'_>, frontend: &dyn Frontend) ->
         {
             return Err(Failure::unchecked(unread.to_string()));
         }
-        draft.headline = draft.headline.clone().passed("Nothing was compared");
+        draft.headline = draft.headline.clone().passed("Nothing was compared").allowing_empty();
     } else if declared.is_empty() && draft.problems.is_empty() {
         let hint = "pass the manifests to compare with, such as: seaworthy drift manifests/";
         let what =
@@ -71,7 +71,9 @@ pub fn run(input: &Input, options: DriftOptions<'_>, frontend: &dyn Frontend) ->
     }
 
     let mut result = compare(&declared, &running.view);
-    result.partial = declared.is_empty() && allow_empty;
+    if declared.is_empty() && allow_empty {
+        result = result.with_skipped("found no Helm release and no last applied configuration");
+    }
     if let Some(earlier) = &earlier {
         result = result.with_findings(added_since(&earlier.view, &running.view));
         draft.notes.extend(replaced_since(&earlier.view, &running.view));

@@ -179,6 +179,7 @@ fn a_cluster_without_declarations_is_never_proven() {
     let report: Value = serde_json::from_str(&ran.stdout).unwrap();
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     assert_eq!(report["verdict"]["result"], "nothing_wrong");
+    assert_eq!(report["verdict"]["counts"]["checks_passed"], 0);
 }
 
 #[test]

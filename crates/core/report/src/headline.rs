@@ -19,6 +19,7 @@ pub struct Headline {
     mentions_change: bool,
     pub(crate) is_about_change: bool,
     pub(crate) is_about_selection: bool,
+    pub(crate) allows_empty: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +62,13 @@ impl Headline {
     #[must_use]
     pub fn about_selection(mut self) -> Self {
         self.is_about_selection = true;
+        self
+    }
+
+    /// Makes it no error that every check was skipped.
+    #[must_use]
+    pub fn allowing_empty(mut self) -> Self {
+        self.allows_empty = true;
         self
     }
 

@@ -211,13 +211,13 @@ pub(crate) fn judge(
     }
 
     let has_checked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
-    if !has_checked && verdicts.is_empty() {
+    if !has_checked && verdicts.is_empty() && !terms.headline.allows_empty {
         verdicts.push((Verdict::CouldNotLook, nothing_checked(chapters).to_owned()));
     }
 
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     verdicts.order_by_key(|(verdict, _)| rank(*verdict));
-    let is_untested = settlement.is_undecided() || too_new::states(chapters).next().is_some();
+    let is_untested = !has_checked || settlement.is_undecided() || too_new::states(chapters).next().is_some();
     let otherwise =
         if is_partial(chapters, terms) || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = verdicts.first().map_or(otherwise, |(verdict, _)| *verdict);
