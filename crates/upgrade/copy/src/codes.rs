@@ -50,6 +50,7 @@ report::define_codes! {
         example: "BackupStorageLocation velero/default: was held back, because it names bucket prod-backups",
         causes: &[
             "It names a bucket, a destination, another cluster or a cloud account. With `--block-egress`, any outside address counts.",
+            "It asks for a load balancer, which would publish the copy.",
             "It belongs or refers to another object that was held back.",
         ],
         advice: &[

@@ -54,6 +54,7 @@ pub struct UnmatchedInclude {
 enum Reason {
     Targets(Vec<String>),
     Field(String),
+    LoadBalancer(String),
     Kind,
     Needs(ObjectRef),
 }
@@ -63,6 +64,7 @@ impl fmt::Display for Reason {
         match self {
             Self::Targets(addresses) => write!(f, "it names {}", abbreviate(addresses, LISTED_MAX)),
             Self::Field(field) => write!(f, "its {field} selects another cluster or a cloud account"),
+            Self::LoadBalancer(field) => write!(f, "its {field} asks for a load balancer"),
             Self::Kind => f.write_str("its kind can act outside the cluster"),
             Self::Needs(other) => write!(f, "it depends on {other}"),
         }
@@ -189,9 +191,25 @@ fn own_reason(
             if !value.is_empty() && REMOTE_FIELDS.iter().any(|start| key.to_lowercase().starts_with(start)) {
                 return Some(Reason::Field(format!("{}{key}", section.path)));
             }
+            if value.items().iter().chain([value]).any(is_load_balancer) && !key.eq_ignore_ascii_case("name")
+            {
+                return Some(Reason::LoadBalancer(format!("{}{key}", section.path)));
+            }
         }
     }
     is_implicit.then_some(Reason::Kind)
+}
+
+/// The operator's Service would publish the copy, and could claim the address or the DNS name of the original.
+fn is_load_balancer(value: &Value) -> bool {
+    let is_type = |text: &str| {
+        let text = text.trim().trim_matches(['"', '\'']);
+        text.trim_end_matches("Service").eq_ignore_ascii_case("LoadBalancer")
+    };
+
+    // A string may hold YAML, such as the values of a chart.
+    let mut lines = value.str().lines().filter_map(|line| line.split('#').next());
+    lines.any(|line| is_type(line.split_once(": ").map_or(line, |(_, setting)| setting)))
 }
 
 /// A string in a custom resource that may be the name of another one.
@@ -236,4 +254,32 @@ fn mentions(by: &Value) -> Vec<Mention<'_>> {
         }
     }
     mentions
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::{Time, yaml};
+
+    fn reason(spec: &str) -> Option<String> {
+        let text = format!(
+            "{{apiVersion: example.com/v1, kind: Broker, metadata: {{namespace: a, name: b}}, spec: {spec}}}"
+        );
+        let copy = View::from_objects([yaml::parse(&text).unwrap()], Time::default());
+
+        HeldBack::select(&copy, false, &[]).unwrap().0.values().next().map(|held| held.reason.to_string())
+    }
+
+    #[test]
+    fn a_custom_resource_that_asks_for_a_load_balancer_is_held_back() {
+        for (spec, field) in [
+            ("{serviceType: LoadBalancer}", "serviceType"),
+            ("{listeners: [{type: loadbalancer}]}", "listeners.type"),
+            (r#"{values: "service:\n  type: LoadBalancer\n"}"#, "values"),
+        ] {
+            assert_eq!(reason(spec), Some(format!("its spec.{field} asks for a load balancer")));
+        }
+
+        assert_eq!(reason("{type: ClusterIP, name: loadbalancer, loadBalancer: {simple: RANDOM}}"), None);
+    }
 }
