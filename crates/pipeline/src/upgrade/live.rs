@@ -141,6 +141,9 @@ impl Job for LiveUpgrade {
 
         // An upgrade may take hours, and the canary's results matter before its end, so every line of progress stays.
         let bar = frontend.progress("upgrade");
+        if bar.is_hidden() {
+            bar.finish_and_clear();
+        }
         let progress = |what: &str| {
             if !bar.is_hidden() {
                 bar.set_message(what.to_owned());
@@ -165,6 +168,11 @@ impl Job for LiveUpgrade {
             observers,
         ));
         bar.finish_and_clear();
+
+        if matches!(upgraded, Err(StartError::Interrupted(None))) {
+            // If this fails, the pods still expire, and the next test deletes their namespace.
+            drop(frontend.block_on(prober.clean_up()));
+        }
 
         let upgraded = upgraded.map_err(|error| match error {
             StartError::Interrupted(_) => Failure::unchecked(error.to_string())

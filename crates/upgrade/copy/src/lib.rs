@@ -34,8 +34,8 @@ pub use anonymise::{Anonymised, anonymise, random_key};
 pub use archive::{WrittenArchive, write};
 pub use diff::compare;
 pub use load::{
-    Blocked, CopiedVolume, DataError, DataPlan, DataSource, EgressError, FileCopy, HeldBack, LoadError,
-    LoadOptions, LoadResult, Masking, OutsideCall, Progress, Readiness, SelectionError, Stop,
+    Blocked, CopiedVolume, DataError, DataPlan, DataSource, EgressError, EnforcementTest, FileCopy, HeldBack,
+    LoadError, LoadOptions, LoadResult, Masking, OutsideCall, Progress, Readiness, SelectionError, Stop,
     UnmatchedInclude, VolumeCopy, VolumeError, VolumeFailure, Volumes, load, outside_calls,
 };
 pub use names::{NameMap, Replacement};

@@ -263,7 +263,7 @@ report::define_codes! {
 
     UPGRADE_CANARY_FAILED {
         outcome: Fail,
-        meaning: "a workload does not become ready on an upgraded node, or a CronJob does worse there than before",
+        meaning: "a workload does not become ready on an upgraded node, a CronJob does worse there, or the node ignores NetworkPolicies",
         example: "Deployment shop/prices: pod prices-7d4b9c-x2k8q does not become ready on upgraded node worker-1: CreateContainerError",
         causes: &[
             "The new kubelet, container runtime or node image cannot run the container.",

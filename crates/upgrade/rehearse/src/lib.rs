@@ -35,8 +35,8 @@ pub use addons::{breaking_changes, in_rollback, unchecked_add_ons};
 pub use basis::{could_find, set_basis};
 pub use forecast::{Downtime, DurationRange, Forecast, StepForecast};
 pub use live::{
-    Direction, LiveClient, Observers, Prober, Review, StateError, StateStore, UpgradeError, UpgradeResult,
-    UpgradeState, clean_up, upgrade,
+    Direction, Enforcement, LiveClient, Observers, Prober, Review, StateError, StateStore, UpgradeError,
+    UpgradeResult, UpgradeState, clean_up, upgrade,
 };
 pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{AddOnChange, ClusterPart, Plan, PlanError, PlanStep};

@@ -37,6 +37,7 @@ pub(crate) use postgres::PostgresError;
 pub(crate) use read_only::ReadOnlyError;
 pub(crate) use redis::RedisError;
 use ring::rand::{SystemRandom, generate};
+use rules::comparison::BodyDigest;
 pub(crate) use s3::S3Error;
 
 /// What a probe with the URL option `write=true` stores.
@@ -76,6 +77,11 @@ pub(crate) trait Session: Send {
     /// Returns whether the answer to the last query is the expected one.
     fn meets(&self, answer: &str, expected: &Expected) -> bool {
         expected.is_met_by(answer)
+    }
+
+    /// Returns the digest of the last HTTP response.
+    fn body(&self) -> Option<BodyDigest> {
+        None
     }
 
     /// Runs a statement that may write.

@@ -2,6 +2,7 @@
 
 use crate::codes;
 use report::{Code, Outcome, count_of};
+use rules::comparison::BodyDigest;
 use std::fmt;
 use std::time::Duration;
 
@@ -81,6 +82,7 @@ pub struct ProbeResult {
     pub response: Option<String>,
     /// The status of the last response to an HTTP probe.
     pub(crate) http_status: Option<u16>,
+    pub(crate) body: Option<BodyDigest>,
     /// Information that the server reported, such as its version.
     pub facts: Vec<String>,
     /// What could not be checked, and why.

@@ -135,6 +135,7 @@ impl Source<'_> {
                     recurrence,
                     is_warning,
                 }),
+                body: None,
                 place: self.place(),
                 reason: what.to_owned(),
             });

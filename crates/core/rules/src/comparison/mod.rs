@@ -2,9 +2,11 @@
 //!
 //! A check must know what is healthy, so it accepts almost any HTTP status. A comparison needs only the earlier answer.
 
+mod body;
 mod containers;
 mod recurrence;
 
+pub use body::BodyDigest;
 pub use containers::{LoggedError, logs_of_run, upgraded_first};
 pub use recurrence::Recurrence;
 
@@ -25,6 +27,8 @@ pub struct Observations(pub Vec<Observed>);
 pub struct Observed {
     pub subject: Subject,
     pub behavior: Behavior,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<BodyDigest>,
     /// The pod or node, in words.
     #[serde(skip)]
     pub place: String,
@@ -147,7 +151,7 @@ impl Comparison {
                     self.differences.push(Difference { now: now.clone(), earlier_status });
                 }
                 Behavior::HttpStatus(500..) => self.never_worked.push(now.clone()),
-                _ => {}
+                _ => self.unknown.extend(now.doubt_about_body(before).map(unknown)),
             }
         }
     }
@@ -174,7 +178,7 @@ impl Comparison {
 
 impl Observed {
     pub fn new(subject: Subject, behavior: Behavior) -> Self {
-        Self { subject, behavior, place: String::new(), reason: String::new() }
+        Self { subject, behavior, body: None, place: String::new(), reason: String::new() }
     }
 
     pub fn failed(subject: Subject, reason: &str) -> Self {
@@ -187,6 +191,10 @@ impl Observed {
 
     pub fn at(self, place: String) -> Self {
         Self { place, ..self }
+    }
+
+    pub fn with_body(self, body: Option<BodyDigest>) -> Self {
+        Self { body, ..self }
     }
 
     pub fn works(&self) -> bool {
@@ -219,6 +227,23 @@ impl Observed {
                 }
                 _ => false,
             }
+    }
+
+    /// A new body may be an error page or only new data, so it is no regression.
+    fn doubt_about_body(&self, before: &[&Self]) -> Option<&'static str> {
+        let class = |it: &Self| it.status().map(|status| status / 100);
+        let earlier: Vec<BodyDigest> =
+            before.iter().filter(|it| class(it) == class(self)).filter_map(|it| it.body).collect();
+        let first = earlier.first()?;
+
+        match self.body {
+            None => Some("its response body can no longer be compared"),
+            Some(body) if earlier.contains(&body) => None,
+            Some(_) if earlier.iter().all(|body| body == first) => {
+                Some("its response body has changed, and may be an error page")
+            }
+            Some(_) => Some("its response body varies, so only the status was compared"),
+        }
     }
 
     fn differs_from(&self, before: &[&Self]) -> bool {

@@ -17,13 +17,12 @@ impl<'a> Template<'a> {
     pub(crate) fn of(line: &'a str) -> Self {
         let mut words = BTreeSet::new();
 
-        for part in line.split_inclusive(|next: char| !next.is_alphanumeric() && !"-_./\"".contains(next)) {
+        for part in parts(line) {
             // All lines of a structured log have the same keys.
             let is_key = part.ends_with('=') || part.starts_with('"') && part.ends_with("\":");
-            let word = part.trim_matches(|edge: char| !edge.is_alphanumeric());
 
-            if !is_key && !word.is_empty() && !word.contains(char::is_numeric) && words.len() < WORDS_MAX {
-                words.insert(word);
+            if !is_key && words.len() < WORDS_MAX {
+                words.extend(constant_word(part));
             }
         }
         Self(words)
@@ -37,6 +36,20 @@ impl<'a> Template<'a> {
         let hashes = self.0.iter().map(|word| sha256(word.as_bytes()));
         Fingerprint(hashes.map(|hash| u16::from_be_bytes([hash[0], hash[1]]) >> 4).collect())
     }
+}
+
+/// Returns all constant words of a text, including its keys.
+pub(crate) fn constant_words(text: &str) -> impl Iterator<Item = &str> {
+    parts(text).filter_map(constant_word)
+}
+
+fn parts(text: &str) -> impl Iterator<Item = &str> {
+    text.split_inclusive(|next: char| !next.is_alphanumeric() && !"-_./\"".contains(next))
+}
+
+fn constant_word(part: &str) -> Option<&str> {
+    let word = part.trim_matches(|edge: char| !edge.is_alphanumeric());
+    (!word.is_empty() && !word.contains(char::is_numeric)).then_some(word)
 }
 
 /// A template that may be saved. It has 12 bits of each word's hash, which are too few to recover a name or a password.

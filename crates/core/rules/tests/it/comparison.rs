@@ -3,7 +3,7 @@
 use object::{Time, Value, value};
 use report::ObjectRef;
 use rules::comparison::Behavior::{Fails, HttpStatus, LogsIn, Unknown, Works};
-use rules::comparison::{Behavior, Observations, Observed, Subject};
+use rules::comparison::{Behavior, BodyDigest, Observations, Observed, Subject};
 use view::logs::{LogName, Logs};
 
 const NOW: i64 = 10_000;
@@ -153,4 +153,36 @@ fn a_new_warning_that_keeps_repeating_is_a_gap() {
     assert!(repeating.compare(&repeating).gaps().is_empty());
     assert!(quiet.compare(&logging(warning, &[5])).gaps().is_empty());
     assert!(quiet.compare(&logging(warning, &[64, 62, 60])).gaps().is_empty());
+}
+
+/// Returns the reason of the gap between responses that all have the status 200.
+fn body_gap(before: &[&str], after: &[&str]) -> Option<String> {
+    let observe = |body: &&str| {
+        Observed::new(Subject::Port("web".to_owned()), HttpStatus(200))
+            .with_body(Some(BodyDigest::of(body.as_bytes())))
+    };
+    let before = Observations(before.iter().map(observe).collect());
+    let comparison = before.compare(&Observations(after.iter().map(observe).collect()));
+
+    assert!(comparison.differences.is_empty());
+    comparison.gaps().pop().map(|gap| gap.reason)
+}
+
+#[test]
+fn one_replica_with_another_body_is_a_gap() {
+    for (usual, wrong) in
+        [("<p>Prices</p>", "<p>Sorry</p>"), ("42", ""), (r#"{"count":1}"#, r#"{"error":1}"#)]
+    {
+        assert!(body_gap(&[usual, usual], &[usual, wrong]).unwrap().contains("has changed"), "{usual}");
+    }
+    assert!(body_gap(&["apples", "pears"], &["plums"]).unwrap().contains("varies"));
+}
+
+#[test]
+fn names_addresses_numbers_and_times_in_a_body_do_not_count() {
+    let before = "agent-xkqzb at 10.0.0.1 has 7 orders, Thu Dec 31 11:59:00 PM";
+    let after = "agent-b2c4d at 10.0.1.9 has 12 orders, Fri Jan 1 12:01:00 AM";
+
+    assert_eq!(body_gap(&[before], &[after]), None);
+    assert_eq!(body_gap(&["leader", "follower"], &["follower", "leader"]), None);
 }

@@ -1,9 +1,10 @@
 //! The connectivity and load tests of a live upgrade, with the probes of `check --probe` and `probe --load`.
 
 use active_checks::dependencies::{self, Probes, Settings};
+use copy::{EgressError, EnforcementTest};
 use kubeclient::{Client, ClientConfig};
 use probe::{LoadOptions, Measurement, Routes};
-use rehearse::{LoadTest, Prober};
+use rehearse::{Enforcement, LoadTest, Prober};
 use report::Chapter;
 use rules::comparison::Observations;
 use std::error::Error;
@@ -21,6 +22,12 @@ pub(super) struct ClusterProber<'a> {
 }
 
 impl ClusterProber<'_> {
+    /// Deletes what an interrupted test of NetworkPolicies has left.
+    pub(super) async fn clean_up(&self) -> Result<(), BoxError> {
+        EnforcementTest::clean_up_upgrade(&Client::open(self.access).await?).await?;
+        Ok(())
+    }
+
     async fn read(&self, resources: &[&str]) -> Result<View, BoxError> {
         let options = source::Options {
             resources: Some(resources),
@@ -42,6 +49,24 @@ impl Prober for ClusterProber<'_> {
         let settings = Settings { is_in_cluster: self.access.is_own_cluster(), ..Settings::default() };
         let probes = Probes::plan(&view, settings, &|_| true);
         Ok(probes.observe(self.access, self.pods, each_pod).await?)
+    }
+
+    async fn enforcement(&self, node: &str) -> Result<Enforcement, BoxError> {
+        let client = Client::open(self.access).await?;
+        let nodes = [node.to_owned()];
+        let test = EnforcementTest {
+            client: &client,
+            image: self.pods.image,
+            timeout: self.pods.step_timeout,
+            nodes: &nodes,
+        };
+
+        match test.run_in_upgrade().await {
+            Ok(()) => Ok(Enforcement::Enforced),
+            Err(EgressError::NotEnforced { .. }) => Ok(Enforcement::Missing),
+            Err(EgressError::EnforcedLate { .. }) => Ok(Enforcement::Late),
+            Err(error) => Err(error.into()),
+        }
     }
 
     async fn load(&self, test: &LoadTest, baseline: Option<&Chapter>) -> Result<Chapter, BoxError> {

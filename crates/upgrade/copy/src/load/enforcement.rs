@@ -17,6 +17,9 @@ use steps::temporary_pod::{RunAs, TemporaryPod};
 
 const NAMESPACES: &str = "/api/v1/namespaces";
 const TEST_POLICY: &str = "one-port";
+const UPGRADE_TASK: &str = "isolation-upgrade";
+/// How many seconds an upgrade waits until the namespace is gone.
+const DELETION_SECONDS: usize = 30;
 const DENIED_PORT: i64 = 8080;
 const ALLOWED_PORT: i64 = 8081;
 
@@ -49,7 +52,8 @@ await() { for try in $(seq 20); do reach $1 && return; sleep 1; done; false; }
 result() { echo $1 >/dev/termination-log; exit 0; }
 "#;
 
-pub(super) struct EnforcementTest<'a> {
+/// The test that nodes enforce egress policies.
+pub struct EnforcementTest<'a> {
     pub client: &'a Client,
     pub image: &'a str,
     /// The limit of each wait for a pod.
@@ -67,11 +71,30 @@ impl EnforcementTest<'_> {
         let task = format!("isolation-{}", &sha256_hex(namespaces.join(",").as_bytes())[..10]);
         let tested = until_interrupted(self.test(&task)).await.unwrap_or(Err(EgressError::Interrupted));
 
-        let cleaned = until_interrupted(self.clean_up(&task)).await.ok_or(EgressError::Interrupted)?;
+        let cleaned =
+            until_interrupted(Self::clean_up(self.client, &task)).await.ok_or(EgressError::Interrupted)?;
         if let Err(error) = cleaned {
             notes.push(format!("A temporary namespace with the label {TASK_LABEL} may remain: {error}."));
         }
         tested
+    }
+
+    /// Runs the test during an upgrade, and waits until its namespace is gone, because the checks must not find its pods.
+    pub async fn run_in_upgrade(&self) -> Result<(), EgressError> {
+        let tested = self.test(UPGRADE_TASK).await;
+
+        for _ in 0..DELETION_SECONDS {
+            if matches!(Self::clean_up_upgrade(self.client).await, Ok(0)) {
+                break;
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        tested
+    }
+
+    /// Deletes the namespaces of [`Self::run_in_upgrade`], and returns how many there were.
+    pub async fn clean_up_upgrade(client: &Client) -> Result<usize, kubeclient::RequestError> {
+        Self::clean_up(client, UPGRADE_TASK).await
     }
 
     async fn test(&self, task: &str) -> Result<(), EgressError> {
@@ -177,16 +200,17 @@ impl EnforcementTest<'_> {
         created.map_err(EgressError::request(&format!("create a temporary {}", object.kind())))
     }
 
-    async fn clean_up(&self, task: &str) -> Result<(), kubeclient::RequestError> {
+    async fn clean_up(client: &Client, task: &str) -> Result<usize, kubeclient::RequestError> {
         let selector = escape(&format!("{TASK_LABEL}={task}"));
+        let namespaces = client.list(&format!("{NAMESPACES}?labelSelector={selector}")).await?;
 
-        for namespace in self.client.list(&format!("{NAMESPACES}?labelSelector={selector}")).await? {
+        for namespace in &namespaces {
             if namespace.label(TASK_LABEL) == Some(task) && !namespace.is_deleting() {
                 let path = format!("{NAMESPACES}/{}", escape(namespace.name()));
-                pods::begin_deletion(self.client, &path, RETRY).await?;
+                pods::begin_deletion(client, &path, RETRY).await?;
             }
         }
-        Ok(())
+        Ok(namespaces.len())
     }
 }
 

@@ -25,6 +25,7 @@ mod volumes;
 pub use data::{DataPlan, FileCopy, VolumeCopy};
 pub use dump::DataError;
 pub use egress::{Blocked, EgressError};
+pub use enforcement::EnforcementTest;
 pub use held_back::{HeldBack, UnmatchedInclude};
 pub use masking::Masking;
 pub use outside::{OutsideCall, outside_calls};

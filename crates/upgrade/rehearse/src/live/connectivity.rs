@@ -11,10 +11,16 @@ const NAMED_MAX: usize = 3;
 
 /// Runs the test. Without a `baseline`, it records one.
 pub(super) async fn run(prober: &impl Prober, plan: &Plan, baseline: Option<&str>) -> TestRun {
-    let now = match prober.connections(plan.compares).await {
+    let mut now = match prober.connections(plan.compares).await {
         Ok(now) => now,
         Err(error) => return TestRun::failed(error),
     };
+    if !plan.compares {
+        for observed in &mut now.0 {
+            observed.body = None;
+        }
+    }
+
     let before = baseline.map_or_else(|| now.clone(), read_baseline);
     let mut comparison = before.compare(&now);
 

@@ -17,7 +17,7 @@ mod test_results;
 mod tests;
 mod verdict;
 
-pub use canary::clean_up;
+pub use canary::{Enforcement, clean_up};
 pub use error::UpgradeError;
 pub use state::{StateError, UpgradeState};
 pub use tests::Prober;

@@ -4,6 +4,7 @@ use super::{UpgradeError, retry};
 use api::Request;
 use object::{GroupVersionResource, ObjectExt, Value};
 use steps::Client;
+use view::View;
 
 /// The waiting reasons that need only time. A registry's rate limit also ends by itself.
 const TRANSIENT_REASONS: [&str; 4] =
@@ -19,6 +20,15 @@ pub(super) async fn list(cluster: &impl Client, namespace: &str) -> Result<Vec<V
 
 pub(super) fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
     ["initContainerStatuses", "containerStatuses"].into_iter().flat_map(|list| pod["status"][list].items())
+}
+
+/// Counts the pods in which a container has restarted between two snapshots.
+pub(super) fn count_restarted(before: &View, after: &View) -> usize {
+    let has_restarted = |pod: &&Value| {
+        let earlier = before.get("pods", pod.namespace(), pod.name()).filter(|it| it.uid() == pod.uid());
+        restarts(pod) > earlier.map_or(0, restarts)
+    };
+    after.list("pods").filter(has_restarted).count()
 }
 
 pub(super) fn restarts(pod: &Value) -> i64 {
@@ -69,4 +79,25 @@ fn reason_and_message(status: &Value) -> Option<String> {
         Some(message) => format!("{reason}: {}", redact::free_text(message)),
         None => reason.to_owned(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::{Time, value};
+
+    #[test]
+    fn only_restarts_since_the_earlier_snapshot_count() {
+        let view = |uid: &str, count: i64| {
+            let pod = value!({
+                "apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "a", "name": "b", "uid": uid},
+                "status": {"containerStatuses": [{"restartCount": count}]},
+            });
+            View::from_objects([pod], Time::default())
+        };
+
+        assert_eq!(count_restarted(&view("old", 3), &view("old", 3)), 0);
+        assert_eq!(count_restarted(&view("old", 3), &view("old", 4)), 1);
+        assert_eq!(count_restarted(&view("old", 3), &view("new", 1)), 1);
+    }
 }

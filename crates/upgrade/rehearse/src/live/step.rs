@@ -9,7 +9,7 @@ use super::test_results::TestResults;
 use super::tests::{Prober, TestRunner, read_steps};
 use super::verdict::RunFindings;
 use super::{
-    LiveClient, Observers, Review, UpgradeError, UpgradeState, deleted, inaccessible, retry, retry_for,
+    LiveClient, Observers, Review, UpgradeError, UpgradeState, deleted, inaccessible, pods, retry, retry_for,
 };
 use crate::addons::restarted_workloads;
 use crate::blocked_drains::BlockedDrains;
@@ -87,7 +87,7 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
         let mut unread = Vec::new();
         let mut found = Vec::new();
         if let Some(canary) = &mut self.canary {
-            match canary.before_step(&self.now, step).await {
+            match canary.before_step(&self.now, step, self.observers.prober).await {
                 Ok(failures) => found = failures,
                 Err(error) => unread.push(error.to_string()),
             }
@@ -137,9 +137,15 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
         found.extend(blocked.findings());
 
         let restarted = self.unexpected_restarts(step, &after);
-        let restarts = match step.part {
-            ClusterPart::AddOns => format::restarted(restarted_workloads(&self.now, &after)),
-            _ => format::restarted(restarted.len()),
+        let replaced = match step.part {
+            ClusterPart::AddOns => restarted_workloads(&self.now, &after),
+            _ => restarted.len(),
+        };
+        let restarts = match pods::count_restarted(&self.now, &after) {
+            count @ 1.. if replaced == 0 => {
+                format!("containers restarted in {}", report::plural(count, "pod"))
+            }
+            _ => format::restarted(replaced),
         };
         found.extend(restarted);
         if self.is_rollback {
@@ -210,7 +216,9 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
             Err(error) => failures.push(PlanStepFailure { node: None, error }),
         };
         if let Some(canary) = &mut canary {
-            note(canary.try_workloads(step, &|findings| self.stops_for(findings)).await);
+            note(
+                canary.try_workloads(step, self.observers.prober, &|findings| self.stops_for(findings)).await,
+            );
         }
 
         // Only a step that upgrades nodes can replace them.

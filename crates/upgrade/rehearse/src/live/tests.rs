@@ -1,6 +1,6 @@
 //! Runs the tests of a plan on a live cluster, and compares them with what they recorded before the upgrade.
 
-use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, connectivity, pods};
+use super::{Enforcement, LiveClient, RETRY_TIMEOUT, UpgradeError, connectivity, pods};
 use crate::smoke_tests::SmokeTestResult;
 use crate::{LoadTest, Plan, SmokeTest, TestKind, VolumeTest};
 use api::{ApiError, Request};
@@ -25,6 +25,9 @@ const TEST_JOB_ANNOTATION: &str = "seaworthy.dev/upgrade-test";
 pub trait Prober {
     /// Probes every call and route of the cluster as it is now. With `each_pod`, it also probes from and to each pod.
     fn connections(&self, each_pod: bool) -> impl Future<Output = Result<Observations, BoxError>>;
+
+    /// Tests whether a node enforces egress policies. An error means that this is unknown.
+    fn enforcement(&self, node: &str) -> impl Future<Output = Result<Enforcement, BoxError>>;
 
     /// Runs a load test, and returns its chapter, with a comparison if there is a `baseline`.
     fn load(

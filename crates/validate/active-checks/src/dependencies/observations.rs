@@ -40,7 +40,7 @@ fn of_result(subject: Subject, result: &CallResult) -> Observed {
 
     match (failure.or(first), result.http_status) {
         (Some(finding), _) => Observed::failed(subject, &finding.title),
-        (None, Some(status)) => Observed::new(subject, Behavior::HttpStatus(status)),
+        (None, Some(status)) => Observed::new(subject, Behavior::HttpStatus(status)).with_body(result.body),
         (None, None) if result.has_logged_in => Observed::new(subject, Behavior::LogsIn),
         (None, None) => Observed::new(subject, Behavior::Works),
     }

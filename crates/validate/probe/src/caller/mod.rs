@@ -20,6 +20,7 @@ use futures_util::future::join_all;
 use login::{Login, Obstacle};
 use report::{Code, Outcome};
 use rules::calls::Configuration;
+use rules::comparison::BodyDigest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -93,6 +94,7 @@ pub struct CallResult {
     /// The IP addresses from which the user is logged in, if the password is from a key that the caller may not read.
     pub clients: Option<Vec<String>>,
     pub http_status: Option<u16>,
+    pub body: Option<BodyDigest>,
     /// Why the probe says less than that the caller can use the server.
     pub untested: Option<String>,
 }
@@ -270,7 +272,15 @@ async fn attempt(callee: &Callee, login: &Login) -> (CallResult, Option<Code>) {
         *text = login.mask(text);
     }
     (
-        CallResult { findings, is_down, has_logged_in, clients, http_status: result.http_status, untested },
+        CallResult {
+            findings,
+            is_down,
+            has_logged_in,
+            clients,
+            http_status: result.http_status,
+            body: result.body,
+            untested,
+        },
         cause,
     )
 }
@@ -290,6 +300,7 @@ async fn converse(target: &Target, usage: &Usage, context: &mut ProbeContext) ->
 
     if target.protocol.is_http() {
         context.result.http_status = response.parse().ok();
+        context.result.body = session.body();
 
         // Any other status comes from the application, which need not serve the path `/`.
         let is_unavailable = ["502", "503", "504"].contains(&response.as_str());

@@ -22,6 +22,7 @@ use object::json;
 use query::Query;
 use redirect::{REDIRECTS_MAX, Route};
 use report::count_of;
+use rules::comparison::BodyDigest;
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -160,10 +161,15 @@ impl Session for HttpSession {
         })
     }
 
+    fn body(&self) -> Option<BodyDigest> {
+        self.last.as_ref().map(|response| BodyDigest::of(&response.body))
+    }
+
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         if let Some(response) = &self.last {
             describe(response, &mut context.result);
         }
+        context.result.body = self.body();
         self.route.report(&mut context.result);
         Ok(())
     }

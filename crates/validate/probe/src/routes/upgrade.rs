@@ -39,6 +39,7 @@ impl Routes {
                 (None, _, Some(unknown)) => Observed::failed(subject, unknown),
                 (None, status, None) => {
                     Observed::new(subject, status.map_or(Behavior::Works, Behavior::HttpStatus))
+                        .with_body(result.body)
                 }
             }
         });

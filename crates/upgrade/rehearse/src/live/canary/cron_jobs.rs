@@ -66,7 +66,7 @@ impl CanaryState {
             }
 
             let reason = match runner.run(cron_job).await? {
-                JobResult::Completed(observed) => {
+                JobResult::Completed { observed, .. } => {
                     self.cron_jobs.insert(cron_job.full_name(), observed);
                     continue;
                 }
@@ -92,7 +92,8 @@ impl<C: LiveClient> Canary<'_, C> {
 
         let Self { cluster, plan, progress, .. } = *self;
         let view = snapshot(cluster).await?;
-        let nodes = Nodes::of(&view, self.release).upgraded;
+        let mut nodes = Nodes::of(&view, self.release).upgraded;
+        nodes.retain(|node| self.enforces_policies(node));
         let mut runner = Runner { cluster, plan, progress, view, nodes, place: "an upgraded node" };
 
         let mut findings = Vec::new();
@@ -117,8 +118,8 @@ impl<C: LiveClient> Canary<'_, C> {
 
         let mut title = None;
         for _ in 0..ATTEMPTS {
-            let comparison = match runner.run(cron_job).await? {
-                JobResult::Completed(after) => before.compare(&after),
+            let (comparison, nodes) = match runner.run(cron_job).await? {
+                JobResult::Completed { observed, nodes } => (before.compare(&observed), nodes),
                 JobResult::Failed(failure) => {
                     title = Some(format!(
                         "completed before the upgrade, and fails on an upgraded node: {failure}"
@@ -139,7 +140,9 @@ impl<C: LiveClient> Canary<'_, C> {
 
                 self.results.gaps.extend(comparison.gaps());
                 self.results.set(cron_job.clone(), Trial::Completed);
-                self.state.started.add(&self.release.to_string(), cron_job.clone());
+                for node in &nodes {
+                    self.state.add_start(node, &self.release.to_string(), cron_job.clone());
+                }
                 return Ok(None);
             };
             title = Some(format!("behaves differently on an upgraded node: {difference}"));

@@ -1,43 +1,16 @@
 //! Restarts pods of DaemonSets, which a drain leaves running.
 
 use super::moving::{self, Move};
+use super::pools::{Pool, pools};
 use super::results::Trial;
 use super::{Canary, Nodes, POLL, STUCK_MAX, choice};
 use crate::live::{LiveClient, UpgradeError, UpgradeState, node, pods};
 use crate::{LossyEviction, Plan, PlanStep};
 use object::{ObjectExt, Time, Value};
 use report::Finding;
-use rules::NodePlatforms;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use view::{PodSpec, Replicas, View, is_controlled_by};
-
-/// The nodes on which a DaemonSet can be expected to behave alike.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Pool<'v> {
-    name: &'v str,
-    is_control_plane: bool,
-    os_image: &'v str,
-    architecture: &'v str,
-}
-
-/// Returns the pool of each upgraded node.
-fn pools<'v>(view: &'v View, plan: &Plan, nodes: &Nodes) -> BTreeMap<&'v str, Pool<'v>> {
-    let platforms = NodePlatforms::of_cluster(view, &plan.parameters).ok();
-
-    let mut pools = BTreeMap::new();
-    for node in view.list("nodes").filter(|node| nodes.upgraded.contains(node.name())) {
-        let platform = platforms.as_ref().and_then(|platforms| platforms.of(node.name()));
-        let pool = Pool {
-            name: platform.map_or("", |platform| platform.facts.pool_of(node)),
-            is_control_plane: NodePlatforms::is_control_plane(node),
-            os_image: node["status"]["nodeInfo"]["osImage"].str(),
-            architecture: node["status"]["nodeInfo"]["architecture"].str(),
-        };
-        pools.insert(node.name(), pool);
-    }
-    pools
-}
 
 impl<C: LiveClient> Canary<'_, C> {
     /// Restarts a pod of each DaemonSet on the nodes that a step has drained, once for each pool.

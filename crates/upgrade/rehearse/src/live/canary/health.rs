@@ -100,7 +100,7 @@ impl<C: LiveClient> Canary<'_, C> {
 
     pub(super) fn fail(&mut self, workload: ObjectRef, title: String) -> Finding {
         self.results.set(workload.clone(), Trial::Failed);
-        self.state.started.remove(&workload);
+        self.state.remove_starts(&workload);
 
         Finding::new(codes::UPGRADE_CANARY_FAILED, Outcome::Fail, workload, title)
             .because("draining the other nodes would take this workload down")

@@ -30,7 +30,7 @@ pub(super) enum NotRun {
     NotIsolated(#[from] NotIsolated),
     #[error("it is running, and allows no concurrent Job")]
     Active,
-    #[error("it does not fit on the upgraded nodes")]
+    #[error("it fits on no upgraded node that is known to enforce NetworkPolicies")]
     DoesNotFit,
 }
 
@@ -50,7 +50,7 @@ pub(super) enum JobFailure {
 }
 
 pub(super) enum JobResult {
-    Completed(Observations),
+    Completed { observed: Observations, nodes: BTreeSet<String> },
     Failed(JobFailure),
     NotRun(NotRun),
 }
@@ -189,7 +189,9 @@ async fn wait_for_end(
         let waited = cluster.elapsed().saturating_sub(created);
 
         if job.is_condition_true("Complete") {
-            return Ok(JobResult::Completed(observations::of_run(cluster, cron_job, &pods).await));
+            let observed = observations::of_run(cluster, cron_job, &pods).await;
+            let nodes = pods.iter().map(|pod| pod.node_name().to_owned()).collect();
+            return Ok(JobResult::Completed { observed, nodes });
         }
 
         let is_unschedulable = !pods.is_empty() && pods.iter().all(|pod| pods::unschedulable(pod).is_some());

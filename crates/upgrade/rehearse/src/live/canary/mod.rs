@@ -10,15 +10,18 @@ mod choice;
 mod cron_jobs;
 mod daemon_sets;
 mod health;
+mod isolation;
 mod job;
 mod moving;
+mod pools;
 mod results;
 mod starts;
 
 pub(super) use choice::healthy_workloads;
 pub(super) use daemon_sets::restore_daemon_sets;
+pub use isolation::Enforcement;
 
-use super::{LiveClient, UpgradeError, UpgradeState, retry};
+use super::{LiveClient, Prober, UpgradeError, UpgradeState, retry};
 use crate::{LossyEviction, Plan, PlanStep, Release};
 use choice::Chooser;
 use moving::Move;
@@ -76,6 +79,7 @@ pub async fn clean_up(cluster: &impl Client) -> Result<(), UpgradeError> {
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct CanaryState {
     started: Started,
+    started_by_node: BTreeMap<String, Started>,
     /// The runs that have completed on old nodes, by the namespace and name of the CronJob.
     cron_jobs: BTreeMap<String, Observations>,
     /// Why the plan's other CronJobs have none. Each run tries them again.
@@ -87,6 +91,18 @@ impl CanaryState {
     /// After a rollback, the nodes may be upgraded in another way.
     pub(super) fn forget_starts(&mut self) {
         self.started = Started::default();
+        self.started_by_node.clear();
+    }
+
+    fn add_start(&mut self, node: &str, version: &str, workload: ObjectRef) {
+        self.started_by_node.entry(node.to_owned()).or_default().add(version, workload.clone());
+        self.started.add(version, workload);
+    }
+
+    fn remove_starts(&mut self, workload: &ObjectRef) {
+        for started in self.started_by_node.values_mut().chain([&mut self.started]) {
+            started.remove(workload);
+        }
     }
 }
 
@@ -141,7 +157,7 @@ impl<'a, C: LiveClient> Canary<'a, C> {
             let workload = rules::workload_of(view, pod);
 
             if !self.results.has_failed(&workload) {
-                self.state.started.add(version, workload);
+                self.state.add_start(pod.node_name(), version, workload);
             }
         }
     }
@@ -157,6 +173,7 @@ impl<'a, C: LiveClient> Canary<'a, C> {
         &mut self,
         view: &View,
         step: &PlanStep,
+        prober: &impl Prober,
     ) -> Result<Vec<Finding>, UpgradeError> {
         // Each minor version has a canary of its own.
         if !step.nodes().is_empty() && step.to != self.release {
@@ -171,6 +188,7 @@ impl<'a, C: LiveClient> Canary<'a, C> {
         }
 
         let mut findings = self.wait_until_ready(view, &[]).await?;
+        findings.extend(self.test_isolation(view, prober).await);
         if !Nodes::of(view, self.release).upgraded.is_empty() {
             let untried = self.plan.cron_jobs.iter().filter(|it| !self.results.has(it)).collect();
             findings.extend(self.run_cron_jobs(untried).await?);
@@ -182,6 +200,7 @@ impl<'a, C: LiveClient> Canary<'a, C> {
     pub(super) async fn try_workloads(
         &mut self,
         step: &PlanStep,
+        prober: &impl Prober,
         stops: Stops<'_>,
     ) -> Result<Vec<Finding>, UpgradeError> {
         if !self.plan.has_canary {
@@ -189,11 +208,16 @@ impl<'a, C: LiveClient> Canary<'a, C> {
         }
 
         self.restarts.clear();
+        self.results.enforcement.retain(|node, _| !step.nodes().contains(node));
         let view = self.observe().await?;
         let mut findings = self.wait_until_ready(&view, &[]).await?;
 
         if !stops(&findings) {
             findings.extend(self.restart_daemon_sets(step).await?);
+        }
+        // One of those DaemonSets may be the network plugin.
+        if !stops(&findings) {
+            findings.extend(self.test_isolation(&view, prober).await);
         }
         if !stops(&findings) {
             findings.extend(self.move_replicas(stops).await?);

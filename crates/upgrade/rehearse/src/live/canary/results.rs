@@ -1,6 +1,6 @@
 //! What the canary has shown about each workload.
 
-use super::{Canary, Nodes, choice};
+use super::{Canary, Enforcement, Nodes, choice};
 use crate::codes;
 use crate::live::LiveClient;
 use object::{ObjectExt, Value};
@@ -8,6 +8,7 @@ use report::claims::{Event, Proof};
 use report::{Chapter, Finding, Gap, GapKind, ObjectRef, Outcome, Table, abbreviate, plural};
 use scenario::simulation::claims;
 use std::collections::{BTreeMap, BTreeSet};
+use steps::BoxError;
 use view::View;
 
 /// How many workloads a sentence names.
@@ -28,6 +29,8 @@ pub(super) struct CanaryResults {
     trials: BTreeMap<ObjectRef, Trial>,
     /// What could not be compared between the runs of CronJobs.
     pub(super) gaps: Vec<Gap>,
+    /// The test of NetworkPolicies on each upgraded node.
+    pub(super) enforcement: BTreeMap<String, Result<Enforcement, BoxError>>,
     /// The lines of progress so far.
     shown: BTreeSet<String>,
 }
@@ -109,6 +112,8 @@ impl<C: LiveClient> Canary<'_, C> {
         }
         chapter.tables.extend((!table.rows.is_empty()).then_some(table));
         chapter.gaps.append(&mut self.results.gaps);
+        chapter.gaps.extend(self.isolation_gaps(now));
+        chapter.gaps.extend(self.pool_gaps(now));
 
         let nodes = Nodes::of(now, self.release);
         let pods = rules::harm::by_workload(now, now.list("pods"));

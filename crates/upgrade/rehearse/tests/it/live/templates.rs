@@ -17,6 +17,11 @@ const AGENT: &str = "
 ";
 /// The first pods of that DaemonSet exist at this time, and the upgrade begins after it.
 const AGENT_STARTED: Duration = Duration::from_secs(100);
+const SECOND_POOL: &str = "
+- patch: {kind: Node, name: n1, merge: {metadata: {labels: {pool: first}}}}
+- patch: {kind: Node, name: n2, merge: {metadata: {labels: {pool: first}}}}
+- patch: {kind: Node, name: n3, merge: {metadata: {labels: {node-role.kubernetes.io/control-plane: ''}}}}
+";
 const ISOLATE: &str = "- run: isolate\n";
 
 impl FakeLiveCluster {
@@ -160,8 +165,9 @@ fn older_plans_start_nothing_more_and_name_what_has_not_started() {
 #[ignore = "slow"]
 fn a_healthy_upgrade_starts_every_template_in_its_pool() {
     let steps = [
-        "- patch: {kind: Node, name: n3, merge: {metadata: {labels: {node-role.kubernetes.io/control-plane: ''}}}}\n",
-        &cron_job("nightly", "exit 0", ""),
+        SECOND_POOL,
+        "- patch: {kind: Deployment, name: shop, merge: {spec: {template: {spec: {nodeSelector: {pool: first}}}}}}\n",
+        &cron_job("nightly", "exit 0", "nodeSelector: {pool: first}"),
         &cron_job("pinned", "exit 0", "nodeSelector: {kubernetes.io/hostname: n3}"),
         ISOLATE,
         AGENT,
@@ -280,5 +286,50 @@ fn a_cron_job_that_fails_once_on_the_canary_is_a_gap() {
 
         let has_gap = upgraded.chapter.gaps.iter().any(|gap| gap.subject == "CronJob default/nightly");
         assert_eq!((upgraded.stopped, has_gap), (None, expects_gap));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_template_is_a_gap_in_a_pool_where_it_can_run_and_has_not_started() {
+    let steps = [SECOND_POOL, &cron_job("nightly", "exit 0", ""), ISOLATE].concat();
+    let plan = plan_with("runCronJobs: [default/nightly]");
+
+    let (upgraded, ..) = upgrade_after(&steps, FORWARD, &plan, false, ("", ""));
+
+    let gap = upgraded.chapter.gaps.iter().find(|gap| gap.subject == "CronJob default/nightly");
+    assert_eq!(gap.expect("a gap").reason, "not started in the node pool of n3, where it can also run");
+    assert_eq!(upgraded.stopped, None);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_that_ignores_policies_gets_no_workload_and_stops_every_run() {
+    let steps = cron_job("nightly", "exit 0", "") + ISOLATE;
+    let plan = plan_with("runCronJobs: [default/nightly]");
+    let runs = [(FORWARD, true), (Direction::Forward { from: 3 }, true)];
+
+    let (runs, commands, after) = run_in_turn(&steps, &runs, &plan, false, ("policies", ""));
+
+    assert_eq!(runs.iter().map(|run| run.stopped).collect::<Vec<_>>(), [Some(2), Some(3)]);
+    assert_eq!(codes(&runs[0].chapter), ["UPGRADE_CANARY_FAILED"]);
+    assert_eq!(runs[0].chapter.findings[0].object.name, "n1");
+    assert_eq!((job_count(&commands), after.pods_on_node("n1").count()), (1, 0));
+
+    let (not_isolated, ..) = upgrade_after("[]", FORWARD, &plan, false, ("policies", ""));
+    assert_eq!(not_isolated.stopped, None);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_whose_policies_cannot_be_tested_is_a_gap_and_runs_no_cron_job() {
+    let steps = cron_job("nightly", "exit 0", "") + ISOLATE;
+    let plan = plan_with("runCronJobs: [default/nightly]");
+
+    for (fault, expects_gap, jobs) in [("test image", true, 1), ("", false, 2)] {
+        let (upgraded, commands, _) = upgrade_after(&steps, FORWARD, &plan, false, (fault, ""));
+
+        let has_gap = upgraded.chapter.gaps.iter().any(|gap| gap.subject == "NetworkPolicies on n1");
+        assert_eq!((upgraded.stopped, has_gap, job_count(&commands)), (None, expects_gap, jobs));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests the tests of a plan, which run after each step of a live upgrade.
 
 use super::{FORWARD, FakeLiveCluster, PLAN, codes, run_in_turn, upgrade_after, upgrade_one};
-use rehearse::{Direction, LoadTest, Plan, Prober};
+use rehearse::{Direction, Enforcement, LoadTest, Plan, Prober};
 use report::{Chapter, Examined};
 use rules::comparison::{Behavior, Observations, Observed, Subject};
 use steps::BoxError;
@@ -22,6 +22,14 @@ impl Prober for FakeLiveCluster {
         let mut all = vec![Observed::new(call("route /"), Behavior::HttpStatus(status))];
         all.extend((self.broken == "mail").then(|| Observed::failed(call("shop to mail"), "refused")));
         Ok(Observations(all))
+    }
+
+    async fn enforcement(&self, _node: &str) -> Result<Enforcement, BoxError> {
+        match self.broken {
+            "policies" => Ok(Enforcement::Missing),
+            "test image" => Err("cannot pull the image".into()),
+            _ => Ok(Enforcement::Enforced),
+        }
     }
 
     async fn load(&self, _test: &LoadTest, baseline: Option<&Chapter>) -> Result<Chapter, BoxError> {

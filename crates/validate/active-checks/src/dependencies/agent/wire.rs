@@ -5,6 +5,7 @@ use probe::ProbeFinding;
 use probe::caller::{CallResult, Callee};
 use report::{Code, Outcome};
 use rules::calls::{Address, Found, Source};
+use rules::comparison::BodyDigest;
 
 pub(super) fn write_callee(callee: &Callee) -> Value {
     value!({
@@ -93,6 +94,9 @@ pub(super) fn write_result(result: &CallResult) -> Value {
         written.set(&["clients"], clients.join(" "));
     }
     written.set_or_omit(&["status"], result.http_status.map(i64::from));
+    if let Some(BodyDigest(digest)) = result.body {
+        written.set(&["body"], i64::from(digest));
+    }
 
     for ProbeFinding { code, outcome, title } in &result.findings {
         written.push(
@@ -120,6 +124,7 @@ pub(super) fn read_result(result: &Value) -> Option<CallResult> {
         has_logged_in: result["accepted"].bool(),
         clients: result["clients"].as_str().map(|all| all.split_whitespace().map(str::to_owned).collect()),
         http_status: result["status"].as_i64().and_then(|status| u16::try_from(status).ok()),
+        body: result["body"].as_i64().and_then(|digest| u16::try_from(digest).ok()).map(BodyDigest),
         untested: result["untested"].as_str().map(str::to_owned),
     })
 }
