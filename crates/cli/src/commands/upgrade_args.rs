@@ -22,7 +22,7 @@ pub(super) struct UpgradeArgs {
     from: Option<String>,
 
     /// How the nodes are upgraded: kubeadm, k3s, rke2, talos, kops, cluster-api, eks, eks-self-managed, fargate, karpenter, gke,
-    /// aks, openshift or unknown [default: detected for each node]
+    /// aks, openshift, unknown, or a variant such as gke-autopilot [default: detected for each node]
     #[arg(long, value_name = "NAME", conflicts_with = "plan", help_heading = "Upgrade")]
     platform: Option<String>,
 

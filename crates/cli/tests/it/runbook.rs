@@ -53,11 +53,10 @@ fn runbook(objects: Vec<Value>, to: &str) -> Runbook {
 
 fn runbook_of(view: &View, plan: &Plan) -> Runbook {
     let steps = plan.steps.iter().map(|step| StepForecast {
-        name: String::new(),
         duration: DurationRange { shortest: Duration::from_mins(1), longest: Duration::from_mins(2) },
-        is_blocked: false,
+        expected: Duration::from_secs(90),
         is_drain: matches!(step.part, ClusterPart::Nodes(_)),
-        downtimes: Vec::new(),
+        ..StepForecast::default()
     });
     let forecast = Forecast { steps: steps.collect(), ..Forecast::default() };
     rehearse::runbook(view, plan, &[], &forecast, Some("prod")).unwrap()
@@ -197,6 +196,49 @@ fn the_built_in_node_pools_of_eks_auto_mode_are_not_edited() {
     let patches: Vec<&str> = script.lines().filter(|line| line.starts_with("kubectl patch")).collect();
     assert!(!patches.is_empty() && patches.iter().all(|line| line.contains("karpenter.sh/own")), "{script}");
     assert!(script.contains("aws eks update-cluster-version"), "{script}");
+}
+
+#[test]
+fn the_node_pools_of_autopilot_are_left_to_gke() {
+    let nodes = ["gk3-a", "gk3-b"].map(|name| node(name, &[("cloud.google.com/gke-nodepool", "pool-1")]));
+    let script = script(&runbook(nodes.into(), "1.35"));
+
+    assert!(script.contains("--master") && !script.contains("node-pool"), "{script}");
+}
+
+#[test]
+fn the_window_names_its_largest_part() {
+    let document = |hours| {
+        let mut runbook = runbook(pools("cloud.google.com/gke-nodepool"), "1.35");
+        runbook.steps[2].expected = Duration::from_hours(hours);
+        documents(runbook, Chapter::new("rehearse", "Upgrade", Examined::count(1, "run"))).concat()
+    };
+
+    assert!(document(0).contains("about 35 min, with 30 min for monitoring after 3 steps."));
+    assert!(
+        document(2).contains("about 2 h 35 min, with 2 h for pool gke/blue (2 nodes, assuming 1 at a time).")
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_users_platform_can_describe_its_control_plane_too() {
+    let cli = cli();
+    cli.write("cluster.yaml", BUDGET_BLOCKS);
+    let with = |fields: &str| {
+        let row = format!(
+            "name: own, title: Acme, nodes: inPlace, afterTimeout: wait, source: s, checked: 2026-12-01, {fields}"
+        );
+        cli.write(
+            "data.yaml",
+            format!("apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradeData\nplatforms: [{{{row}}}]"),
+        );
+        rehearse(&cli, &["--rules", "data.yaml", "--platform", "own", "-v"])
+    };
+
+    assert!(with("rollsBackControlPlane: false").exits(1).contains("Control plane: Acme."));
+    assert!(with("controlPlane: aks").exits(1).contains("Control plane: AKS."));
+    assert!(with("controlPlane: akss").stderr.contains("unknown control plane"));
 }
 
 #[test]

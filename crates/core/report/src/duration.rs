@@ -37,6 +37,16 @@ pub fn rounded_up(duration: Duration) -> String {
     }
 }
 
+/// Formats a long duration, rounded up to minutes: `45 min`, `2 h`, `26 h 5 min`.
+pub fn hours_and_minutes(duration: Duration) -> String {
+    let minutes = duration.as_secs().div_ceil(60);
+    match (minutes / 60, minutes % 60) {
+        (0, minutes) => format!("{minutes} min"),
+        (hours, 0) => format!("{hours} h"),
+        (hours, minutes) => format!("{hours} h {minutes} min"),
+    }
+}
+
 /// Formats a latency: `12.5 ms`.
 pub fn milliseconds(duration: Duration) -> String {
     format!("{:.1} ms", duration.as_secs_f64() * 1000.0)
@@ -61,5 +71,8 @@ mod tests {
         assert_eq!(all(119), ["119 seconds", "1 minute", "1 min 59 s", "119 s"]);
         assert_eq!(all(121), ["2 minutes", "2 minutes", "2 min 1 s", "3 min"]);
         assert_eq!(all(172_799)[..2], ["47 hours", "1 day"]);
+
+        let long = [1, 3541, 93_900].map(|seconds| hours_and_minutes(Duration::from_secs(seconds)));
+        assert_eq!(long, ["1 min", "1 h", "26 h 5 min"]);
     }
 }

@@ -28,6 +28,15 @@ pub struct Step {
     pub title: String,
     /// The shortest and the longest duration; `None` if the step was not timed.
     pub duration: Option<(Duration, Duration)>,
+    /// The expected duration; zero if the step was not timed.
+    #[serde(default)]
+    pub expected: Duration,
+    /// What that time is spent on, such as `the control plane`. Several steps may share it.
+    #[serde(default)]
+    pub subject: String,
+    /// Whether the step cannot finish until the user removes what blocks it.
+    #[serde(default)]
+    pub is_blocked: bool,
     /// How long to monitor the cluster before the next step.
     pub soak: Duration,
     /// What to know before the step starts, as sentences.
@@ -62,6 +71,11 @@ pub struct Downtime {
 }
 
 impl Runbook {
+    /// Returns the expected maintenance window, including the time for monitoring.
+    pub fn expected_window(&self) -> Duration {
+        self.steps.iter().map(|step| step.expected + step.soak).sum()
+    }
+
     /// Returns the shortest and the longest maintenance window, including the time for monitoring.
     pub fn window(&self) -> (Duration, Duration) {
         let shortest = self.steps.iter().map(|step| step.duration.unwrap_or_default().0 + step.soak).sum();

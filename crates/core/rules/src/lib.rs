@@ -106,15 +106,15 @@ pub use policies::isolation;
 pub use registry::{ALL, conclude, find, find_rule, observe, observe_recording, run_all};
 pub use remedy::CommandTarget;
 pub use report::Rule;
-pub use rule_file::upgrade_data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row};
+pub use rule_file::upgrade_data::{AfterTimeout, ControlPlane, NodeUpgrade, Platform, Regression, Row};
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use services::ports::{is_auxiliary_port, target_port};
 pub use settings::may_be_edited;
 pub use settings::old_logins::SecretReader;
 pub use upgrade::{
-    ClusterVersion, InvalidVersion, NodePlatforms, UnknownPlatform, UpgradeData, add_on_change_findings,
-    cluster_version, guards_pods, is_label_set_with_kubectl, must_admit, needs_releases,
-    parse_upgrade_version, release_of,
+    ClusterVersion, InvalidVersion, NodePlatforms, Pauses, Pool, Setting, UnknownPlatform, UpgradeData,
+    add_on_change_findings, cluster_version, guards_pods, is_label_set_with_kubectl, must_admit,
+    needs_releases, parse_upgrade_version, release_of,
 };
 pub use usage::{kubelets_max, usage_suspects};
 pub use workload::of_pod as workload_of;

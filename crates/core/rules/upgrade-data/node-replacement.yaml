@@ -58,6 +58,7 @@ changes:
       remedy: push the image to a registry, and set imagePullPolicy to IfNotPresent
 
   - name: do-not-disrupt
+    unlessForced: true
     platforms: [karpenter]
     source: https://github.com/aws/karpenter-provider-aws/blob/main/website/content/en/docs/concepts/disruption.md
     checked: 2026-08-21
@@ -65,13 +66,10 @@ changes:
       code: UPGRADE_REPLACEMENT_BLOCKED
       severity: warn
       kinds: [Pod, Node]
-      variables:
-        pool: lookup('Node', object.field('spec.nodeName', '')).label('karpenter.sh/nodepool')
-        isLimited: lookup('NodePool.karpenter.sh', pool).field('spec.template.spec.terminationGracePeriod', '') != ''
       when: "!(object.field('status.phase', '') in ['Succeeded', 'Failed'])"
-      require: object.annotation('karpenter.sh/do-not-disrupt') != 'true' || isLimited
+      require: object.annotation('karpenter.sh/do-not-disrupt') != 'true'
       message: has the annotation karpenter.sh/do-not-disrupt, so Karpenter does not replace the node
-      remedy: remove the annotation during the upgrade, or set terminationGracePeriod in the NodePool to limit the wait for a pod
+      remedy: remove the annotation during the upgrade; a terminationGracePeriod in the NodePool limits the wait for a pod, but only on new nodes
 
   - name: zero-disruption-budget
     platforms: [karpenter]

@@ -1,18 +1,149 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradeData
+# nodeTime and controlPlaneTime are assumptions, unless a comment names their source.
+controlPlanes:
+  # The suffix of the version is unconfirmed.
+  - name: eks
+    title: EKS
+    detect: {versions: [-eks-], labels: [eks.amazonaws.com/compute-type]}
+    controlPlaneTime: [5m, 20m]
+    rollback: EKS can roll the control plane back by one minor version within 7 days, and keeps the data in etcd.
+    source: https://docs.aws.amazon.com/eks/latest/userguide/rollback-cluster.html
+    checked: 2027-01-01
+  - name: gke
+    title: GKE
+    detect: {versions: [-gke.]}
+    controlPlaneTime: [5m, 30m]
+    kubeletSkew: 2
+    rollsBackControlPlane: false
+    rollback: >-
+      GKE can downgrade the patch version of the control plane. It rolls back a minor version only after the first step of a two-step
+      upgrade.
+    source: https://cloud.google.com/kubernetes-engine/docs/how-to/upgrading-a-cluster
+    checked: 2027-01-01
+  # The source states the time, and describes no rollback. The label is in https://learn.microsoft.com/azure/aks/use-labels.
+  - name: aks
+    title: AKS
+    detect: {labels: [kubernetes.azure.com/cluster]}
+    controlPlaneTime: [5m, 15m]
+    rollsBackControlPlane: false
+    rollback: AKS documents no rollback of the control plane.
+    source: https://learn.microsoft.com/azure/aks/upgrade-aks-control-plane
+    checked: 2027-01-01
+  - name: openshift
+    title: OpenShift
+    detect: {resources: [clusterversions.config.openshift.io]}
+    controlPlaneTime: [60m, 120m]
+    rollsBackControlPlane: false
+    restoresEtcd: true
+    rollback: OpenShift does not support a rollback. Restoring etcd is the last resort.
+    source: https://github.com/openshift/runbooks/blob/master/alerts/machine-config-operator/MachineConfigControllerDrainError.md
+    checked: 2026-07-08
+  - name: kops
+    title: kOps
+    controlPlaneTime: [5m, 30m]
+    rollsBackControlPlane: false
+    restoresEtcd: true
+    rollback: kOps can replace the nodes again with the old version. Restoring a backup of etcd is the last resort for the control plane.
+    source: https://github.com/kubernetes/kops/blob/master/docs/operations/rolling-update.md
+    checked: 2026-12-29
+  - name: cluster-api
+    title: Cluster API
+    controlPlaneTime: [5m, 30m]
+    rollsBackControlPlane: false
+    rollback: Cluster API can replace the workers again with the old version. Do not expect a rollback of the control plane.
+    source: https://github.com/kubernetes-sigs/cluster-api/blob/main/docs/book/src/tasks/upgrading-clusters.md
+    checked: 2026-12-29
+  - name: talos
+    title: Talos
+    detect: {osImages: [Talos]}
+    restoresEtcd: true
+    rollback: Talos has no command to downgrade Kubernetes, so a rollback sets the old images in the machine configurations.
+    source: https://www.talos.dev/latest/kubernetes-guides/upgrading-kubernetes/
+    checked: 2026-12-29
+  - name: rke2
+    title: RKE2
+    detect: {versions: [+rke2]}
+    restoresEtcd: true
+    rollback: RKE2 returns to the previous minor version only by restoring a snapshot of its datastore, with all nodes stopped.
+    source: https://github.com/rancher/rke2-docs/blob/main/docs/upgrades/roll-back.md
+    checked: 2026-08-20
+  - name: k3s
+    title: K3s
+    detect: {versions: [+k3s]}
+    restoresEtcd: true
+    rollback: K3s returns to the previous minor version only by restoring a snapshot of its datastore, with all nodes stopped.
+    source: https://github.com/k3s-io/docs/blob/main/docs/upgrades/roll-back.md
+    checked: 2026-12-29
+  - name: unknown
+    title: an unknown platform
+    detect: {versions: [+k0s]}
+    rollback: The platform is unknown, so find out whether it can roll the control plane back.
+    source: https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/
+    checked: 2026-12-27
+  - name: kubeadm
+    title: kubeadm
+    restoresEtcd: true
+    source: https://github.com/kubernetes/kubernetes/tree/v1.37.0/cmd/kubeadm/app/cmd/upgrade
+    checked: 2026-08-26
+  - name: simulated
+    title: a simulated cluster
+    restoresEtcd: true
+    source: docs/reference/commands/up.md
+    checked: 2026-12-29
+
 # A node belongs to the first platform of which it has a sign. Installers that build on kubeadm therefore come before it.
-# nodeTime and controlPlaneTime are assumptions: the sources do not state them.
-# The rollback of EKS is described in https://docs.aws.amazon.com/eks/latest/userguide/rollback-cluster.html.
+# With `afterTimeout: wait`, drainTimeout is only how long a simulation waits.
 platforms:
+  # The source has the label. That an upgrade leaves the node and its pods alone is unconfirmed.
+  - name: virtual-node
+    title: virtual nodes
+    nodeLabel: type=virtual-kubelet
+    nodes: perPod
+    afterTimeout: wait
+    source: https://learn.microsoft.com/azure/aks/virtual-nodes-cli
+    checked: 2027-01-01
+  # The label is unconfirmed. The rollback is from the source of the control plane.
   - name: fargate
     title: EKS Fargate
+    controlPlane: eks
     nodeLabel: eks.amazonaws.com/compute-type=fargate
     nodes: perPod
-    controlPlaneTime: [5m, 20m]
     afterTimeout: wait
-    rollback: EKS can roll the control plane back by one minor version within 7 days, and keeps the data in etcd.
+    rollback: Fargate pods that already run the new version must be deleted before a rollback. Their downtime was not simulated.
     source: https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html
-    checked: 2024-12-18
+    checked: 2027-01-01
+  # The rollback is in https://docs.aws.amazon.com/eks/latest/userguide/rollback-automode.html.
+  - name: eks-auto-mode
+    title: EKS Auto Mode
+    variantOf: karpenter
+    controlPlane: eks
+    detect: {labels: [eks.amazonaws.com/compute-type=auto]}
+    nodes: replaced
+    surge: true
+    percentAtOnce: 10
+    nodeTime: [1m, 5m]
+    drainTimeout: 60m
+    afterTimeout: wait
+    terminationGracePeriod: 24h
+    rollback: EKS Auto Mode rolls its nodes back with the control plane.
+    source: https://docs.aws.amazon.com/eks/latest/userguide/create-node-pool.html
+    checked: 2027-01-01
+  # The defaults are those of Karpenter.
+  - name: aks-auto-provisioning
+    title: AKS node auto-provisioning
+    variantOf: karpenter
+    controlPlane: aks
+    detect: {labels: [kubernetes.azure.com/cluster, karpenter.azure.com/sku-name]}
+    nodes: replaced
+    surge: true
+    percentAtOnce: 10
+    nodeTime: [1m, 5m]
+    drainTimeout: 60m
+    afterTimeout: wait
+    rollback: Auto-provisioned nodes follow the version of the control plane, unless their AKSNodeClass pins one.
+    source: https://learn.microsoft.com/azure/aks/node-auto-provisioning-upgrade-image
+    checked: 2027-01-01
   - name: karpenter
     title: Karpenter
     nodeLabel: karpenter.sh/nodepool
@@ -20,28 +151,49 @@ platforms:
     surge: true
     percentAtOnce: 10
     nodeTime: [1m, 5m]
-    controlPlaneTime: [5m, 20m]
     drainTimeout: 60m
     afterTimeout: wait
-    rollback: >-
-      To roll Karpenter's nodes back, pin the previous node image; Karpenter then replaces the nodes again. Whether the control plane
-      can be rolled back depends on your provider.
+    rollback: To roll Karpenter's nodes back, pin the previous node image; Karpenter then replaces the nodes again.
     source: https://karpenter.sh/docs/concepts/disruption/
-    checked: 2026-08-21
+    checked: 2027-01-01
+  # The source makes no exception for Spot node groups.
   - name: eks
     title: EKS managed node groups
     nodeLabel: eks.amazonaws.com/nodegroup
     nodes: replaced
     surge: true
     nodeTime: [2m, 6m]
-    controlPlaneTime: [5m, 20m]
     drainTimeout: 15m
     afterTimeout: fail
-    rollback: >-
-      EKS can roll the control plane back by one minor version within 7 days, and keeps the data in etcd. You must roll back the
-      node groups yourself.
+    rollback: You must roll back the node groups yourself.
     source: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
-    checked: 2024-12-18
+    checked: 2027-01-01
+  # GKE chooses how many nodes go at once, up to 20, so one is the slowest case. The prefix is from pkg/util/autopilot.go in
+  # GoogleContainerTools/kpt-config-sync, and GKE's labels are from system_labels.go in GoogleCloudPlatform/cluster-autoscaler.
+  - name: gke-autopilot
+    title: GKE Autopilot
+    variantOf: gke
+    detect: {nodeNames: [gk3-], labels: [cloud.google.com/autopilot-managed-node=true]}
+    nodes: replaced
+    surge: true
+    nodeTime: [2m, 6m]
+    drainTimeout: 60m
+    afterTimeout: force
+    rollback: You cannot choose the version of Autopilot's nodes.
+    source: https://cloud.google.com/kubernetes-engine/docs/concepts/cluster-upgrades-autopilot
+    checked: 2027-01-01
+  # GKE drains a Spot node without waiting for its surge node.
+  - name: gke-spot
+    title: GKE Spot pools
+    variantOf: gke
+    detect: {labels: [cloud.google.com/gke-spot=true, cloud.google.com/gke-preemptible=true]}
+    nodes: replaced
+    nodeTime: [2m, 6m]
+    drainTimeout: 60m
+    afterTimeout: force
+    rollback: GKE can downgrade node pools.
+    source: https://cloud.google.com/kubernetes-engine/docs/concepts/node-pool-upgrade-strategies
+    checked: 2027-01-01
   - name: gke
     title: GKE
     nodeLabel: cloud.google.com/gke-nodepool
@@ -49,40 +201,43 @@ platforms:
     nodes: replaced
     surge: true
     nodeTime: [2m, 6m]
-    controlPlaneTime: [5m, 30m]
-    rollsBackControlPlane: false
     drainTimeout: 60m
     afterTimeout: force
-    rollback: >-
-      GKE can downgrade node pools, and the patch version of the control plane. It rolls back a minor version only after the first
-      step of a two-step upgrade.
-    source: https://github.com/google/skills/blob/main/skills/cloud/gke-upgrades/SKILL.md
-    checked: 2026-08-21
-  # AKS adds one surge node by default, unless the pool sets --max-surge.
+    rollback: GKE can downgrade node pools.
+    source: https://cloud.google.com/kubernetes-engine/docs/how-to/upgrading-a-cluster
+    checked: 2027-01-01
+  # One node at a time is unconfirmed. The timeout is for a live run, which drains every node.
+  - name: aks-spot
+    title: AKS Spot pools
+    variantOf: aks
+    detect: {labels: [kubernetes.azure.com/scalesetpriority=spot, kubernetes.azure.com/priority=spot]}
+    nodes: reimaged
+    drains: false
+    nodeTime: [2m, 10m]
+    drainTimeout: 30m
+    afterTimeout: force
+    source: https://learn.microsoft.com/azure/aks/spot-node-pool
+    checked: 2027-01-01
+  # The default is one surge node in the source, and 10% in the description of the API.
+  # The rollback is in https://learn.microsoft.com/azure/aks/roll-back-node-pool-version.
   - name: aks
     title: AKS
     nodeLabel: kubernetes.azure.com/agentpool
     nodes: reimaged
     surge: true
     nodeTime: [2m, 10m]
-    controlPlaneTime: [5m, 20m]
-    rollsBackControlPlane: false
     drainTimeout: 30m
     afterTimeout: fail
-    rollback: AKS can roll node pools back within 7 days. Do not expect a rollback of the control plane.
+    rollback: AKS can roll node pools back within 7 days.
     source: https://learn.microsoft.com/azure/aks/upgrade-aks-node-pools-rolling
-    checked: 2026-08-21
+    checked: 2027-01-01
   - name: openshift
     title: OpenShift
-    nodeLabel: node.openshift.io/os_id
+    detect: {labels: [node.openshift.io/os_id]}
     nodes: inPlace
     nodeTime: [3m, 10m]
-    controlPlaneTime: [60m, 120m]
-    rollsBackControlPlane: false
     drainTimeout: 60m
     afterTimeout: wait
-    restoresEtcd: true
-    rollback: OpenShift does not support a rollback. Restoring etcd is the last resort.
     source: https://github.com/openshift/runbooks/blob/master/alerts/machine-config-operator/MachineConfigControllerDrainError.md
     checked: 2026-07-08
   # kOps adds a surge node only where the instance group has a maxSurge, and never for the control plane.
@@ -93,12 +248,8 @@ platforms:
     nodes: replaced
     surge: true
     nodeTime: [2m, 10m]
-    controlPlaneTime: [5m, 30m]
-    rollsBackControlPlane: false
     drainTimeout: 15m
     afterTimeout: fail
-    restoresEtcd: true
-    rollback: kOps can replace the nodes again with the old version. Restoring a backup of etcd is the last resort for the control plane.
     source: https://github.com/kubernetes/kops/blob/master/docs/operations/rolling-update.md
     checked: 2026-12-29
   # Rancher registers its RKE2 and K3s nodes with Cluster API, but upgrades them in place. Its label is unconfirmed.
@@ -110,38 +261,32 @@ platforms:
     nodes: replaced
     surge: true
     nodeTime: [2m, 10m]
-    controlPlaneTime: [5m, 30m]
-    rollsBackControlPlane: false
     drainTimeout: 60m
     afterTimeout: wait
-    rollback: Cluster API can replace the workers again with the old version. Do not expect a rollback of the control plane.
     source: https://github.com/kubernetes-sigs/cluster-api/blob/main/docs/book/src/tasks/upgrading-clusters.md
     checked: 2026-12-29
   - name: talos
     title: Talos
     detect: {osImages: [Talos], annotations: [talos.dev/owned-labels, talos.dev/owned-annotations]}
     nodes: inPlace
+    followsPlan: true
     afterTimeout: wait
-    restoresEtcd: true
-    rollback: Talos has no command to downgrade Kubernetes, so a rollback sets the old images in the machine configurations.
     source: https://www.talos.dev/latest/kubernetes-guides/upgrading-kubernetes/
     checked: 2026-12-29
   - name: rke2
     title: RKE2
     detect: {versions: [+rke2], annotations: [rke2.io/node-args], providerIDs: ["rke2://"]}
     nodes: inPlace
+    followsPlan: true
     afterTimeout: wait
-    restoresEtcd: true
-    rollback: RKE2 returns to the previous minor version only by restoring a snapshot of its datastore, with all nodes stopped.
     source: https://github.com/rancher/rke2-docs/blob/main/docs/upgrades/roll-back.md
     checked: 2026-08-20
   - name: k3s
     title: K3s
     detect: {versions: [+k3s], annotations: [k3s.io/node-args], providerIDs: ["k3s://"]}
     nodes: inPlace
+    followsPlan: true
     afterTimeout: wait
-    restoresEtcd: true
-    rollback: K3s returns to the previous minor version only by restoring a snapshot of its datastore, with all nodes stopped.
     source: https://github.com/k3s-io/docs/blob/main/docs/upgrades/roll-back.md
     checked: 2026-12-29
   # This is also the platform of nodes without any sign. The signs here are those of providers without a row, whose nodes could
@@ -151,8 +296,8 @@ platforms:
     detect:
       labels: [doks.digitalocean.com/node-pool, lke.linode.com/pool-id, eks.amazonaws.com/compute-type=hybrid]
     nodes: unknown
+    followsPlan: true
     afterTimeout: wait
-    rollback: The platform is unknown, so find out whether it can roll the control plane back.
     source: https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/
     checked: 2026-12-27
   # Newer versions of kubeadm no longer annotate the nodes.
@@ -165,22 +310,21 @@ platforms:
         - kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint
         - kubeadm.kubernetes.io/etcd.advertise-client-urls
     nodes: inPlace
+    followsPlan: true
     afterTimeout: wait
-    restoresEtcd: true
     source: https://github.com/kubernetes/kubernetes/tree/v1.37.0/cmd/kubeadm/app/cmd/upgrade
     checked: 2026-08-26
   # The source recommends creating a new node group, and then draining the old one.
   - name: eks-self-managed
     title: self-managed EKS nodes
-    detect: {versions: [-eks-], labels: [alpha.eksctl.io/nodegroup-name]}
+    controlPlane: eks
+    nodeLabel: alpha.eksctl.io/nodegroup-name
+    detect: {versions: [-eks-]}
     nodes: replaced
     surge: true
     nodeTime: [2m, 6m]
-    controlPlaneTime: [5m, 20m]
     afterTimeout: wait
-    rollback: >-
-      EKS can roll the control plane back by one minor version within 7 days, and keeps the data in etcd. You must replace
-      self-managed nodes yourself.
+    rollback: You must replace self-managed nodes yourself.
     source: https://docs.aws.amazon.com/eks/latest/userguide/update-workers.html
     checked: 2026-12-29
   # The clusters of `seaworthy up` and of the demo have no machines that could be replaced.
@@ -188,7 +332,7 @@ platforms:
     title: a simulated cluster
     detect: {osImages: [Seaworthy simulation]}
     nodes: inPlace
+    followsPlan: true
     afterTimeout: wait
-    restoresEtcd: true
     source: docs/reference/commands/up.md
     checked: 2026-12-29

@@ -82,7 +82,12 @@ pub fn is_fargate_node(node: &Value) -> bool {
 
 /// Returns whether a node has no machine that users drain, upgrade or lose: Fargate, or a virtual kubelet.
 pub fn is_virtual_node(node: &Value) -> bool {
-    is_fargate_node(node) || node.label("type") == Some("virtual-kubelet")
+    is_fargate_node(node) || is_virtual_kubelet(node)
+}
+
+/// Returns whether a node is a virtual kubelet. The version that it reports is a constant, to which no skew policy applies.
+pub fn is_virtual_kubelet(node: &Value) -> bool {
+    node.label("type") == Some("virtual-kubelet")
 }
 
 /// Returns whether a pod exists for its node, although no DaemonSet owns it: its name or a label contains the node's name.

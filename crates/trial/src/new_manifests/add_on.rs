@@ -51,12 +51,13 @@ pub fn rehearse_add_on(
     }
     back.judge();
 
+    let duration = tested.comparison.as_ref().map(|it| rollout_time(view, it)).unwrap_or_default();
     let forecast = StepForecast {
         name: format!("add-on {name}"),
-        duration: tested.comparison.as_ref().map(|it| rollout_time(view, it)).unwrap_or_default(),
-        is_blocked: false,
-        is_drain: false,
+        duration,
+        expected: duration.middle(),
         downtimes: tested.downtimes,
+        ..StepForecast::default()
     };
     let changed = tested.changed.unwrap_or_else(|| view.clone());
     AddOnRehearsal { upgrade: tested.chapter, rollback: back, forecast, changed }

@@ -3,12 +3,14 @@
 pub(crate) mod crash_loops;
 
 use crate::codes;
+use crate::platform::after_blocked_drain;
 use crate::simulated::runner::drain_of;
 use object::{ObjectExt, Value, int_or_percent};
 use redact::shell_word;
 use report::{Finding, Impact, ObjectRef, Outcome};
+use rules::NodePlatforms;
 use scenario::Run;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use steps::DrainBlocker;
 use view::View;
 
@@ -107,6 +109,14 @@ fn blocked(subject: ObjectRef, failure: &str, Blockage { nodes, budgets }: Block
     finding.remedy = remedy;
     finding.impact = Some(Impact::AtRisk);
     finding
+}
+
+/// Makes the finding of a blocked drain say what the pools of its nodes do about it.
+pub(crate) fn with_effect(finding: Finding, platforms: &NodePlatforms<'_>) -> Finding {
+    let pools = finding.affected.iter().map(|node| platforms.of_simulated(&node.name));
+    let effects: BTreeSet<String> = pools.map(after_blocked_drain).collect();
+
+    finding.because(Vec::from_iter(effects).join("; "))
 }
 
 /// Returns what makes a PDB allow an eviction.

@@ -19,13 +19,17 @@ pub struct Forecast {
 }
 
 /// The expected course of one step of a plan.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct StepForecast {
     /// The name of the step in reports.
     pub name: String,
     /// How long the step takes, without the soak time.
     pub duration: DurationRange,
-    /// Whether a drain of the step does not finish. The duration then includes the drain timeout.
+    /// The likely duration. It leaves out the wait for a drain that the user must unblock.
+    pub expected: Duration,
+    /// The part of the expected duration that falls to each node.
+    pub by_node: BTreeMap<String, Duration>,
+    /// Whether a drain of the step does not finish. The longest duration then includes the drain timeout.
     pub is_blocked: bool,
     /// Whether the step drains nodes.
     pub is_drain: bool,
@@ -76,6 +80,7 @@ impl Forecast {
     pub(crate) fn merge(mut self, other: Self) -> Self {
         for (step, other) in self.steps.iter_mut().zip(other.steps) {
             step.duration = step.duration.covering(other.duration);
+            step.expected = step.expected.max(other.expected);
             step.is_blocked |= other.is_blocked;
             for downtime in other.downtimes {
                 match step.downtimes.iter_mut().find(|known| known.subject.object == downtime.subject.object)
@@ -162,6 +167,14 @@ impl DurationRange {
         let shortest =
             if seconds < 120 || self.shortest == self.longest { seconds } else { seconds / 60 * 60 };
         (duration::rounded_up(Duration::from_secs(shortest)), duration::rounded_up(self.longest))
+    }
+
+    pub fn middle(self) -> Duration {
+        self.shortest + self.width() / 2
+    }
+
+    pub(crate) fn scaled(self, factor: f64) -> Self {
+        Self { shortest: self.shortest.mul_f64(factor), longest: self.longest.mul_f64(factor) }
     }
 
     pub(crate) fn width(self) -> Duration {

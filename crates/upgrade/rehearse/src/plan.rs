@@ -3,12 +3,12 @@
 //! A plan is generated from two versions.
 
 use crate::waves::waves;
-use crate::{Minor, PlanCluster, Release, SmokeTest, addons};
+use crate::{Minor, PlanCluster, PoolSettings, Release, SmokeTest, addons};
 use object::{ObjectExt, Value, value};
 use report::ObjectRef;
 use rules::Parameters;
 use schema::KubernetesVersion;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
 
@@ -32,6 +32,8 @@ pub struct Plan {
     pub soak: Duration,
     /// The timeout of one drain.
     pub drain_timeout: Duration,
+    /// The settings of some pools, by their IDs. A live run does not use them.
+    pub pools: BTreeMap<String, PoolSettings>,
     /// How long the upgrade of a drained node takes; `None` to assume the platform's range. Only estimates use it.
     pub node_time: Option<Duration>,
     /// The same for the upgrade of the control plane.
@@ -143,6 +145,8 @@ pub enum PlanError {
     },
     #[error("the upgrade plan names node {0}, which does not exist in the cluster")]
     NoSuchNode(String),
+    #[error("the upgrade plan names the pool {name:?}, but the cluster has only {}", known.join(", "))]
+    NoSuchPool { name: String, known: Vec<String> },
 }
 
 impl Plan {
@@ -156,6 +160,7 @@ impl Plan {
             platform: None,
             soak: SOAK,
             drain_timeout: DRAIN_TIMEOUT,
+            pools: BTreeMap::new(),
             node_time: None,
             control_plane_time: None,
             command_timeout: Self::COMMAND_TIMEOUT,

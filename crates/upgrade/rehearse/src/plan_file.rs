@@ -1,7 +1,7 @@
 //! The YAML form of a plan, which users print, edit and pass back.
 
 use crate::plan::{AddOnChange, DRAIN_TIMEOUT, EMULATED_MIN, SOAK, cron_job, duration_text};
-use crate::{ClusterPart, Plan, PlanCluster, PlanStep, Release, SmokeTest};
+use crate::{ClusterPart, Plan, PlanCluster, PlanStep, PoolSettings, Release, SmokeTest};
 use document::{Document, DocumentError, Node, Read};
 use object::{Value, value, yaml};
 use report::ObjectRef;
@@ -49,6 +49,9 @@ impl Plan {
             "tests": self.tests.iter().map(SmokeTest::to_value).collect::<Value>(),
         });
         plan.set_or_omit(&["platform"], self.platform.as_ref());
+        for (id, settings) in &self.pools {
+            plan.set(&["pools", id.as_str()], settings.to_value());
+        }
         plan.set_or_omit(&["nodeTime"], self.node_time.map(duration_text));
         plan.set_or_omit(&["controlPlaneTime"], self.control_plane_time.map(duration_text));
         plan.set_or_omit(&["restartDaemonSets"], self.restarts_daemon_sets);
@@ -87,6 +90,7 @@ impl Plan {
 
         let soak = fields.or("soak", SOAK, span)?;
         let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
+        let pools = fields.maybe("pools", PoolSettings::read_all)?.unwrap_or_default();
         let node_time = fields.maybe("nodeTime", span)?;
         let control_plane_time = fields.maybe("controlPlaneTime", span)?;
         let command_timeout = fields.or("commandTimeout", Self::COMMAND_TIMEOUT, span)?;
@@ -117,6 +121,7 @@ impl Plan {
             platform,
             soak,
             drain_timeout,
+            pools,
             node_time,
             control_plane_time,
             command_timeout,
@@ -322,7 +327,7 @@ fn release(node: &Node<'_>) -> Result<Release, DocumentError> {
 }
 
 /// Parses a duration between 1s and [`SPAN_MAX`].
-fn span(node: &Node<'_>) -> Read<Duration> {
+pub(crate) fn span(node: &Node<'_>) -> Read<Duration> {
     let span = node.duration()?;
     let may = Duration::from_secs(1)..=SPAN_MAX;
     if may.contains(&span) { Ok(span) } else { Err(node.error("the duration must be between 1s and 24h")) }

@@ -1,26 +1,44 @@
-//! Makes a plan follow the platform of the cluster, and describes that platform.
+//! Makes a plan follow the control plane and the pools of the cluster, and describes them.
 
-use crate::plan::duration_text;
 use crate::pod_times::WorkloadTimes;
 use crate::runbook::{Emulation, emulation_of};
 use crate::waves::drainable;
-use crate::{ClusterPart, Plan, PlanError, PlanStep};
+use crate::{ClusterPart, Plan, PlanError, PlanStep, PoolSettings};
 use object::{ObjectExt, OrderBy};
-use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Platform};
+use report::{duration, plural};
+use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Pauses, Pool};
+use std::collections::BTreeMap;
+use std::time::Duration;
 use view::View;
 
 /// The parameter that overrides the detected platform.
 pub const PLATFORM_PARAMETER: &str = "upgrade-readiness.platform";
 
+/// The number of pools that a sentence names. The others are counted.
+const NAMED_MAX: usize = 5;
+
 impl Plan {
     /// Sets the parameters of a generated plan, and with them its platform and its drain timeout.
     pub fn with_parameters(mut self, view: &View, mut parameters: Parameters) -> Result<Self, PlanError> {
         let platforms = NodePlatforms::of_cluster(view, &parameters)?;
-        // Naming one platform of several would apply it to all nodes.
-        self.platform = (platforms.in_use().len() == 1).then(|| platforms.main().name.clone());
+        let pools = platforms.pools();
+
+        // Naming one platform of several would apply it to all nodes. Its variants are still detected.
+        self.platform = platforms.common_platform().map(str::to_owned);
+
         // Without a timeout of the platform, a drain may have to wait for one slow pod after another.
         let default = crate::plan::DRAIN_TIMEOUT + 2 * WorkloadTimes::of_cluster(view).slowest_start();
-        self.drain_timeout = platforms.main().facts.drain_timeout.unwrap_or(default);
+        let timeout = |pool: &Pool<'_>| pool.drain_timeout.value.unwrap_or(default);
+        self.drain_timeout = timeout(&pools[0]);
+
+        self.pools.clear();
+        for pool in pools.iter().filter(|pool| pool.upgrade() != NodeUpgrade::PerPod) {
+            if timeout(pool) != self.drain_timeout {
+                let settings = PoolSettings { drain_timeout: Some(timeout(pool)), ..PoolSettings::default() };
+                self.pools.insert(pool.id(), settings);
+            }
+        }
+
         self.plan_only_node(view, &platforms);
         if let Some(platform) = &self.platform {
             parameters.set(PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
@@ -32,7 +50,7 @@ impl Plan {
     fn plan_only_node(&mut self, view: &View, platforms: &NodePlatforms<'_>) {
         let [node] = drainable(view)[..] else { return };
         let is_idle = self.target().is(&self.from.to_string());
-        let has_surge = !is_idle && platforms.of(node.name()).is_some_and(|row| row.facts.surge);
+        let has_surge = !is_idle && platforms.of(node.name()).is_some_and(|pool| pool.surge.value);
 
         let mut steps = Vec::new();
         for of_minor in self.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
@@ -47,7 +65,7 @@ impl Plan {
     /// Like [`Self::emulating`], but as the control plane of a cluster allows it. The plan is unchanged if its provider
     /// has no such setting.
     pub fn emulating_on(self, view: &View) -> Result<Self, PlanError> {
-        let emulation = emulation_of(view, &NodePlatforms::of_cluster(view, &self.parameters)?);
+        let emulation = emulation_of(&NodePlatforms::of_cluster(view, &self.parameters)?);
         let mut plan = if emulation == Emulation::Unavailable { self } else { self.emulating() };
 
         if emulation == Emulation::EndsBeforeNodes {
@@ -65,31 +83,82 @@ pub(crate) fn lost_labels<'a>(view: &'a View, node: &str) -> impl Iterator<Item 
     })
 }
 
-/// Returns a paragraph on how the nodes are upgraded.
-pub(crate) fn describe(platforms: &NodePlatforms<'_>, plan: &Plan) -> String {
-    let titles: Vec<&str> = platforms.in_use().iter().map(|row| row.facts.title.as_str()).collect();
-    let nodes = match platforms.main().facts.nodes {
-        NodeUpgrade::InPlace => "Nodes are upgraded in place",
-        NodeUpgrade::Reimaged => "Nodes are reimaged, and lose their disks",
-        NodeUpgrade::Replaced => "Nodes are replaced with new machines",
-        NodeUpgrade::PerPod => "Each pod gets a new node when it is next recreated",
+/// Returns paragraphs on the control plane and on how each pool is upgraded, with the settings that are assumed.
+pub(crate) fn describe(platforms: &NodePlatforms<'_>, plan: &Plan) -> Vec<String> {
+    let mut alike: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for pool in platforms.pools() {
+        alike.entry(describe_pool(pool, plan)).or_default().push(pool.id());
+    }
+
+    let mut paragraphs = vec![format!("Control plane: {}.", platforms.control_plane().facts.title)];
+    for (text, ids) in alike {
+        let noun = if ids.len() == 1 { "Pool" } else { "Pools" };
+        paragraphs
+            .push(format!("{noun} {} {text}", report::abbreviate(ids.iter().map(String::as_str), NAMED_MAX)));
+    }
+    paragraphs
+}
+
+fn describe_pool(pool: &Pool<'_>, plan: &Plan) -> String {
+    let platform = &pool.platform.facts;
+    let nodes = match platform.nodes {
+        NodeUpgrade::InPlace => "nodes are upgraded in place",
+        NodeUpgrade::Reimaged => "nodes are reimaged, and lose their disks",
+        NodeUpgrade::Replaced => "nodes are replaced with new machines",
+        NodeUpgrade::PerPod => return format!("({}): an upgrade leaves the pods running.", platform.title),
         NodeUpgrade::Unknown => {
-            "Nodes were simulated as upgraded in place, and the preflight checks warn of what replacing them would lose; \
+            "nodes were simulated as upgraded in place, and the preflight checks warn of what replacing them would lose; \
              name the platform with --platform"
         }
     };
-    format!(
-        "Platform: {}. {nodes}. A simulated drain may take {}.",
-        titles.join(", "),
-        report::duration::minutes_and_seconds(plan.drain_timeout)
-    )
+
+    let mut text = format!("({}): {nodes}.", platform.title);
+    if platform.drains {
+        text += &format!(" A simulated drain may take {}.", time_text(plan.drain_timeout_of(pool)));
+    } else {
+        text += " They are not drained, so PDBs do not protect their pods.";
+    }
+
+    text.extend(pool.at_once.value.map(|at_once| describe_settings(pool, at_once)));
+    text
 }
 
-/// Returns why a blocked drain matters on a platform.
-pub(crate) fn after_blocked_drain(platform: &Platform) -> String {
-    let title = &platform.title;
-    let timeout = duration_text(platform.drain_timeout.unwrap_or(crate::plan::DRAIN_TIMEOUT));
-    match platform.after_timeout {
+/// Returns a sentence with the known settings of a pool, and one with the assumed ones.
+fn describe_settings(pool: &Pool<'_>, at_once: usize) -> String {
+    let (mut known, mut assumed) = (Vec::new(), Vec::new());
+    let mut add = |is_assumed: bool, text: &str| {
+        let list = if is_assumed { &mut assumed } else { &mut known };
+        list.push(text.to_owned());
+    };
+
+    add(pool.at_once.is_assumed, &format!("{} at a time", plural(at_once, "node")));
+    add(pool.surge.is_assumed, if pool.surge.value { "surge nodes" } else { "no surge nodes" });
+    if pool.pauses == Pauses::Scheduled {
+        add(true, "no scheduled budget of 0 nodes is active");
+    }
+
+    if pool.platform.facts.drains {
+        let effect = match pool.after_timeout.value {
+            AfterTimeout::Fail => "a blocked drain fails the upgrade",
+            AfterTimeout::Force => "a blocked drain deletes the pods",
+            AfterTimeout::Wait => "a blocked drain waits forever",
+        };
+        add(pool.after_timeout.is_assumed, effect);
+
+        if pool.after_timeout.value != AfterTimeout::Wait {
+            add(pool.drain_timeout.is_assumed, &format!("a timeout of {}", real_timeout(pool)));
+        }
+    }
+
+    let lists = [("Known", known), ("Assumed", assumed)].into_iter().filter(|(_, list)| !list.is_empty());
+    lists.map(|(name, list)| format!(" {name} settings: {}.", list.join(", "))).collect()
+}
+
+/// Returns why a blocked drain matters in a pool.
+pub(crate) fn after_blocked_drain(pool: &Pool<'_>) -> String {
+    let title = &pool.platform.facts.title;
+    let timeout = real_timeout(pool);
+    match pool.after_timeout.value {
         AfterTimeout::Fail => {
             format!("on {title}, the upgrade fails if a node is not drained within {timeout}")
         }
@@ -99,5 +168,32 @@ pub(crate) fn after_blocked_drain(platform: &Platform) -> String {
         AfterTimeout::Wait => {
             "a node must be drained before it is upgraded, so the upgrade hangs at this node".to_owned()
         }
+    }
+}
+
+/// Says that a pool removes some pods without an eviction, if it does.
+pub(crate) fn without_eviction(pool: &Pool<'_>, pod: &object::Value) -> Option<String> {
+    let delay = pool.deletes_after(pod)?;
+    let id = pool.id();
+
+    Some(if pool.platform.facts.drains {
+        format!(
+            "pool {id} deletes pods with karpenter.sh/do-not-disrupt after {}, regardless of PDBs",
+            time_text(delay)
+        )
+    } else {
+        format!("pool {id} is not drained, so all pods of a node stop at once, regardless of PDBs")
+    })
+}
+
+fn real_timeout(pool: &Pool<'_>) -> String {
+    time_text(pool.grace_period.or(pool.drain_timeout.value).unwrap_or(crate::plan::DRAIN_TIMEOUT))
+}
+
+fn time_text(time: Duration) -> String {
+    if time > Duration::from_hours(1) {
+        duration::hours_and_minutes(time)
+    } else {
+        duration::minutes_and_seconds(time)
     }
 }

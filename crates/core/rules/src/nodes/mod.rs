@@ -332,6 +332,10 @@ pub(crate) fn minor(version: &str) -> Option<u64> {
 }
 
 fn version(context: &mut CheckContext<'_>, node: &Value, server: Option<u64>, newest: Option<u64>) {
+    if view::externally_managed::is_virtual_kubelet(node) {
+        return;
+    }
+
     let (Some(own), Some(newest)) = (minor(kubelet(node)), newest) else { return };
     let runs = kubelet(node).trim_start_matches('v');
     let (code, title, expected) = if server.is_some_and(|server| own > server) {

@@ -155,8 +155,10 @@ fn bundled_version<'a>(
     upgrade: Upgrade,
     platforms: &NodePlatforms<'_>,
 ) -> Option<&'a Version> {
-    let is_of_platform =
-        |name: &str| platforms.main().name == name && template.workload.namespace() == "kube-system";
+    let is_of_platform = |name: &str| {
+        (platforms.control_plane().name == name || platforms.pools().iter().any(|pool| pool.is(name)))
+            && template.workload.namespace() == "kube-system"
+    };
 
     // The first patch releases of a minor version may still have the old add-on, as K3s 1.32.1 has Traefik 2.
     let current = Version::of_kubernetes(upgrade.from.minor);

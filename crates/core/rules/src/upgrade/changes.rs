@@ -10,6 +10,7 @@ use view::View;
 use super::Upgrade;
 use super::data::UpgradeData;
 use super::platforms::NodePlatforms;
+use super::pool::Pool;
 use super::replicas::Replicas;
 use crate::context::CheckContext;
 use crate::rule_file::upgrade_data::version_range::{Version, VersionRange};
@@ -26,11 +27,10 @@ impl Upgrade {
     }
 }
 
-/// Returns whether a row with a list of `platforms` applies to a platform.
-pub(super) fn applies_to(wanted: &[String], platform: &str) -> bool {
+/// Returns whether a row with a list of `platforms` applies to a pool.
+pub(super) fn applies_to(wanted: &[String], pool: &Pool<'_>) -> bool {
     // kubeadm is the most likely installer of nodes that show no other.
-    wanted.is_empty()
-        || wanted.iter().any(|name| name == platform || name == "kubeadm" && platform == "unknown")
+    wanted.is_empty() || wanted.iter().any(|name| pool.is(name) || name == "kubeadm" && pool.is("unknown"))
 }
 
 pub(super) fn apply_rules(
@@ -47,8 +47,9 @@ pub(super) fn apply_rules(
     let replicas = LazyCell::new(|| Replicas::of(view));
 
     for row in data.changes() {
-        let Change { kubernetes, platforms: wanted, is_same_for_replicas, rule } = &row.facts;
-        let is_in_use = platforms.in_use().iter().any(|row| applies_to(wanted, &row.name));
+        let Change { kubernetes, platforms: wanted, is_same_for_replicas, spares_forced_pods, rule } =
+            &row.facts;
+        let is_in_use = platforms.pools().iter().any(|pool| applies_to(wanted, pool));
         if !upgrade.reaches_any(kubernetes) || !is_in_use {
             continue;
         }
@@ -60,7 +61,10 @@ pub(super) fn apply_rules(
                 "Pod" => view.get("pods", namespace, name).map_or("", ObjectExt::node_name),
                 _ => return true,
             };
-            wanted.is_empty() || platforms.of(node).is_some_and(|row| applies_to(wanted, &row.name))
+            let Some(pool) = platforms.of(node) else { return wanted.is_empty() };
+
+            let is_forced = kind == "Pod" && pool.grace_period.is_some();
+            applies_to(wanted, pool) && !(is_forced && *spares_forced_pods)
         };
         let findings = if *is_same_for_replicas {
             violations_of_replicas(context, rule, &replicas)

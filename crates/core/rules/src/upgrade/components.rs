@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, Value, yaml};
 use report::Evidence;
 use schema::{feature_gate, is_feature_gate};
+use view::externally_managed::is_virtual_kubelet;
 use view::is_static_pod;
 
 use super::Upgrade;
 use super::command_lines::{CommandLine, command_lines};
-use crate::codes;
 use crate::context::CheckContext;
 use crate::nodes::{BEHIND_MAX, minor};
+use crate::{ControlPlane, Row, codes};
 
 /// kubeadm's ConfigMaps with component configuration: name, key and component.
 const CONFIGURATIONS: [(&str, &str, &str); 2] =
@@ -48,21 +49,26 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         let gates = settings["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
         refused(context, upgrade, config, component, gates.collect());
     }
-
-    old_kubelets(context, upgrade);
 }
 
-fn old_kubelets(context: &mut CheckContext<'_>, upgrade: Upgrade) {
+pub(super) fn old_kubelets(
+    context: &mut CheckContext<'_>,
+    upgrade: Upgrade,
+    control_plane: &Row<ControlPlane>,
+) {
     // The version skew policy allows kubelets older than 1.25 to be only two minor versions behind.
     let to = u64::from(upgrade.to.minor);
-    let oldest = to.saturating_sub(if to < 28 { 2 } else { BEHIND_MAX });
+    let upstream = if to < 28 { 2 } else { BEHIND_MAX };
+    let ControlPlane { title: provider, kubelet_skew, .. } = &control_plane.facts;
+    let oldest = to.saturating_sub(upstream.min(*kubelet_skew));
+    let product = if *kubelet_skew < upstream { provider.as_str() } else { "Kubernetes" };
 
-    for node in context.view().list("nodes") {
+    for node in context.view().list("nodes").filter(|node| !is_virtual_kubelet(node)) {
         let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
         let Some(own) = minor(version).filter(|own| *own < oldest) else { continue };
 
         let title = format!(
-            "kubelet 1.{own} is too old for Kubernetes {}, which requires kubelet 1.{oldest} or later",
+            "kubelet 1.{own} is too old for {product} {}, which requires kubelet 1.{oldest} or later",
             upgrade.to
         );
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use crate::rule_file::upgrade_data::version_range::Version;
 use crate::rule_file::upgrade_data::{
-    AddOn, AddOnChange, Change, DataFile, Platform, Regression, RemovedFlags, RemovedLabel, Row,
+    AddOn, AddOnChange, Change, ControlPlane, DataFile, Platform, Regression, RemovedFlags, RemovedLabel, Row,
 };
 use crate::rule_file::{Owners, RuleSet};
 
@@ -64,6 +64,10 @@ impl<'a> UpgradeData<'a> {
         let built_in: Vec<&Row<T>> = BUILT_IN.upgrade_data().flat_map(of).filter(is_new).collect();
         rows.extend(built_in);
         rows
+    }
+
+    pub(super) fn control_planes(self) -> Vec<&'a Row<ControlPlane>> {
+        self.rows(|file| &file.control_planes)
     }
 
     pub fn platforms(self) -> Vec<&'a Row<Platform>> {

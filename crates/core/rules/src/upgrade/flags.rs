@@ -36,7 +36,8 @@ pub(super) fn judge(
     }
 
     // Users who can restore etcd also run their own kubelets.
-    let is_hidden = platforms.main().facts.restores_etcd && !view.list("nodes").all(shows_kubelet_flags);
+    let is_hidden =
+        platforms.control_plane().facts.restores_etcd && !view.list("nodes").all(shows_kubelet_flags);
     if is_hidden && !of_kubelet.is_empty() {
         context.note(format!(
             "a kubelet of {} does not start with {}; check its command line on the nodes, because the input does not have it",

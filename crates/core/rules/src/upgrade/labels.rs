@@ -27,7 +27,7 @@ pub(super) fn judge(
         // A label that is already gone is the finding `LABEL_GONE`.
         let loses_label = |node: &Value| {
             node.label(label).is_some()
-                && platforms.of(node.name()).is_some_and(|row| applies_to(wanted, &row.name))
+                && platforms.of(node.name()).is_some_and(|pool| applies_to(wanted, pool))
         };
         if !view.list("nodes").any(loses_label) {
             continue;

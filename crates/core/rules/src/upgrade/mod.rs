@@ -15,10 +15,12 @@ mod data;
 mod flags;
 mod helm;
 mod installations;
+mod karpenter;
 mod kube_version;
 mod labels;
 mod objects;
 mod platforms;
+mod pool;
 mod regressions;
 mod removed;
 mod replacement;
@@ -29,6 +31,7 @@ pub use add_on_changes::add_on_change_findings;
 pub use data::UpgradeData;
 pub use objects::{guards_pods, must_admit};
 pub use platforms::{NodePlatforms, UnknownPlatform};
+pub use pool::{Pauses, Pool, Setting};
 pub use replacement::is_label_set_with_kubectl;
 pub use schema::ClusterVersion;
 pub use versions::{InvalidVersion, parse_upgrade_version};
@@ -196,6 +199,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         Err(error) => return context.error(format!("invalid upgrade-readiness.platform: {error}")),
     };
 
+    components::old_kubelets(context, upgrade, platforms.control_plane());
     add_ons::judge(context, upgrade, data, &platforms);
     changes::apply_rules(context, upgrade, data, &platforms);
     flags::judge(context, upgrade, data, &platforms);

@@ -170,7 +170,7 @@ type ManualLabels<'a> = BTreeMap<(&'a str, &'a str), bool>;
 /// `managedFields` show which labels kubectl has set. kubectl omits them from its output, so the only sign in most
 /// files is that other nodes of the same pool lack the label, or have another value.
 fn manual_labels<'a>(nodes: &[&'a Value], platforms: &NodePlatforms<'_>) -> ManualLabels<'a> {
-    let pool_of = |node: &'a Value| platforms.of(node.name()).map_or("", |row| row.facts.pool_of(node));
+    let pool_of = |node: &'a Value| platforms.of(node.name()).map_or("", |pool| pool.name);
     let mut sizes = BTreeMap::<&str, usize>::new();
     let mut carriers = BTreeMap::<_, usize>::new();
     for node in nodes {

@@ -7,18 +7,20 @@ use super::{Blockage, blocked};
 use crate::PlanStep;
 use object::{ObjectExt, Selector, Value};
 use report::{Chapter, Finding, ObjectRef};
+use rules::NodePlatforms;
 use view::View;
 
 /// Adds a finding for each such PDB to the chapter of a simulated upgrade, unless the simulation has found it.
-pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
-    let nodes: Vec<&str> = steps.iter().flat_map(PlanStep::nodes).map(String::as_str).collect();
+pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep], platforms: &NodePlatforms<'_>) {
+    let mut nodes: Vec<&str> = steps.iter().flat_map(PlanStep::nodes).map(String::as_str).collect();
+    nodes.retain(|node| platforms.of_simulated(node).platform.facts.drains);
 
     for budget in view.list("poddisruptionbudgets.policy") {
         let Some(finding) = blocked_by(view, budget, &nodes) else { continue };
 
         if !chapter.findings.iter().any(|known| known.code == finding.code && known.object == finding.object)
         {
-            chapter.findings.push(finding);
+            chapter.findings.push(super::with_effect(finding, platforms));
         }
     }
 }

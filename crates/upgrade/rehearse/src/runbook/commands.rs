@@ -1,13 +1,11 @@
 //! Reads `commands.yaml`, and selects the commands that fit a cluster.
 
 use document::{Document, Fields, Node, Read};
-use object::{ObjectExt, Selector, Value};
-use rules::{NodePlatforms, Parameters};
+use rules::{NodePlatforms, Pool};
 use std::sync::LazyLock;
-use view::View;
 
 /// The name of the commands for an unknown platform.
-const OTHER: &str = "other";
+const OTHER: &str = "unknown";
 const KUBEADM: &str = "kubeadm";
 
 pub(super) static COMMANDS: LazyLock<Commands> = LazyLock::new(|| {
@@ -45,21 +43,10 @@ pub(super) struct PlatformCommands {
     pub(super) name: String,
     /// Each with the day on which it was read.
     pub(super) sources: Vec<String>,
-    /// Parts of a version or of an OS image, such as `-eks-`, that identify the control plane.
-    version_markers: Vec<String>,
-    /// A label of nodes that identifies the control plane. May be empty.
-    cluster_label: String,
-    /// A resource that only this control plane has. May be empty.
-    cluster_resource: String,
-    /// The platform that has the commands for the control plane. May be empty.
-    control_plane_of: String,
     pub(super) emulation: Emulation,
-    /// The platform whose commands these replace, for the nodes that match `node_selector`. May be empty.
-    variant_of: String,
-    node_selector: String,
-    /// The label that names a node's pool. May be empty.
-    pub(super) pool_label: String,
-    /// The pool of nodes without that label. May be empty.
+    /// The only pools that these commands are for. Empty for all.
+    only_pools: Vec<String>,
+    /// The pool of nodes that show none. May be empty.
     pub(super) default_pool: String,
     /// Whether the command for the control plane also drains and upgrades its nodes.
     pub(super) upgrades_control_plane_nodes: bool,
@@ -110,71 +97,32 @@ impl Commands {
         self.find(OTHER).expect("the built-in data has this entry")
     }
 
-    /// Returns the commands for the control plane. Its provider may differ from the platform of the nodes.
-    pub(super) fn of_control_plane(&self, view: &View, platforms: &NodePlatforms<'_>) -> &PlatformCommands {
-        let of_nodes = platforms.in_use().iter().filter(|row| row.name != KUBEADM);
-        let mut of_nodes = of_nodes
-            .filter_map(|row| self.find(&row.name))
-            .map(|own| self.find(&own.control_plane_of).unwrap_or(own));
-        if let Some(found) = of_nodes.find(|platform| platform.control_plane.is_some()) {
-            return found;
-        }
-
-        // Plans of earlier releases name kubeadm for every self-managed cluster, so only detecting it overrides the markers.
-        let has_kubeadm =
-            |platforms: &NodePlatforms<'_>| platforms.in_use().iter().any(|row| row.name == KUBEADM);
-        let no_parameters = Parameters::default();
-        let is_detected =
-            NodePlatforms::of_cluster(view, &no_parameters).is_ok_and(|found| has_kubeadm(&found));
-
-        let marked = self.platforms.iter().find(|platform| !is_detected && platform.is_marked_in(view));
-        marked
-            .or_else(|| self.find(KUBEADM).filter(|_| has_kubeadm(platforms)))
-            .unwrap_or_else(|| self.other())
+    pub(super) fn of_control_plane(&self, platforms: &NodePlatforms<'_>) -> &PlatformCommands {
+        let mut known = platforms.control_plane_rows().iter().filter_map(|row| self.find(&row.name));
+        known.find(|commands| commands.control_plane.is_some()).unwrap_or_else(|| self.other())
     }
 
-    /// Returns the commands with a name that [`Self::of_node`] has chosen.
+    /// Returns the commands with a name that [`Self::of_pool`] has chosen.
     pub(super) fn named(&self, name: &str) -> &PlatformCommands {
         self.find(name).unwrap_or_else(|| self.other())
     }
 
-    /// Returns the commands for a node. kubeadm cannot upgrade the self-managed nodes of another control plane.
-    pub(super) fn of_node(
-        &self,
-        node: &Value,
-        platform: &str,
-        control_plane: &PlatformCommands,
-    ) -> &PlatformCommands {
-        if platform == KUBEADM && control_plane.name != KUBEADM {
+    /// Returns the commands for a pool. kubeadm cannot upgrade the self-managed nodes of another control plane.
+    pub(super) fn of_pool(&self, pool: &Pool<'_>, control_plane: &PlatformCommands) -> &PlatformCommands {
+        if pool.is(KUBEADM) && control_plane.name != KUBEADM {
             return self.other();
         }
 
-        let is_variant = |commands: &&PlatformCommands| {
-            commands.variant_of == platform
-                && Selector::parse(&commands.node_selector)
-                    .is_ok_and(|selector| selector.matches(node.labels()))
+        let fits = |own: &&PlatformCommands| {
+            own.only_pools.is_empty() || own.only_pools.iter().any(|name| name == pool.name)
         };
-        self.platforms.iter().find(is_variant).unwrap_or_else(|| self.named(platform))
-    }
-}
-
-impl PlatformCommands {
-    /// Returns whether a cluster shows that it has this control plane.
-    fn is_marked_in(&self, view: &View) -> bool {
-        let of_nodes = view.list("nodes").flat_map(|node| {
-            ["kubeletVersion", "osImage"].map(|field| node["status"]["nodeInfo"][field].str())
-        });
-        let mut versions = of_nodes.chain(view.kubernetes_version());
-
-        versions.any(|version| self.version_markers.iter().any(|marker| version.contains(marker)))
-            || view.list("nodes").any(|node| node.label(&self.cluster_label).is_some())
-            || !self.cluster_resource.is_empty() && view.count(self.cluster_resource.as_str()) > 0
+        self.find(&pool.platform.name).filter(fits).unwrap_or_else(|| self.named(pool.base))
     }
 }
 
 /// Returns how the control plane of a cluster can emulate the previous version.
-pub(crate) fn emulation_of(view: &View, platforms: &NodePlatforms<'_>) -> Emulation {
-    COMMANDS.of_control_plane(view, platforms).emulation
+pub(crate) fn emulation_of(platforms: &NodePlatforms<'_>) -> Emulation {
+    COMMANDS.of_control_plane(platforms).emulation
 }
 
 fn read(text: &str) -> Read<Commands> {
@@ -215,19 +163,13 @@ fn platform(node: &Node<'_>) -> Read<PlatformCommands> {
     let platform = PlatformCommands {
         name: text(&fields.require("name")?)?,
         sources: sources.iter().map(|source| format!("{source} (checked {checked})")).collect(),
-        version_markers: list(&mut fields, "versionMarkers", text)?,
-        cluster_label: fields.text("clusterLabel")?,
-        cluster_resource: fields.text("clusterResource")?,
-        control_plane_of: fields.text("controlPlaneOf")?,
         emulation: fields.or("emulation", Emulation::Flag, |node| {
             node.word(&[
                 ("endsBeforeNodes", Emulation::EndsBeforeNodes),
                 ("unavailable", Emulation::Unavailable),
             ])
         })?,
-        variant_of: fields.text("variantOf")?,
-        node_selector: fields.text("nodeSelector")?,
-        pool_label: fields.text("poolLabel")?,
+        only_pools: list(&mut fields, "onlyPools", text)?,
         default_pool: fields.text("defaultPool")?,
         upgrades_control_plane_nodes: fields.or("upgradesControlPlaneNodes", false, Node::bool)?,
         before_control_plane: fields.maybe("beforeControlPlane", procedure)?,

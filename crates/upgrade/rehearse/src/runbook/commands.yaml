@@ -52,11 +52,10 @@ finish:
       run: [kubectl version, kubectl get nodes]
     - Resume deployments.
 
+# Each name is that of a control plane or a platform in the upgrade data. A variant without an entry has that of its platform.
 platforms:
   # Any platform, or part of a platform, that has no commands of its own.
-  - name: other
-    # These matter for a plan that names kubeadm, as earlier releases did for every self-managed cluster.
-    versionMarkers: [+k3s, +rke2, +k0s, Talos]
+  - name: unknown
     checked: 2026-12-27
     sources: [https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/]
     controlPlane:
@@ -184,10 +183,7 @@ platforms:
         - *uncordon
 
   - name: eks
-    versionMarkers: [-eks-]
-    clusterLabel: eks.amazonaws.com/compute-type
     emulation: unavailable
-    poolLabel: eks.amazonaws.com/nodegroup
     checked: 2026-12-27
     sources:
       - https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html
@@ -274,7 +270,6 @@ platforms:
         - If EKS rejects the old version, create a node group with the old version, and drain the new nodes.
 
   - name: fargate
-    controlPlaneOf: eks
     checked: 2026-12-27
     sources: [https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html]
     nodes:
@@ -293,7 +288,6 @@ platforms:
           recreate the pods. The pods are down in the meantime.
 
   - name: karpenter
-    poolLabel: karpenter.sh/nodepool
     checked: 2026-12-27
     sources: [https://karpenter.sh/docs/concepts/disruption/]
     beforeControlPlane:
@@ -312,9 +306,9 @@ platforms:
     nodes:
       pool: NodePool
       do:
-        - say: Write down the current node images for a rollback.
+        - say: Unless the provider chooses the node images, write them down for a rollback.
           run: ["kubectl get nodeclaims -l karpenter.sh/nodepool={{pool}} -o custom-columns=NAME:.metadata.name,IMAGE:.status.imageID"]
-        - If the NodeClass pins an image by ID or name, change it to an image for {{minor}}.
+        - If the NodeClass pins an image or a Kubernetes version, change it to one for {{minor}}.
         - say: Remove the budget that the control plane step added. Karpenter then replaces the drifted nodes.
           run: [*resumeDrift]
       check: [*poolVersion]
@@ -325,11 +319,10 @@ platforms:
           run: [kubectl get events --all-namespaces --field-selector reason=DisruptionBlocked]
       rollback:
         - In the NodeClass, pin the images that you wrote down, and remove the budget if you added it again. Karpenter replaces the nodes again.
+        - If the NodeClass cannot pin an image or a version, as in EKS Auto Mode, the nodes go back only with the control plane.
 
   - name: eks-auto-mode
-    variantOf: karpenter
-    nodeSelector: eks.amazonaws.com/compute-type=auto,karpenter.sh/nodepool in (general-purpose,system)
-    poolLabel: karpenter.sh/nodepool
+    onlyPools: [general-purpose, system]
     checked: 2026-12-29
     sources:
       - https://docs.aws.amazon.com/eks/latest/userguide/auto-upgrade.html
@@ -342,7 +335,7 @@ platforms:
     nodes:
       pool: NodePool
       do:
-        - say: Watch EKS Auto Mode replace the nodes, which it does by itself and within the PDBs.
+        - say: Watch EKS Auto Mode replace the nodes, which it does by itself. A PDB delays a node by up to 24 hours.
           run: ["kubectl get nodeclaims -l karpenter.sh/nodepool={{pool}} --watch"]
       check: [*poolVersion]
       stop:
@@ -352,8 +345,6 @@ platforms:
         - You cannot choose the version of these nodes. They follow the control plane, so use its rollback.
 
   - name: eks-self-managed
-    controlPlaneOf: eks
-    poolLabel: alpha.eksctl.io/nodegroup-name
     checked: 2026-12-29
     sources: [https://docs.aws.amazon.com/eks/latest/userguide/update-workers.html]
     nodes:
@@ -380,9 +371,7 @@ platforms:
             - eksctl delete nodegroup --region {{REGION}} --cluster {{CLUSTER}} --name {{NEW_POOL}}
 
   - name: gke
-    versionMarkers: [-gke.]
     emulation: endsBeforeNodes
-    poolLabel: cloud.google.com/gke-nodepool
     checked: 2026-12-27
     sources:
       - https://cloud.google.com/sdk/gcloud/reference/container/clusters/upgrade
@@ -454,9 +443,25 @@ platforms:
         - say: If the upgrade has finished, install the old version. This replaces the nodes again.
           run: ["gcloud container clusters upgrade {{CLUSTER}} --location {{LOCATION}} --node-pool {{pool}} --cluster-version {{nodeVersion}}"]
 
+  - name: gke-autopilot
+    checked: 2027-01-01
+    sources:
+      - https://cloud.google.com/kubernetes-engine/docs/concepts/cluster-upgrades-autopilot
+      - https://cloud.google.com/kubernetes-engine/docs/how-to/extended-duration-pods
+    nodes:
+      pool: Autopilot group
+      warnings:
+        - GKE decides when this step starts, which may be after your window. A pod with an extended run time delays its node by up to 7 days.
+      do:
+        - say: Watch GKE replace the nodes. You cannot upgrade them yourself.
+          run: [kubectl get nodes --watch]
+      check: [*poolVersion]
+      stop:
+        - You cannot cancel this step. To postpone it, add a maintenance exclusion to the cluster beforehand.
+      rollback:
+        - You cannot choose the version of these nodes. Fix the problem, or move the workloads to another cluster.
+
   - name: aks
-    poolLabel: kubernetes.azure.com/agentpool
-    clusterLabel: kubernetes.azure.com/cluster
     emulation: unavailable
     checked: 2026-12-27
     sources:
@@ -487,7 +492,6 @@ platforms:
           run: ["az aks nodepool rollback --resource-group {{RESOURCE_GROUP}} --cluster-name {{CLUSTER}} --name {{pool}}"]
 
   - name: openshift
-    clusterResource: clusterversions.config.openshift.io
     emulation: unavailable
     defaultPool: worker
     upgradesControlPlaneNodes: true
@@ -704,7 +708,6 @@ platforms:
 
   # `kops reconcile cluster` performs the same steps, but without a pause between them.
   - name: kops
-    poolLabel: kops.k8s.io/instancegroup
     upgradesControlPlaneNodes: true
     checked: 2026-12-29
     sources:

@@ -6,13 +6,12 @@ use crate::waves::waves;
 use crate::{ClusterPart, Forecast, Plan, PlanStep, Release};
 use object::{ObjectExt, Value};
 use report::{Chapter, Gap, GapKind};
-use rules::NodeUpgrade;
-use rules::codes;
+use rules::{NodeUpgrade, Pauses, Pool, codes};
 use std::collections::BTreeSet;
 use view::View;
 use view::externally_managed::{is_fargate_node, is_virtual_node};
+use view::node_autoscalers::karpenter_pool;
 
-/// Returns the gaps. All claims depend on each of them.
 pub(super) fn gaps(
     cluster: &Cluster<'_>,
     has_stages: bool,
@@ -33,6 +32,11 @@ pub(super) fn gaps(
         gaps.extend(of_steps(plan, forecast));
         gaps.extend(of_nodes(view, plan));
         gaps.extend(of_platform(cluster, chapters));
+
+        for pool in cluster.platforms.pools() {
+            gaps.extend(of_karpenter(view, pool));
+            gaps.extend(of_parallelism(plan, pool));
+        }
     } else {
         gaps.push(Gap::new(GapKind::NotSimulated, "an upgrade", "the plan does not change the version"));
     }
@@ -74,7 +78,7 @@ fn of_platform(cluster: &Cluster<'_>, chapters: &[Chapter]) -> Vec<Gap> {
 
     let losses = [codes::UPGRADE_LOCAL_DATA_LOST, codes::UPGRADE_POD_PINNED, codes::UPGRADE_NODE_LABEL_LOST];
     let mut findings = chapters.iter().flat_map(Chapter::unranked_findings);
-    let is_unknown = cluster.platforms.in_use().iter().any(|row| row.facts.nodes == NodeUpgrade::Unknown);
+    let is_unknown = cluster.platforms.pools().iter().any(|pool| pool.upgrade() == NodeUpgrade::Unknown);
     if is_unknown && findings.any(|finding| losses.iter().any(|code| finding.code == *code)) {
         let reason = "the platform is unknown; name it with --platform";
         gaps.push(Gap::new(GapKind::NotSimulated, "replacement of nodes", reason));
@@ -86,6 +90,50 @@ fn of_platform(cluster: &Cluster<'_>, chapters: &[Chapter]) -> Vec<Gap> {
         gaps.push(Gap::new(GapKind::NotSimulated, "the upgrade without emulation", reason));
     }
     gaps
+}
+
+/// Returns why Karpenter may never replace the nodes of a pool.
+fn of_karpenter(view: &View, pool: &Pool<'_>) -> Option<Gap> {
+    let is_provisioned = |name: &&str| view.get("nodes", "", name).and_then(karpenter_pool).is_some();
+    let lacks_own_label = pool.label.is_some() && pool.name.is_empty() && !pool.is("karpenter");
+
+    let (reason, remedy) = match pool.pauses {
+        Pauses::Unknown => (
+            "its NodePool was not read, and may have a disruption budget of 0 nodes",
+            "add the output of `kubectl get nodepools,nodeclaims -o yaml` to the input, or get permission to list them",
+        ),
+        Pauses::Lasting => (
+            "its scheduled disruption budgets allow 0 nodes for at least the next month",
+            "during the upgrade, allow at least one node for the reason Drifted in spec.disruption.budgets",
+        ),
+        Pauses::Invalid => (
+            "a disruption budget of 0 nodes has an invalid schedule or duration",
+            "correct spec.disruption.budgets in the NodePool",
+        ),
+        _ if lacks_own_label && pool.nodes.iter().any(is_provisioned) => (
+            "its nodes belong to Karpenter, whose budgets and annotations were not checked",
+            "omit --platform and the plan's `platform`, and migrate any Provisioners to NodePools",
+        ),
+        _ => return None,
+    };
+    Some(Gap::new(GapKind::NotVerified, format!("the upgrade of pool {}", pool.id()), reason).remedy(remedy))
+}
+
+/// Returns a gap if a pool is known to take more nodes at a time than any step of the plan.
+fn of_parallelism(plan: &Plan, pool: &Pool<'_>) -> Option<Gap> {
+    let at_once = pool.at_once.value.filter(|_| !pool.at_once.is_assumed)?;
+
+    let own: BTreeSet<&str> = pool.nodes.iter().copied().collect();
+    let in_step = |step: &PlanStep| step.nodes().iter().filter(|node| own.contains(node.as_str())).count();
+    let simulated = plan.steps.iter().map(in_step).max().filter(|most| (1..at_once).contains(most))?;
+
+    let subject = format!("{at_once} nodes of pool {} at a time", pool.id());
+    let reason = format!("the plan takes at most {simulated}, so there may be more downtime");
+    let gap = Gap::new(GapKind::NotSimulated, subject, reason)
+        .remedy(format!("list {at_once} of its nodes in one step of the plan"));
+
+    // With surge nodes and evictions, every pod has room and PDBs hold. A short downtime does not change the decision.
+    Some(if pool.surge.value && pool.platform.facts.drains { gap.affecting_no_claim() } else { gap })
 }
 
 fn of_steps(plan: &Plan, forecast: &Forecast) -> Vec<Gap> {

@@ -10,13 +10,13 @@ pub(crate) use commands::{Emulation, emulation_of};
 
 use crate::codes;
 use crate::forecast::service_downtimes;
-use crate::platform::after_blocked_drain;
+use crate::platform::{self, after_blocked_drain};
 use crate::{DurationRange, Forecast, LossyEviction, Minor, Plan, PlanError, PlanStep};
 use commands::{COMMANDS, PlatformCommands};
 use object::{ObjectExt, Value};
 use report::runbook::{Downtime, Instruction, Runbook, Step};
 use report::{Chapter, Code, ObjectRef, plural};
-use rules::{NodePlatforms, NodeUpgrade, UpgradeData};
+use rules::{AfterTimeout, NodeUpgrade, Pauses, Pool};
 use stages::{Cluster, Stage, Target};
 use std::collections::BTreeSet;
 use values::{Values, Variables};
@@ -42,10 +42,9 @@ pub fn runbook(
     forecast: &Forecast,
     context: Option<&str>,
 ) -> Result<Runbook, PlanError> {
-    let platforms = NodePlatforms::of_cluster(view, &plan.parameters)?;
-    let control_plane = COMMANDS.of_control_plane(view, &platforms);
-    let rows = UpgradeData::of(plan.parameters.rules()).platforms();
-    let restores_etcd = rows.iter().any(|row| row.name == control_plane.name && row.facts.restores_etcd);
+    let platforms = plan.platforms(view)?;
+    let control_plane = COMMANDS.of_control_plane(&platforms);
+    let restores_etcd = platforms.control_plane().facts.restores_etcd;
     let cluster = Cluster { view, plan, platforms, control_plane };
     let stages = cluster.stages(forecast);
     let values = Values::of_cluster(view, context, restores_etcd);
@@ -73,6 +72,7 @@ pub fn runbook(
     }
     let mut assumptions = forecast.assumptions.clone();
     if stages.iter().any(|stage| matches!(stage.target, Target::Pool { .. })) {
+        assumptions.extend(platform::describe(&cluster.platforms, plan));
         assumptions.push(
             "The simulation drained the nodes in the order of the plan, and each pool has its share of those times. The platform \
              chooses its own order within a pool, so a downtime can move to another step."
@@ -137,8 +137,8 @@ impl Writer<'_> {
             }
             Target::Pool { platform, .. } | Target::Wave { platform, .. } => {
                 let commands = COMMANDS.named(platform);
-                if let Target::Pool { name, .. } = stage.target {
-                    values = values.with_pool(&commands.pool_label, name);
+                if let Target::Pool { label, name, .. } = stage.target {
+                    values = values.with_pool(label, name);
                 }
                 step.title = node_title(stage, commands, &nodes);
                 values.set_nodes(self.cluster.view, self.cluster.plan, &nodes);
@@ -165,6 +165,7 @@ impl Writer<'_> {
         step.warnings
             .extend(emulated.and_then(|version| emulation_warning(control_plane.emulation, version)));
 
+        step.subject = self.cluster.subject_of(stage);
         add_forecast(&mut step, stage);
         self.add_node_risks(&mut step, stage, &nodes, is_first_version);
         step
@@ -173,10 +174,45 @@ impl Writer<'_> {
     /// Adds the instructions that keep pools from following the control plane at once.
     fn hold_pools(&mut self, step: &mut Step, control_plane: &Stage<'_>, values: &Values) {
         for stage in self.stages.iter().filter(|stage| stage.to == control_plane.to) {
-            let Target::Pool { platform, name } = stage.target else { continue };
+            let Target::Pool { platform, label, name } = stage.target else { continue };
             let commands = COMMANDS.named(platform);
             if let Some(procedure) = &commands.before_control_plane {
-                values.with_pool(&commands.pool_label, name).fill(step, procedure, &mut self.variables);
+                values.with_pool(label, name).fill(step, procedure, &mut self.variables);
+            }
+        }
+    }
+
+    /// Adds the pods that a pool does not evict, and what keeps it from replacing a node.
+    fn add_pool_risks(&self, step: &mut Step, pool: &Pool<'_>, nodes: &[&Value]) {
+        let view = self.cluster.view;
+        let names: BTreeSet<&str> = nodes.iter().map(|node| node.name()).collect();
+
+        if pool.pauses == Pauses::Scheduled {
+            let pause =
+                "A scheduled budget of 0 nodes pauses this step. Its duration does not include the pauses.";
+            step.warnings.push(pause.to_owned());
+        }
+        step.is_blocked |= pool.pauses == Pauses::Lasting;
+
+        let pods = names.iter().flat_map(|node| view.pods_on_node(node));
+        let deletion = pods
+            .filter(|pod| steps::is_evicted_by_drain(pod))
+            .find_map(|pod| platform::without_eviction(pool, pod));
+        step.warnings.extend(deletion.map(|text| format!("The {text}.")));
+
+        let is_here = |object: &ObjectRef| match object.kind.as_str() {
+            "NodePool" => pool.is_of_karpenter() && object.name == pool.name,
+            "Node" => names.contains(object.name.as_str()),
+            _ => view
+                .get("pods", &object.namespace, &object.name)
+                .is_some_and(|pod| names.contains(pod.node_name())),
+        };
+        for finding in self.chapters.iter().flat_map(Chapter::unranked_findings) {
+            if finding.code == rules::codes::UPGRADE_REPLACEMENT_BLOCKED
+                && finding.affected.iter().chain([&finding.object]).any(is_here)
+            {
+                step.warnings.push(format!("{} {}.", finding.object, finding.title));
+                step.is_blocked = true;
             }
         }
     }
@@ -184,9 +220,9 @@ impl Writer<'_> {
     /// Adds blocked drains and what the drains lose. Pods are only named for the first version, because later they have moved.
     fn add_node_risks(&self, step: &mut Step, stage: &Stage<'_>, nodes: &[&Value], names_pods: bool) {
         let Cluster { view, platforms, .. } = self.cluster;
-        let Some(platform) = nodes.first().and_then(|node| platforms.of(node.name())) else { return };
+        let Some(pool) = nodes.first().and_then(|node| platforms.of(node.name())) else { return };
 
-        if platform.facts.nodes == NodeUpgrade::PerPod {
+        if pool.upgrade() == NodeUpgrade::PerPod {
             step.warnings.push("The restarts were not simulated.".to_owned());
         } else if !stage.unplanned.is_empty() {
             let names: Vec<&str> = stage.unplanned.iter().map(|node| node.name()).collect();
@@ -216,12 +252,15 @@ impl Writer<'_> {
                 };
                 step.warnings.push(format!(
                     "In the simulation, a drain did not finish{cause}: {}.",
-                    after_blocked_drain(&platform.facts)
+                    after_blocked_drain(pool)
                 ));
+                step.is_blocked = pool.after_timeout.value != AfterTimeout::Force;
             }
         }
 
-        let disks = match platform.facts.nodes {
+        self.add_pool_risks(step, pool, nodes);
+
+        let disks = match pool.upgrade() {
             NodeUpgrade::Replaced | NodeUpgrade::Reimaged => {
                 Some("The disks of the nodes are deleted, with all local and hostPath data.")
             }
@@ -282,6 +321,7 @@ fn add_forecast(step: &mut Step, stage: &Stage<'_>) {
     step.duration = Some(pair(
         stage.forecasts.iter().fold(DurationRange::default(), |sum, forecast| sum + forecast.duration),
     ));
+    step.expected = stage.forecasts.iter().map(|forecast| forecast.expected).sum();
     step.downtimes.extend(service_downtimes(&stage.forecasts).into_iter().map(|(downtime, _)| Downtime {
         service: downtime.subject.object.full_name(),
         duration: pair(downtime.duration),

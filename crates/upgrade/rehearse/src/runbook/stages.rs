@@ -5,10 +5,11 @@
 
 use super::commands::{COMMANDS, PlatformCommands};
 use crate::waves::waves;
-use crate::{ClusterPart, Downtime, DurationRange, Forecast, Plan, PlanStep, Release, StepForecast};
+use crate::{ClusterPart, Downtime, Forecast, Plan, PlanStep, Release, StepForecast};
 use object::{ObjectExt, Selector, Value};
 use rules::NodePlatforms;
 use std::collections::BTreeSet;
+use std::time::Duration;
 use view::View;
 use view::externally_managed::{is_fargate_node, is_virtual_node};
 
@@ -24,6 +25,7 @@ pub(super) enum Target<'a> {
     /// A pool of a platform. Its name is empty if it is unknown.
     Pool {
         platform: &'a str,
+        label: Option<&'a str>,
         name: &'a str,
     },
     /// The nodes of a platform without pools, in the plan's step with this index.
@@ -168,18 +170,53 @@ impl<'a> Cluster<'a> {
             let hosts: Vec<&str> = hosts.filter(|host| wave.iter().any(|name| name == host)).collect();
             hosts.is_empty() || hosts.into_iter().any(is_own)
         };
-        let share = nodes.len() as f64 / wave.len() as f64;
-        let DurationRange { shortest, longest } = forecast.duration;
+
+        let all: Duration = forecast.by_node.values().sum();
+        let own: Duration = nodes.iter().filter_map(|node| forecast.by_node.get(node.name())).sum();
+        let share =
+            if all.is_zero() { nodes.len() as f64 / wave.len() as f64 } else { own.div_duration_f64(all) };
+
         StepForecast {
-            duration: DurationRange { shortest: shortest.mul_f64(share), longest: longest.mul_f64(share) },
+            duration: forecast.duration.scaled(share),
+            expected: forecast.expected.mul_f64(share),
             downtimes: forecast.downtimes.iter().filter(is_caused_here).cloned().collect(),
             ..forecast.clone()
         }
     }
 
+    /// Returns what the time of a stage is spent on.
+    pub(super) fn subject_of(&self, stage: &Stage<'_>) -> String {
+        let pool = match (stage.target, stage.nodes.first()) {
+            (Target::ControlPlane | Target::Apis, _) => return "the control plane".to_owned(),
+            (Target::AddOns | Target::OwnAddOns(_), _) => return "the add-ons".to_owned(),
+            (_, node) => node.and_then(|node| self.platforms.of(node.name())),
+        };
+        let Some((pool, at_once)) = pool.and_then(|pool| Some((pool, pool.at_once.value?))) else {
+            return "the nodes".to_owned();
+        };
+
+        let mut pods = pool.nodes.iter().flat_map(|node| self.view.pods_on_node(node));
+        let is_held = |pod: &Value| {
+            let delay = pool.deletes_after(pod).or(pool.evicts_after(pod, self.view.now()));
+            delay > Some(Duration::ZERO) && steps::is_evicted_by_drain(pod)
+        };
+        let held = if pool.is_of_karpenter() && pods.any(is_held) {
+            ", delayed by karpenter.sh/do-not-disrupt"
+        } else {
+            ""
+        };
+
+        let assuming = if pool.at_once.is_assumed { "assuming " } else { "" };
+        format!(
+            "pool {} ({}, {assuming}{at_once} at a time{held})",
+            pool.id(),
+            report::plural(pool.nodes.len(), "node")
+        )
+    }
+
     fn target_of(&self, node: &'a Value, step: Option<usize>) -> Target<'a> {
-        let platform = self.platforms.of(node.name()).unwrap_or(self.platforms.main());
-        let commands = COMMANDS.of_node(node, &platform.name, self.control_plane);
+        let pool = self.platforms.of_simulated(node.name());
+        let commands = COMMANDS.of_pool(pool, self.control_plane);
         if commands.upgrades_control_plane_nodes && NodePlatforms::is_control_plane(node) {
             Target::ControlPlane
         } else if commands.nodes.pool.is_empty() {
@@ -187,7 +224,8 @@ impl<'a> Cluster<'a> {
         } else {
             Target::Pool {
                 platform: &commands.name,
-                name: node.label(&commands.pool_label).unwrap_or(&commands.default_pool),
+                label: pool.label,
+                name: if pool.name.is_empty() { &commands.default_pool } else { pool.name },
             }
         }
     }

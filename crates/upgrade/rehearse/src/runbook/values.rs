@@ -123,9 +123,9 @@ impl Values {
         self.set("nodeMinor", [release.minor]);
     }
 
-    pub(super) fn with_pool(&self, label: &str, pool: &str) -> Self {
+    pub(super) fn with_pool(&self, label: Option<&str>, pool: &str) -> Self {
         let mut values = self.clone();
-        values.set("poolLabel", [label]);
+        values.set("poolLabel", label);
         values.set_or_variable("pool", Some(pool), "POOL");
         values
     }

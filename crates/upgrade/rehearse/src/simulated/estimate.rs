@@ -1,31 +1,32 @@
-//! Turns a simulated step into ranges of durations.
+//! Turns a simulated step into its forecast.
 //!
 //! In a simulation, pods start and stop in their shortest times, and a node is upgraded at once. That gives the lower bounds. The
 //! upper bounds add what the pods and the platform may need beyond that.
 
+use super::durations::StepTime;
 use super::minor_upgrade::SimulatedStep;
 use super::runner::{Runner, drain_of};
 use super::sample::OmittedOutage;
 use crate::pod_times::{PodTimes, UNMEASURED_START};
-use crate::{ClusterPart, Downtime, DurationRange, StepForecast};
+use crate::{Downtime, DurationRange, StepForecast};
 use object::{CollectMap, ObjectExt, Value};
 use report::{ObjectRef, duration, plural};
 use rules::harm::{Availability, Harm, Outage};
-use rules::{NodeUpgrade, Platform};
-use std::collections::BTreeMap;
+use rules::{NodeUpgrade, Pool};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
 
 /// How long the controllers, the kubelet and kube-proxy of a busy cluster may add to the replacement of a pod.
-const OVERHEAD: Duration = Duration::from_secs(10);
+pub(super) const OVERHEAD: Duration = Duration::from_secs(10);
 /// How long a node without cached images may take to pull those of a pod.
 const IMAGE_PULL: Duration = Duration::from_secs(60);
 
 /// The pods of one workload that a step replaces.
-struct ReplacedPods<'a> {
-    example: &'a Value,
-    count: u32,
-    times: PodTimes,
+pub(super) struct ReplacedPods<'a> {
+    pub(super) example: &'a Value,
+    pub(super) count: u32,
+    pub(super) times: PodTimes,
 }
 
 impl Runner<'_> {
@@ -34,28 +35,11 @@ impl Runner<'_> {
         let before = done.began_on.state.view();
         let after = done.ended_on.state.view();
 
-        let mut nodes = &[][..];
-        let mut node_time = DurationRange::default();
-        let duration = if let ClusterPart::Nodes(wave) = &done.step.part {
-            nodes = wave;
-            let duration;
-            (duration, node_time) = self.estimate_wave(done, wave, &before);
-            duration
+        let nodes = done.step.nodes();
+        let StepTime { total, by_node, cordoned } = if nodes.is_empty() {
+            self.time_of_restarts(&done.step.part, &before, &after)
         } else {
-            let is_gone = |pod: &&Value| {
-                after.get("pods", pod.namespace(), pod.name()).is_none_or(|now| now.uid() != pod.uid())
-            };
-            let restarts =
-                self.replaced(&before, before.list("pods").filter(is_gone)).into_values().map(|pods| {
-                    let PodTimes { start, stop, .. } = pods.times;
-                    let one = start + stop;
-                    DurationRange { longest: one.longest.saturating_mul(pods.count), ..one }
-                });
-            let restarts = restarts.fold(DurationRange::default(), DurationRange::later);
-            match done.step.part {
-                ClusterPart::ApiServers | ClusterPart::Apis => restarts + self.control_plane_time(),
-                _ => restarts + DurationRange { shortest: Duration::ZERO, longest: OVERHEAD },
-            }
+            self.time_of_wave(done, &before)
         };
 
         let backlog = self.backlog(nodes);
@@ -78,7 +62,7 @@ impl Runner<'_> {
             let elsewhere =
                 ready.iter().filter(|pod| nodes.iter().all(|node| node != pod.node_name())).count();
             if ready.len() >= outage.subject.needed && elsewhere < outage.subject.needed {
-                duration = duration + node_time;
+                duration = duration + cordoned;
             }
 
             let downtime = Downtime::of(outage, duration);
@@ -92,7 +76,9 @@ impl Runner<'_> {
             nodes.iter().any(|node| drain_of(&done.run, node).is_some_and(|drain| drain.failure.is_some()));
         StepForecast {
             name: done.name.clone(),
-            duration,
+            duration: total.range,
+            expected: total.expected,
+            by_node,
             is_blocked,
             is_drain: !nodes.is_empty(),
             downtimes: downtimes.into_values().collect(),
@@ -123,59 +109,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Returns the duration of a wave, and how much longer than in the simulation one of its nodes stays cordoned.
-    fn estimate_wave(
-        &self,
-        done: &SimulatedStep<'_>,
-        nodes: &[String],
-        before: &View,
-    ) -> (DurationRange, DurationRange) {
-        let (mut slowest, mut cordoned, mut ready) =
-            <(DurationRange, DurationRange, DurationRange)>::default();
-        let mut one_by_one = Duration::ZERO;
-        let whole = self.sample.map_or(before, |sample| sample.whole);
-
-        for node in nodes {
-            let platform = &self.platforms.of(node).unwrap_or(self.platforms.main()).facts;
-            let evicted = before.pods_on_node(node).filter(|pod| steps::is_evicted_by_drain(pod));
-            let omitted = self.sample.into_iter().flat_map(|sample| sample.pods_on(node));
-
-            let mut extra = Duration::ZERO;
-            for pods in self.replaced(whole, evicted.chain(omitted)).into_values() {
-                let PodTimes { start, stop, .. } = pods.times;
-                // A PDB makes each eviction wait for the replacement of the previous pod.
-                let waits =
-                    if pods.count > 1 && has_budget(whole, pods.example) { pods.count - 1 } else { 0 };
-                extra = extra.max(stop.width() + start.width().saturating_mul(waits));
-                ready = ready.later(start);
-            }
-            let drain = drain_of(&done.run, node).and_then(|drain| drain.at).unwrap_or_default();
-            let extra = extra.min(self.plan.drain_timeout.saturating_sub(drain));
-            let added = DurationRange { shortest: Duration::ZERO, longest: extra } + self.node_time(platform);
-            cordoned = cordoned.later(added);
-            slowest = slowest.later(DurationRange::exactly(drain) + added);
-            one_by_one += drain + added.longest;
-        }
-        let at_once = self.platforms.main().facts.nodes_at_once(self.input.count("nodes"));
-        let omitted =
-            self.sample.map(|sample| sample.drain_time(nodes) + sample.backlog(nodes)).unwrap_or_default();
-        let longest = slowest.longest.max(one_by_one / u32::try_from(at_once).unwrap_or(u32::MAX))
-            + omitted
-            + ready.longest;
-        (DurationRange { shortest: slowest.shortest.max(ready.shortest), longest }, cordoned)
-    }
-
-    fn node_time(&self, platform: &Platform) -> DurationRange {
-        self.plan.node_time.map_or(range(platform.node_time), DurationRange::exactly)
-    }
-
-    fn control_plane_time(&self) -> DurationRange {
-        let assumed = range(self.platforms.main().facts.control_plane_time);
-        self.plan.control_plane_time.map_or(assumed, DurationRange::exactly)
-    }
-
     /// Groups pods by workload. Their longest start-up time includes what the cluster may add.
-    fn replaced<'v>(
+    pub(super) fn replaced<'v>(
         &self,
         view: &View,
         pods: impl Iterator<Item = &'v Value>,
@@ -198,12 +133,11 @@ impl Runner<'_> {
     }
 
     fn has_new_disks(&self) -> bool {
-        !matches!(self.platforms.main().facts.nodes, NodeUpgrade::InPlace | NodeUpgrade::Unknown)
+        self.platforms.pools().iter().any(Pool::gets_new_disks)
     }
 
     /// Returns what the estimates assume.
     pub(super) fn assumptions(&self) -> Vec<String> {
-        let platform = &self.platforms.main().facts;
         let (measured, all) = self.times.measured();
         let mut start = format!(
             "Start-up times come from the pods' statuses for {measured} of {}.",
@@ -221,13 +155,18 @@ impl Runner<'_> {
         } else {
             String::new()
         };
+
+        let machines = self.platforms.pools().iter().filter(|pool| pool.upgrade() != NodeUpgrade::PerPod);
+        let node_times: BTreeSet<String> = machines
+            .map(|pool| format!(", and a node of {} {}", pool.platform.facts.title, self.node_time(pool)))
+            .collect();
         let nodes = format!(
-            "The control plane is assumed to take {}, and a drained node {}; if you know these times, set \
-             controlPlaneTime and nodeTime in the plan. The longest window assumes {} at a time. Soak times are not included.",
+            "The control plane is assumed to take {}{}. The expected window takes the middle of each range, and one pool after \
+             another. To correct these times or the assumed settings, set controlPlaneTime, nodeTime or pools in the plan.",
             self.control_plane_time(),
-            self.node_time(platform),
-            plural(platform.nodes_at_once(self.input.count("nodes")), "node"),
+            String::from_iter(node_times),
         );
+
         let stop = format!(
             "The cluster is assumed to add up to {} to a start{pull}. A shutdown takes between the preStop hook and the grace period.",
             duration::rounded_up(OVERHEAD)
@@ -248,12 +187,4 @@ impl ReplacedPods<'_> {
         let stop = if waits_for_shutdown { self.times.stop.width() } else { Duration::ZERO };
         DurationRange { shortest: Duration::ZERO, longest: self.times.start.width() + stop }
     }
-}
-
-fn range((shortest, longest): (Duration, Duration)) -> DurationRange {
-    DurationRange { shortest, longest }
-}
-
-fn has_budget(view: &View, pod: &Value) -> bool {
-    crate::blocked_drains::budgets_of(view, pod).next().is_some()
 }

@@ -1,16 +1,17 @@
 //! The forward steps of the upgrade to one minor version, and their comparison with a control run.
 
 use super::runner::{ClusterCopy, INVARIANTS, Runner, Simulation, UNDISTURBED, took};
-use crate::blocked_drains::BlockedDrains;
+use crate::blocked_drains::{BlockedDrains, with_effect};
 use crate::findings::{self, ControlBaseline};
-use crate::platform::after_blocked_drain;
+use crate::platform::without_eviction;
 use crate::smoke_tests::{self, SmokeTestResult};
 use crate::{ClusterPart, Downtime, PlanStep, StepForecast, addons, forecast, format, outages};
-use object::value;
+use object::{ObjectExt, value};
 use report::Finding;
 use rules::harm::Availability;
 use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The progress of the upgrade to one minor version.
@@ -161,7 +162,10 @@ impl<'a> MinorUpgrade<'a> {
         }
         let seen = match &step.part {
             ClusterPart::Nodes(nodes) => {
+                let is_drained =
+                    |node: &String| self.runner.platforms.of_simulated(node).platform.facts.drains;
                 match self.blocked.note(run, [&began_on.state.view(), &ended_on.state.view()], nodes) {
+                    0 if !nodes.iter().any(is_drained) => "upgraded without a drain".to_owned(),
                     0 => "drained and uncordoned".to_owned(),
                     _ if nodes.len() == 1 => "could not be drained".to_owned(),
                     stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
@@ -213,6 +217,26 @@ impl<'a> MinorUpgrade<'a> {
         seen
     }
 
+    /// Tells the findings about downtimes where a PDB does not help.
+    fn explain_deletions(&self, findings: &mut [Finding]) {
+        let before = self.before.state.view();
+        let mut availability = Availability::of(&before);
+
+        for finding in findings {
+            let affected: BTreeSet<_> = finding.affected.iter().collect();
+            let downtimes = self.forecasts.iter().flat_map(|step| &step.downtimes);
+
+            let mut reasons = BTreeSet::new();
+            for downtime in downtimes.filter(|downtime| affected.contains(&downtime.subject.object)) {
+                for pod in availability.pods(&downtime.subject) {
+                    reasons
+                        .extend(without_eviction(self.runner.platforms.of_simulated(pod.node_name()), pod));
+                }
+            }
+            finding.consequences.extend(reasons);
+        }
+    }
+
     /// Returns all findings, and the estimates of the steps.
     pub(super) fn finish(mut self, control: &ControlRun) -> (Vec<Finding>, Vec<StepForecast>) {
         let new = self.new_failures(control, &self.copy);
@@ -228,13 +252,14 @@ impl<'a> MinorUpgrade<'a> {
         }
 
         let totals = forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total);
-        let harmed = outages::findings(totals.collect(), &new, sample.map_or(&end, |sample| sample.whole));
+        let mut harmed =
+            outages::findings(totals.collect(), &new, sample.map_or(&end, |sample| sample.whole));
+        self.explain_deletions(&mut harmed);
 
-        let consequence = after_blocked_drain(&self.runner.platforms.main().facts);
         let findings = self
             .findings
             .into_iter()
-            .chain(self.blocked.findings().map(|finding| finding.because(&consequence)))
+            .chain(self.blocked.findings().map(|finding| with_effect(finding, self.runner.platforms)))
             .chain(harmed)
             .chain(new);
         (findings.collect(), self.forecasts)

@@ -4,6 +4,7 @@
 //! no findings.
 
 mod claims;
+mod durations;
 mod estimate;
 mod minimize;
 mod minor_upgrade;
@@ -13,13 +14,14 @@ pub(crate) mod progress;
 mod rollback;
 pub(crate) mod runner;
 pub(crate) mod sample;
+mod surge;
 pub(crate) mod unknown_version;
 pub(crate) mod upgrade;
 mod user_rules;
 
 use crate::pod_times::WorkloadTimes;
-use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, platform};
-use object::{CollectMap, ObjectExt, Value};
+use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast};
+use object::CollectMap;
 use progress::ProgressCounter;
 use report::claims::Event;
 use report::runbook::Runbook;
@@ -69,7 +71,9 @@ impl RehearsalResult {
 
         let (shortest, longest) = runbook.window();
         if let Some(first) = self.chapters.first_mut().filter(|_| !runbook.steps.is_empty()) {
-            for (bound, time) in [("at least", shortest), ("at most", longest)] {
+            for (bound, time) in
+                [("at least", shortest), ("at most", longest), ("expected", runbook.expected_window())]
+            {
                 let minutes = time.as_secs().div_ceil(60) as f64;
                 first.figures.push(Figure::new(format!("maintenance window, {bound}"), minutes, "min"));
             }
@@ -123,29 +127,15 @@ pub fn rehearse_copy(
     let managers: BTreeMap<Release, RealControllerManager> =
         releases.into_iter().filter_map(|release| Some((release, managers(release)?))).collect_map();
 
-    let waves = plan.steps.iter().filter_map(|step| match &step.part {
-        ClusterPart::Nodes(nodes) => Some(nodes.as_slice()),
-        _ => None,
-    });
-    let platforms = &rules::NodePlatforms::of_cluster(view, &plan.parameters)?;
-    let surge_pool = |node: &Value| {
-        let platform = platforms.of(node.name()).filter(|row| row.facts.surge)?;
-        let mut labels = node.labels().clone();
-        for key in platform::lost_labels(view, node.name()) {
-            labels.remove(&[key]);
-        }
-        Some((platform.facts.pool_of(node).to_owned(), labels))
-    };
-
-    let waves: Vec<&[String]> = waves.collect();
-    let unverified_surge = unverified_surge(&copy, &waves);
+    let platforms = &plan.platforms(view)?;
+    let (copy, unverified_surge) = surge::add_nodes(copy, view, plan, platforms);
 
     let times = &WorkloadTimes::of_cluster(view);
-    let copy = copy.with_surge_nodes(&waves, surge_pool).with_start_times(times.shortest_starts());
+    let copy = copy.with_start_times(times.shortest_starts());
 
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::SETTLE + times.slowest_start();
-    let parts = seeds.len() * upgrade::parts(view, plan, platforms.main().facts.restores_etcd);
+    let parts = seeds.len() * upgrade::parts(view, plan, platforms.control_plane().facts.restores_etcd);
 
     let rehearse_all = |sample: Option<&Sample<'_>>| {
         let (state, _) = sample.map_or(&copy, |sample| &sample.state).at(plan.from.api());
@@ -171,7 +161,7 @@ pub fn rehearse_copy(
 
     let whole = copy.view();
     let is_wanted = !plan.simulates_every_pod && Sample::suits(&whole);
-    let (runs, note) = match is_wanted.then(|| Sample::of(&copy, &whole, view, plan, times)) {
+    let (runs, note) = match is_wanted.then(|| Sample::of(&copy, &whole, view, plan, platforms, times)) {
         None => (rehearse_all(None), None),
         Some(Err(reason)) => {
             (rehearse_all(None), Some(format!("The simulation had every pod, because {reason}.")))
@@ -203,18 +193,6 @@ pub fn rehearse_copy(
     claims::report_gone(&mut chapters);
 
     Ok(RehearsalResult { chapters, forecast })
-}
-
-/// Returns a gap for each NodePool whose surge nodes are needed, and may exceed its limits.
-fn unverified_surge(copy: &InitialState, waves: &[&[String]]) -> Vec<Gap> {
-    let nodes = waves.iter().copied().flatten().map(String::as_str).collect();
-    let reasons = copy.stand_ins().unverified_replacements(copy.stored(), &nodes);
-
-    let gap = |reason: String| Gap::new(GapKind::NotSimulated, "replacement of Karpenter's nodes", reason);
-    reasons
-        .into_iter()
-        .map(|reason| gap(reason).remedy("make sure that the limits of the NodePool allow one more node"))
-        .collect()
 }
 
 /// Returns the objects that the simulator could not load.

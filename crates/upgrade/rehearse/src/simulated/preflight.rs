@@ -42,7 +42,7 @@ impl Rehearsal<'_> {
                 _ => format!("Preflight: {note}."),
             });
         }
-        chapter.prose.push(platform::describe(self.runner.platforms, self.runner.plan));
+        chapter.prose.extend(platform::describe(self.runner.platforms, self.runner.plan));
         chapter.prose.push(format!("The preflight checks are looked up, not simulated; {age}."));
         for check in &mut chapter.checks {
             if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {

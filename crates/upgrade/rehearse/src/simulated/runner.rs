@@ -7,7 +7,7 @@ use crate::{Plan, Release, platform};
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value, value};
 use rules::property::Violation;
-use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, UpgradeData};
+use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Pool, UpgradeData};
 use scenario::simulation::{RealControllerManager, SimulationError, unknown_field};
 use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, StepResult, Unreadable};
 use schema::Schema;
@@ -126,22 +126,15 @@ impl Simulation<'_> {
 
     /// Drains nodes concurrently, does to them what their platform does, and uncordons them.
     pub(crate) fn drain(&mut self, nodes: &[String], faults: &Value) -> Result<Run, SimulationError> {
-        let timeout = duration_text(self.runner.plan.drain_timeout);
-        let steps = nodes.iter().flat_map(|node| {
-            let node = node.as_str();
-            let drain = value!({"node": node, "timeout": timeout.as_str()});
-            let step =
-                |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
-            let uncordon =
-                step("uncordon").with(&["uncordon"], node).with(&["at"], duration_text(CORDON_MIN));
-            let replace = self.replacement(node).map(|patch| step("replace").with(&["patch"], patch));
-            [step("drain").with(&["drain"], drain)].into_iter().chain(replace).chain([uncordon])
-        });
-        let length = self.runner.plan.drain_timeout + self.runner.settle;
-        let mut run = self.run(&steps.collect(), faults, length)?;
-        let is_forced = |node: &&String| {
-            self.runner.platforms.of(node).is_some_and(|row| row.facts.after_timeout == AfterTimeout::Force)
-        };
+        let Runner { plan, platforms, settle, .. } = *self.runner;
+        let timeouts = nodes.iter().map(|node| plan.drain_timeout_of(platforms.of_simulated(node)));
+        let length = timeouts.max().unwrap_or_default() + settle;
+
+        let steps: Value = nodes.iter().flat_map(|node| self.upgrade_steps(node)).collect();
+        let mut run = self.run(&steps, faults, length)?;
+
+        let is_forced =
+            |node: &&String| platforms.of_simulated(node).after_timeout.value == AfterTimeout::Force;
         let left = nodes.iter().filter(is_forced).filter_map(|node| drain_of(&run, node));
         let deletes: Value = left
             .flat_map(|drain| &drain.drain_blockers)
@@ -153,13 +146,37 @@ impl Simulation<'_> {
         Ok(run)
     }
 
+    /// Returns the steps that upgrade one node.
+    fn upgrade_steps(&self, node: &str) -> Vec<Value> {
+        let pool = self.runner.platforms.of_simulated(node);
+        let step = |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
+
+        let mut steps = Vec::new();
+        for pod in self.running.state().stored().on_node(node) {
+            if steps::is_evicted_by_drain(pod) && pool.deletes_after(pod).is_some() {
+                let mut target = value!({"kind": "Pod", "namespace": pod.namespace(), "name": pod.name()});
+                if !pool.platform.facts.drains {
+                    target.set(&["gracePeriodSeconds"], 0);
+                }
+                steps.push(step(&format!("delete {} on", pod.full_name())).with(&["delete"], target));
+            }
+        }
+        if !steps.is_empty() {
+            steps.insert(0, step("cordon").with(&["cordon"], node));
+        }
+
+        // On a node that is already empty, the drain only records the time.
+        let timeout = duration_text(self.runner.plan.drain_timeout_of(pool));
+        steps.push(step("drain").with(&["drain"], value!({"node": node, "timeout": timeout})));
+        steps.extend(self.replacement(node).map(|patch| step("replace").with(&["patch"], patch)));
+        steps.push(step("uncordon").with(&["uncordon"], node).with(&["at"], duration_text(CORDON_MIN)));
+        steps
+    }
+
     /// Returns the patch that makes a node stand for the new machine, if the platform provides one. Labels that were set by hand are
     /// removed. Labels that name a replaced machine change, so local volumes and pods that select that machine no longer match.
     fn replacement(&self, name: &str) -> Option<Value> {
-        let upgrade = self.runner.platforms.of(name)?.facts.nodes;
-        if !matches!(upgrade, NodeUpgrade::Replaced | NodeUpgrade::Reimaged) {
-            return None;
-        }
+        let upgrade = self.runner.platforms.of(name).filter(|pool| pool.gets_new_disks())?.upgrade();
         let mut labels = Value::map();
         for key in platform::lost_labels(self.runner.input, name) {
             labels.set(&[key], Value::Null);
@@ -230,11 +247,7 @@ impl Simulation<'_> {
         nodes: impl Iterator<Item = &'n String>,
     ) -> Result<BTreeSet<String>, SimulationError> {
         let platforms = self.runner.platforms;
-        let is_new = |node: &&String| {
-            platforms
-                .of(node)
-                .is_some_and(|row| matches!(row.facts.nodes, NodeUpgrade::Replaced | NodeUpgrade::Reimaged))
-        };
+        let is_new = |node: &&String| platforms.of(node).is_some_and(Pool::gets_new_disks);
         let stored = self.running.state().stored().clone();
 
         let mut by_owner = BTreeMap::new();

@@ -129,7 +129,7 @@ impl<'a> Rehearsal<'a> {
                 }
             }
 
-            crash_loops::predict(&mut forward, self.view, steps);
+            crash_loops::predict(&mut forward, self.view, steps, self.runner.platforms);
             lossy::predict(&mut forward, self.view, steps);
             addons::report_not_simulated(&mut forward, &mut back, steps);
             if !is_idle {
@@ -187,8 +187,14 @@ impl<'a> Rehearsal<'a> {
 
     /// Adds what the platforms offer to the chapter of a rollback, and sets its outcome.
     fn conclude_rollback(&self, back: &mut Chapter, is_drain_blocked: bool, has_losses: bool) {
-        let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
-        back.prose.extend(offered.filter(|text| !text.is_empty()));
+        let control_plane = &self.runner.platforms.control_plane().facts;
+        let of_pools = self.runner.platforms.pools().iter().map(|pool| &pool.platform.facts.rollback);
+        for offer in [&control_plane.rollback].into_iter().chain(of_pools) {
+            if !offer.is_empty() && !back.prose.contains(offer) {
+                back.prose.push(offer.clone());
+            }
+        }
+
         if is_drain_blocked {
             block_rollback(back);
         }
@@ -197,8 +203,7 @@ impl<'a> Rehearsal<'a> {
             remark(back, "it does not restore the pods and data that the drains delete");
         }
 
-        let platform = &self.runner.platforms.main().facts;
-        if !platform.rolls_back_control_plane {
+        if !control_plane.rolls_back {
             // No test could close this gap, and it does not make the upgrade fail.
             let gap = Gap::new(
                 GapKind::NotSimulated,
@@ -207,7 +212,7 @@ impl<'a> Rehearsal<'a> {
             );
             back.gaps.push(gap.affecting_no_claim());
             back.skipped.get_or_insert_with(|| {
-                format!("on {} you cannot roll back the control plane", platform.title)
+                format!("on {} you cannot roll back the control plane", control_plane.title)
             });
         }
         back.judge();
@@ -389,7 +394,7 @@ impl<'a> Rehearsal<'a> {
         let mut jobs: Vec<_> = roll_back.collect();
         let name = format!("control run on {}, without the upgrade", minor.before.apis);
         jobs.push(job(progress, name, &control, || minor.control()));
-        let restores_etcd = runner.platforms.main().facts.restores_etcd;
+        let restores_etcd = runner.platforms.control_plane().facts.restores_etcd;
         if let Some((nodes, _)) = minor.waves.first().filter(|_| restores_etcd && !points.is_empty()) {
             let name = "restoring etcd from a snapshot".to_owned();
             jobs.push(job(progress, name, &restore, || runner.restore_etcd(&minor.before, nodes)));

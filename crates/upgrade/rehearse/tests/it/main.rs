@@ -4,4 +4,5 @@ mod claims;
 mod crash_loops;
 mod live;
 mod platforms;
+mod pools;
 mod simulated;

@@ -99,7 +99,7 @@ fn procedure(runbook: &Runbook) -> String {
     let mut text = list("What cannot be undone", &effects.collect::<Vec<_>>());
     text += &format!(
         "\n## Schedule\n\n{}\n\n| Step | Starts at (h:mm) | Duration |\n|---|---|---|\n",
-        schedule.window
+        plain(&schedule.window)
     );
     for ScheduledStep { number, step, start, duration, .. } in &schedule.steps {
         text += &format!("| {number}. {} | {start} | {duration} |\n", plain(&step.title));

@@ -1,8 +1,9 @@
 //! When each step of a runbook starts, and when Services are down.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::duration::rounded_up;
+use crate::duration::{hours_and_minutes, rounded_up};
 use crate::phrase::plural;
 use crate::runbook::{Runbook, Step};
 
@@ -13,7 +14,7 @@ pub(super) struct Schedule<'a> {
     pub(super) steps: Vec<ScheduledStep<'a>>,
     /// The length of the maintenance window, as a sentence.
     pub(super) window: String,
-    /// The latest end, as `h:mm`.
+    /// The expected end, as `h:mm`.
     pub(super) end: String,
     /// The sentence above the timeline.
     pub(super) downtime_summary: &'static str,
@@ -22,7 +23,7 @@ pub(super) struct Schedule<'a> {
 pub(super) struct ScheduledStep<'a> {
     pub(super) number: usize,
     pub(super) step: &'a Step,
-    /// The earliest and the latest start, in hours and minutes since the start of the window.
+    /// The expected start, in hours and minutes since the start of the window.
     pub(super) start: String,
     pub(super) duration: String,
     pub(super) downtimes: Vec<DowntimeRow>,
@@ -40,20 +41,18 @@ pub(super) struct DowntimeRow {
 
 impl<'a> Schedule<'a> {
     pub(super) fn of(runbook: &'a Runbook) -> Self {
-        let longest = |step: &Step| step.duration.unwrap_or_default().1;
-        let total: Duration = runbook.window().1;
+        let total = runbook.expected_window();
         let percent =
             |part: Duration| format!("{:.2}", 100.0 * part.as_secs_f64() / total.as_secs_f64().max(1.0));
 
-        let mut earliest = Duration::ZERO;
-        let mut latest = Duration::ZERO;
+        let mut start = Duration::ZERO;
         let mut steps = Vec::new();
         for (step, number) in runbook.steps.iter().zip(1..) {
-            let rest = total.saturating_sub(latest);
+            let rest = total.saturating_sub(start);
             let rows = step.downtimes.iter().take(SERVICES_MAX).map(|downtime| DowntimeRow {
                 service: downtime.service.clone(),
                 duration: if downtime.recovers {
-                    range(downtime.duration, rounded_up)
+                    range(downtime.duration)
                 } else {
                     "does not recover".to_owned()
                 },
@@ -69,37 +68,26 @@ impl<'a> Schedule<'a> {
                 width: percent(next.duration.1.min(rest)),
             });
 
-            let work = step.duration.map_or("not timed".to_owned(), |duration| range(duration, rounded_up));
+            let work = step.duration.map_or("not timed".to_owned(), |(_, longest)| {
+                format!("about {} (at most {})", hours_and_minutes(step.expected), hours_and_minutes(longest))
+            });
             let soak =
                 (!step.soak.is_zero()).then(|| format!(", then {} of monitoring", rounded_up(step.soak)));
             steps.push(ScheduledStep {
                 number,
                 step,
-                start: range((earliest, latest), clock),
+                start: clock(start),
                 duration: work + &soak.unwrap_or_default(),
                 downtimes: rows.chain(others).collect(),
-                left: percent(latest),
-                width: percent(longest(step)),
+                left: percent(start),
+                width: percent(step.expected),
             });
 
-            earliest += step.duration.unwrap_or_default().0 + step.soak;
-            latest += longest(step) + step.soak;
+            start += step.expected + step.soak;
         }
 
-        let soak: Duration = runbook.steps.iter().map(|step| step.soak).sum();
-        let work = range((earliest.saturating_sub(soak), latest.saturating_sub(soak)), rounded_up);
         let untimed =
             runbook.steps.iter().filter(|step| step.duration.is_none() && !step.soak.is_zero()).count();
-        let window = format!(
-            "Maintenance window: {} ({work} of work and {} of monitoring){}.",
-            range(runbook.window(), rounded_up),
-            rounded_up(soak),
-            if untimed == 0 {
-                String::new()
-            } else {
-                format!(", plus the work of {} without a known duration", plural(untimed, "step"))
-            },
-        );
 
         let downtime_summary = match (steps.iter().any(|step| !step.downtimes.is_empty()), untimed) {
             (true, 0) => "These Services have no ready endpoints at some time during the step.",
@@ -111,7 +99,7 @@ impl<'a> Schedule<'a> {
             (false, _) => "No downtime is known. The downtime in steps that were not timed is unknown.",
         };
 
-        Self { steps, window, end: clock(latest), downtime_summary }
+        Self { steps, window: window(runbook, untimed), end: clock(start), downtime_summary }
     }
 
     pub(super) fn has_downtimes(&self) -> bool {
@@ -128,9 +116,33 @@ impl<'a> Schedule<'a> {
     }
 }
 
-fn range((shortest, longest): (Duration, Duration), format: fn(Duration) -> String) -> String {
-    let shortest = format(shortest);
-    let longest = format(longest);
+/// Says how long the window is, and what takes the most time.
+fn window(runbook: &Runbook, untimed: usize) -> String {
+    let monitored = runbook.steps.iter().filter(|step| !step.soak.is_zero()).count();
+    let monitoring = format!("monitoring after {}", plural(monitored, "step"));
+
+    let mut parts: BTreeMap<&str, Duration> = BTreeMap::new();
+    for step in &runbook.steps {
+        *parts.entry(&step.subject).or_default() += step.expected;
+        *parts.entry(&monitoring).or_default() += step.soak;
+    }
+
+    let mut text = format!("Maintenance window: about {}", hours_and_minutes(runbook.expected_window()));
+    if runbook.steps.iter().any(|step| step.is_blocked) {
+        text += " once nothing blocks it";
+    }
+    if let Some((subject, time)) = parts.into_iter().max_by_key(|(_, time)| *time) {
+        text += &format!(", with {} for {subject}", hours_and_minutes(time));
+    }
+    if untimed > 0 {
+        text += &format!(", plus {}", plural(untimed, "untimed step"));
+    }
+    text + "."
+}
+
+fn range((shortest, longest): (Duration, Duration)) -> String {
+    let shortest = rounded_up(shortest);
+    let longest = rounded_up(longest);
     if shortest == longest { shortest } else { format!("{shortest} to {longest}") }
 }
 

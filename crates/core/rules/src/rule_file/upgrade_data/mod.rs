@@ -2,22 +2,22 @@
 
 mod names;
 mod platform_signs;
+mod platforms;
 pub(crate) mod version_range;
 
-use std::time::Duration;
-
 use document::{Fields, Node, Read};
-use object::{ObjectExt, Time, Value};
+use object::Time;
 use report::Evidence;
 
 use super::FileRule;
 use super::parse::one_or_more;
-use platform_signs::Signs;
+pub use platforms::{AfterTimeout, ControlPlane, NodeUpgrade, Platform};
 use version_range::{Version, VersionRange};
 
 /// The rows of one file.
 #[derive(Default)]
 pub(crate) struct DataFile {
+    pub(crate) control_planes: Vec<Row<ControlPlane>>,
     pub(crate) platforms: Vec<Row<Platform>>,
     pub(crate) add_ons: Vec<Row<AddOn>>,
     pub(crate) removed_flags: Vec<Row<RemovedFlags>>,
@@ -35,53 +35,6 @@ pub struct Row<T> {
     /// The date of the source as it was read, such as `2026-08-21`.
     pub checked: String,
     pub facts: T,
-}
-
-/// What an upgrade does to a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeUpgrade {
-    InPlace,
-    /// The node keeps its name and loses its disk.
-    Reimaged,
-    Replaced,
-    /// Each pod has its own node, which an upgrade leaves alone.
-    PerPod,
-    /// The node may be upgraded in place or replaced.
-    Unknown,
-}
-
-/// What a platform does when a drain times out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AfterTimeout {
-    Fail,
-    Force,
-    /// The platform has no timeout.
-    Wait,
-}
-
-#[derive(Debug)]
-pub struct Platform {
-    pub title: String,
-    /// `KEY` or `KEY=VALUE`. Empty for a platform that no label identifies.
-    node_label: String,
-    /// What else identifies the platform.
-    pub(crate) signs: Signs,
-    pub nodes: NodeUpgrade,
-    /// Whether the platform adds a node before it drains one.
-    pub surge: bool,
-    /// The percentage of the nodes that is upgraded at a time by default. 0 means one node.
-    percent_at_once: usize,
-    /// The shortest and the longest time from the end of a drain until the node or its replacement is Ready.
-    pub node_time: (Duration, Duration),
-    pub control_plane_time: (Duration, Duration),
-    pub drain_timeout: Option<Duration>,
-    pub after_timeout: AfterTimeout,
-    /// Whether users can restore etcd from a snapshot.
-    pub restores_etcd: bool,
-    /// Whether the control plane can return to the previous minor version.
-    pub rolls_back_control_plane: bool,
-    /// Which rollback the platform offers. May be empty.
-    pub rollback: String,
 }
 
 pub(crate) struct AddOn {
@@ -151,28 +104,14 @@ pub(crate) struct Change {
     pub(crate) platforms: Vec<String>,
     /// Whether the rule reads only what the replicas of a pod have in common.
     pub(crate) is_same_for_replicas: bool,
+    /// Whether the rule spares the pods of pools that delete them after a `terminationGracePeriod`.
+    pub(crate) spares_forced_pods: bool,
     pub(crate) rule: FileRule,
 }
 
 impl<T> Row<T> {
     pub(crate) fn evidence(&self) -> Evidence {
         Evidence::new("source", format!("{} (checked {})", self.source, self.checked))
-    }
-}
-
-impl Platform {
-    /// Returns how many of a cluster's nodes are upgraded at a time by default.
-    pub fn nodes_at_once(&self, nodes: usize) -> usize {
-        (nodes * self.percent_at_once).div_ceil(100).max(1)
-    }
-
-    /// Returns the name of a node's pool. It is empty if the node lacks the platform's label.
-    pub fn pool_of<'n>(&self, node: &'n Value) -> &'n str {
-        node.label(&self.node_label).unwrap_or_default()
-    }
-
-    pub(crate) fn has_node(&self, node: &Value) -> bool {
-        platform_signs::has_label(node, &self.node_label) || self.signs.match_node(node)
     }
 }
 
@@ -183,7 +122,7 @@ impl DataFile {
         fields: &mut Fields<'_>,
         rule: impl Fn(&Node<'_>) -> Read<FileRule>,
     ) -> Read<()> {
-        self.platforms.extend(rows(fields, "platforms", platform)?);
+        self.read_platforms(fields)?;
         self.add_ons.extend(rows(fields, "addOns", add_on)?);
         self.regressions.extend(rows(fields, "regressions", |fields| regression(fields, &rule))?);
         self.removed_flags.extend(rows(fields, "removedFlags", |fields| {
@@ -201,6 +140,7 @@ impl DataFile {
                 kubernetes: fields.or("kubernetes", VersionRange::default(), VersionRange::read)?,
                 platforms: fields.or("platforms", Vec::new(), texts)?,
                 is_same_for_replicas: fields.or("sameForReplicas", false, Node::bool)?,
+                spares_forced_pods: fields.or("unlessForced", false, Node::bool)?,
                 rule: rule(&fields.require("rule")?)?,
             })
         })?);
@@ -268,50 +208,6 @@ fn list(node: &Node<'_>, item: fn(&Node<'_>) -> Read<String>) -> Read<Vec<String
 fn flags(node: &Node<'_>) -> Read<Vec<String>> {
     let flags = list(node, names::flag)?;
     if flags.is_empty() { Err(node.error("this list must not be empty")) } else { Ok(flags) }
-}
-
-/// Parses `[SHORTEST, LONGEST]`.
-fn duration_range(node: &Node<'_>) -> Read<(Duration, Duration)> {
-    match node.items()?.iter().map(Node::duration).collect::<Read<Vec<Duration>>>()?[..] {
-        [shortest, longest] if shortest <= longest && longest <= Duration::from_hours(24) => {
-            Ok((shortest, longest))
-        }
-        _ => Err(node.error("expected the shortest and the longest duration, at most 24h, such as [1m, 5m]")),
-    }
-}
-
-fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
-    const NODE_TIME: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(3));
-    const CONTROL_PLANE_TIME: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
-    Ok(Platform {
-        title: text(fields, "title")?,
-        node_label: fields.or("nodeLabel", String::new(), names::node_label)?,
-        signs: fields.or("detect", Signs::default(), Signs::read)?,
-        nodes: fields.require("nodes")?.word(&[
-            ("inPlace", NodeUpgrade::InPlace),
-            ("reimaged", NodeUpgrade::Reimaged),
-            ("replaced", NodeUpgrade::Replaced),
-            ("perPod", NodeUpgrade::PerPod),
-            ("unknown", NodeUpgrade::Unknown),
-        ])?,
-        surge: fields.or("surge", false, Node::bool)?,
-        percent_at_once: fields.or("percentAtOnce", 0, |node| node.count(100))?,
-        node_time: fields.or("nodeTime", NODE_TIME, duration_range)?,
-        control_plane_time: fields.or("controlPlaneTime", CONTROL_PLANE_TIME, duration_range)?,
-        rolls_back_control_plane: fields.or("rollsBackControlPlane", true, Node::bool)?,
-        drain_timeout: fields.maybe("drainTimeout", |node| {
-            let allowed = Duration::from_secs(1)..=Duration::from_hours(24);
-            let timeout = Some(node.duration()?).filter(|timeout| allowed.contains(timeout));
-            timeout.ok_or_else(|| node.error("the duration must be between 1s and 24h"))
-        })?,
-        after_timeout: fields.require("afterTimeout")?.word(&[
-            ("fail", AfterTimeout::Fail),
-            ("force", AfterTimeout::Force),
-            ("wait", AfterTimeout::Wait),
-        ])?,
-        restores_etcd: fields.or("restoresEtcd", false, Node::bool)?,
-        rollback: fields.text("rollback")?,
-    })
 }
 
 fn add_on(fields: &mut Fields<'_>) -> Read<AddOn> {

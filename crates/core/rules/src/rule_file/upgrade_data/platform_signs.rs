@@ -1,4 +1,4 @@
-//! The field `detect` of a platform: what its installer leaves on the nodes and in the cluster.
+//! The field `detect` of a platform or a control plane: what its installer leaves on the nodes and in the cluster.
 
 use document::{Node, Read};
 use object::{ObjectExt, Value};
@@ -21,6 +21,10 @@ pub(crate) struct Signs {
     os_images: Vec<String>,
     /// Prefixes of a node's `providerID`.
     provider_ids: Vec<String>,
+    /// Prefixes of a node's name.
+    node_names: Vec<String>,
+    /// Resources of which the cluster has an object.
+    resources: Vec<String>,
     /// The names of ConfigMaps in `kube-system`.
     config_maps: Vec<String>,
     /// The keys of annotations of pods in `kube-system`.
@@ -41,16 +45,19 @@ impl Signs {
             versions: read("versions", non_empty)?,
             os_images: read("osImages", non_empty)?,
             provider_ids: read("providerIDs", non_empty)?,
+            node_names: read("nodeNames", non_empty)?,
+            resources: read("resources", non_empty)?,
             config_maps: read("configMaps", non_empty)?,
             pod_annotations: read("podAnnotations", non_empty)?,
         };
         fields.finish().map(|()| signs)
     }
 
-    pub(super) fn match_node(&self, node: &Value) -> bool {
+    pub(crate) fn match_node(&self, node: &Value) -> bool {
         let info = &node["status"]["nodeInfo"];
         let has_sign = self.labels.iter().any(|label| has_label(node, label))
             || self.annotations.iter().any(|key| node.annotation(key).is_some())
+            || self.node_names.iter().any(|start| node.name().starts_with(start.as_str()))
             || self.match_version(info["kubeletVersion"].str())
             || self.os_images.iter().any(|part| info["osImage"].str().contains(part.as_str()))
             || self
@@ -66,10 +73,13 @@ impl Signs {
         let kubelets = view.list("nodes").map(|node| node["status"]["nodeInfo"]["kubeletVersion"].str());
         let is_on_pod =
             |key: &String| view.list_in("pods", "kube-system").any(|pod| pod.annotation(key).is_some());
+        // A resource that was not read is no gap, because most clusters do not have it.
+        let has_objects = |name: &str| view.unread_of(name.into()).next().is_none() && view.count(name) > 0;
 
         kubelets.chain(view.kubernetes_version()).any(|version| self.match_version(version))
             || self.config_maps.iter().any(|name| view.get("configmaps", "kube-system", name).is_some())
             || self.pod_annotations.iter().any(is_on_pod)
+            || self.resources.iter().any(|name| has_objects(name))
     }
 
     fn match_version(&self, version: &str) -> bool {

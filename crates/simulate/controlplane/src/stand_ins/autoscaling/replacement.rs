@@ -1,4 +1,4 @@
-//! Checks whether Karpenter could replace nodes during an upgrade.
+//! Checks whether an upgrade has the new nodes that its drains need.
 //!
 //! If the pods of a drifted node do not fit on the other nodes, Karpenter first launches a replacement, and does not drain
 //! the node without one (<https://karpenter.sh/docs/concepts/disruption/>).
@@ -36,6 +36,25 @@ impl StandIns {
             }
         }
         reasons
+    }
+
+    /// Returns one of these nodes that is not autoscaled, and whose pods fit elsewhere only with the nodes that `larger` adds.
+    pub fn needing_added_nodes<'n>(
+        &self,
+        state: &Snapshot,
+        larger: &Snapshot,
+        nodes: &[&'n str],
+    ) -> Option<&'n str> {
+        let mut without = DryRun::new(state);
+        let mut with = None;
+
+        nodes.iter().copied().find(|name| {
+            state.get("nodes", "", name).is_some_and(|node| {
+                self.pool_of(node).is_none()
+                    && !fits_elsewhere(&mut without, state, node)
+                    && fits_elsewhere(with.get_or_insert_with(|| DryRun::new(larger)), larger, node)
+            })
+        })
     }
 }
 

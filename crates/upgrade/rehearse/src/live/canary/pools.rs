@@ -27,7 +27,7 @@ pub(super) fn pools<'v>(view: &'v View, plan: &Plan, nodes: &Nodes) -> BTreeMap<
     for node in view.list("nodes").filter(|node| nodes.upgraded.contains(node.name())) {
         let platform = platforms.as_ref().and_then(|platforms| platforms.of(node.name()));
         let pool = Pool {
-            name: platform.map_or("", |platform| platform.facts.pool_of(node)),
+            name: platform.and_then(|pool| node.label(pool.label?)).unwrap_or_default(),
             is_control_plane: NodePlatforms::is_control_plane(node),
             os_image: node["status"]["nodeInfo"]["osImage"].str(),
             architecture: node["status"]["nodeInfo"]["architecture"].str(),

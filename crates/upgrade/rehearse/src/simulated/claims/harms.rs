@@ -97,7 +97,10 @@ pub(super) fn of_preflight(
     platforms: &NodePlatforms<'_>,
 ) -> Vec<Gap> {
     // Whether any disk is replaced is then a gap of the runbook.
-    let is_platform_unknown = platforms.in_use().iter().all(|row| row.facts.nodes == NodeUpgrade::Unknown);
+    let is_platform_unknown = platforms
+        .pools()
+        .iter()
+        .all(|pool| matches!(pool.upgrade(), NodeUpgrade::Unknown | NodeUpgrade::PerPod));
     let mut gaps = Vec::new();
 
     for finding in findings {
@@ -106,8 +109,23 @@ pub(super) fn of_preflight(
             continue;
         }
 
+        // A node that is never replaced leaves the upgrade unfinished, even if what holds it has no claim.
+        let affected = affected_objects(input, finding);
+        let has_claim = |object: &ObjectRef| claims.get(object).is_some_and(|claim| !super::is_gone(claim));
+        if finding.code == rules::codes::UPGRADE_REPLACEMENT_BLOCKED
+            && finding.outcome == Outcome::Warn
+            && !affected.iter().any(has_claim)
+        {
+            let gap = Gap::new(
+                GapKind::NotVerified,
+                format!("the replacement of {}", finding.object),
+                &finding.title,
+            );
+            gaps.push(gap.remedy(format!("fix {}", finding.code)));
+        }
+
         let doubt = DOUBTS.iter().find(|(code, _)| finding.code == *code);
-        for object in affected_objects(input, finding) {
+        for object in affected {
             let Some(claim) = claims.get_mut(&object) else { continue };
 
             if finding.outcome == Outcome::Fail {

@@ -76,6 +76,7 @@ impl<'a> Sample<'a> {
         whole: &'a View,
         input: &View,
         plan: &Plan,
+        platforms: &rules::NodePlatforms<'_>,
         times: &WorkloadTimes<'_>,
     ) -> Result<Self, &'static str> {
         if preconditions::has_own_content(plan, input) {
@@ -89,9 +90,14 @@ impl<'a> Sample<'a> {
         let unconstrained = deployments::unconstrained(copy, whole, &room).into_iter();
         let untested = unconstrained.filter(|deployment| tested != Some(ObjectRef::of(deployment.object)));
 
+        // A replacement may land in any pool, and only a simulation shows what happens without an eviction.
+        let timeouts = platforms.pools().iter().map(|pool| plan.drain_timeout_of(pool));
+        let drain_timeout = timeouts.min().unwrap_or(plan.drain_timeout);
+        let is_evicted = |pod: &&Value| platforms.of_simulated(pod.node_name()).deletes_after(pod).is_none();
+        let evicted = untested.filter(|deployment| deployment.pods.iter().all(is_evicted));
+
         let mut classes: BTreeMap<_, Vec<Drained<'a>>> = BTreeMap::new();
-        for drained in
-            untested.filter_map(|deployment| Drained::of(deployment, &waves, times, plan.drain_timeout))
+        for drained in evicted.filter_map(|deployment| Drained::of(deployment, &waves, times, drain_timeout))
         {
             let class = (class::of(whole, &drained.deployment), drained.evictions > 0, drained.goes_down);
             classes.entry(class).or_default().push(drained);
@@ -136,7 +142,7 @@ impl<'a> Sample<'a> {
             representatives: equivalents.values().cloned().collect(),
             equivalents,
             must_stay_up,
-            drain_timeout: plan.drain_timeout,
+            drain_timeout,
             refutations: Mutex::default(),
         })
     }

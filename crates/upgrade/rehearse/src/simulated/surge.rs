@@ -1,0 +1,57 @@
+//! The nodes that pools add before they drain. The copy has them for the whole upgrade.
+
+use crate::{Plan, PlanStep, platform};
+use object::{ObjectExt, Value};
+use report::{Gap, GapKind};
+use rules::NodePlatforms;
+use scenario::InitialState;
+use view::View;
+
+/// Returns the copy with its surge nodes, and where the real upgrade may lack them.
+pub(super) fn add_nodes(
+    copy: InitialState,
+    input: &View,
+    plan: &Plan,
+    platforms: &NodePlatforms<'_>,
+) -> (InitialState, Vec<Gap>) {
+    let waves: Vec<&[String]> = plan.steps.iter().map(PlanStep::nodes).collect();
+    let mut gaps = beyond_limits(&copy, &waves);
+
+    let larger = copy.clone().with_surge_nodes(&waves, |node: &Value| {
+        let pool = platforms.of(node.name()).filter(|pool| pool.surge.value)?;
+        let mut labels = node.labels().clone();
+        for key in platform::lost_labels(input, node.name()) {
+            labels.remove(&[key]);
+        }
+        Some((pool.id(), labels))
+    });
+
+    let planned = waves.iter().copied().flatten().map(String::as_str);
+    let (with_surge, without): (Vec<&str>, Vec<&str>) =
+        planned.partition(|node| platforms.of_simulated(node).surge.value);
+
+    if !with_surge.is_empty()
+        && !without.is_empty()
+        && let Some(node) = copy.stand_ins().needing_added_nodes(copy.stored(), larger.stored(), &without)
+    {
+        let subject =
+            format!("the upgrade of pool {} without spare capacity", platforms.of_simulated(node).id());
+        let reason =
+            format!("it has no surge nodes, and the pods of node {node} fit only with those of another pool");
+        gaps.push(Gap::new(GapKind::NotSimulated, subject, reason).remedy("add a node before the upgrade"));
+    }
+
+    (larger, gaps)
+}
+
+/// Returns a gap for each NodePool whose surge nodes are needed, and may exceed its limits.
+fn beyond_limits(copy: &InitialState, waves: &[&[String]]) -> Vec<Gap> {
+    let nodes = waves.iter().copied().flatten().map(String::as_str).collect();
+    let reasons = copy.stand_ins().unverified_replacements(copy.stored(), &nodes);
+
+    let gap = |reason: String| Gap::new(GapKind::NotSimulated, "replacement of Karpenter's nodes", reason);
+    reasons
+        .into_iter()
+        .map(|reason| gap(reason).remedy("make sure that the limits of the NodePool allow one more node"))
+        .collect()
+}
