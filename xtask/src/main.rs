@@ -97,7 +97,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "codegen",
-        about: "regenerate the Kubernetes tables from upstream (needs Go)",
+        about: "regenerate the Kubernetes tables, or --add a release to them (needs Go and micromamba)",
         run: codegen,
     },
     Command {

@@ -19,7 +19,7 @@ pub struct Release {
 impl Release {
     /// Downloads the module with Go, unless it is cached, and verifies its hash.
     pub fn fetch(module: &'static Module) -> Outcome<Self> {
-        let dir = fetch("k8s.io/kubernetes", module.version, module.sum)?;
+        let dir = fetch("k8s.io/kubernetes", &module.version, &module.sum)?;
         Ok(Self { minor: module.minor, dir, module })
     }
 
@@ -27,7 +27,7 @@ impl Release {
     pub fn staging(&self, path: &str) -> Outcome<Self> {
         let (_, sum) = STAGING
             .iter()
-            .zip(self.module.staging)
+            .zip(&self.module.staging)
             .find(|(name, _)| **name == path)
             .ok_or_else(|| format!("{path}: no sum is known"))?;
         let version = self.module.version.replacen("v1.", "v0.", 1);
@@ -75,8 +75,22 @@ impl Release {
     }
 }
 
-/// Downloads a module with Go, unless it is cached, and returns its directory.
+/// Returns the directory of a module that has this hash.
 fn fetch(path: &str, version: &str, sum: &str) -> Outcome<PathBuf> {
+    let module = download(path, version)?;
+    if module.sum != sum {
+        return Err(format!("{path}@{version} has the sum {}, not {sum}", module.sum));
+    }
+    Ok(module.dir)
+}
+
+pub struct Download {
+    dir: PathBuf,
+    pub sum: String,
+}
+
+/// Downloads a module with Go, unless it is cached.
+pub fn download(path: &str, version: &str) -> Outcome<Download> {
     let answer = Command::new("go")
         .args(["mod", "download", "-json", &format!("{path}@{version}")])
         .env("GOFLAGS", "-mod=mod")
@@ -91,10 +105,7 @@ fn fetch(path: &str, version: &str, sum: &str) -> Outcome<PathBuf> {
     let Some(dir) = json["Dir"].as_str().filter(|_| answer.status.success()) else {
         return Err(format!("go mod download {path}@{version}: {}", json["Error"]));
     };
-    if json["Sum"] != sum {
-        return Err(format!("{path}@{version} has the sum {}, not {sum}", json["Sum"]));
-    }
-    Ok(PathBuf::from(dir))
+    Ok(Download { dir: PathBuf::from(dir), sum: json["Sum"].as_str().unwrap_or_default().to_owned() })
 }
 
 /// A set of releases, written as ranges of minors: `33-37`, `33,35-37`.

@@ -28,7 +28,8 @@ pub fn fault(text: &str) -> Option<String> {
 
 /// The lines that name the generator and the modules.
 fn origin() -> String {
-    let modules = MODULES.map(|module| format!("# module {} {}\n", module.version, module.sum));
+    let modules: Vec<String> =
+        MODULES.iter().map(|module| format!("# module {} {}\n", module.version, module.sum)).collect();
     format!("# generator {GENERATOR}\n{}", modules.concat())
 }
 
