@@ -59,6 +59,10 @@ impl Lister<'_> {
 
         let requests = resources.iter().filter(|resource| resource.omission().is_none());
         let requests = requests.map(|resource| async move {
+            if self.is_custom_forbidden(resource).await {
+                return (*resource, Err(ListError::Forbidden));
+            }
+
             let path = self.path(resource, self.namespace_of(resource));
             (*resource, self.page(&path, resource, &mut PageSize::new(Some(FIRST_PAGE_OBJECTS))).await)
         });
@@ -126,7 +130,7 @@ impl Lister<'_> {
         Ok((objects, revision))
     }
 
-    fn outcome<'r>(
+    pub(super) fn outcome<'r>(
         &self,
         resource: &'r Resource,
         read: Result<(Vec<Value>, String), ListError>,

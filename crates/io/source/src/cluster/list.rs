@@ -42,6 +42,9 @@ const NAMESPACE_LISTS_MAX: usize = 2_000;
 /// user most likely omits the resource everywhere.
 const CUSTOM_NAMESPACE_LISTS_MAX: usize = 200;
 
+/// Up to this many custom resources that are requested by name are listed without a review of the permissions.
+const UNREVIEWED_MAX: usize = 20;
+
 /// Why a list is incomplete.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum ListError {
@@ -129,7 +132,7 @@ pub(super) struct ListOutcome<'a> {
 }
 
 impl ListOutcome<'_> {
-    fn is_forbidden(&self) -> bool {
+    pub(super) fn is_forbidden(&self) -> bool {
         self.error.as_ref().is_some_and(ListError::is_forbidden)
     }
 }
@@ -180,9 +183,7 @@ impl<'a> Lister<'a> {
         }
 
         let within = |resource: &Resource| self.namespace_of(resource).map(str::to_owned);
-        let lists = wanted.into_iter().map(|resource| self.list(resource, within(resource)));
-        let outcomes: Vec<ListOutcome<'_>> =
-            stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
+        let outcomes = self.list_each(wanted).await;
 
         if let Some(nodes) = outcomes.iter().find(|outcome| outcome.resource.name().to_string() == "nodes") {
             listed.is_namespaced_user = nodes.is_forbidden() && self.options.namespace.is_some();
@@ -217,6 +218,20 @@ impl<'a> Lister<'a> {
         self.add_bodies(discovered, &mut listed).await;
 
         Ok(listed)
+    }
+
+    async fn list_each<'r>(&self, resources: Vec<&'r Resource>) -> Vec<ListOutcome<'r>> {
+        let has_many_custom =
+            resources.iter().filter(|resource| resource.is_extension).count() > UNREVIEWED_MAX;
+
+        let lists = resources.into_iter().map(|resource| async move {
+            if resource.is_extension && has_many_custom {
+                self.list_custom_if_allowed(resource).await
+            } else {
+                self.list(resource, self.namespace_of(resource).map(str::to_owned)).await
+            }
+        });
+        stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await
     }
 
     /// Adds the CRDs of the requested custom objects, so that users' rules can be checked against their schemas. No role
@@ -264,7 +279,7 @@ impl<'a> Lister<'a> {
                 continue;
             }
             let resource = outcome.resource;
-            let lists = namespaces.iter().map(|namespace| self.list(resource, Some(namespace.clone())));
+            let lists = namespaces.iter().map(|namespace| self.list_if_allowed(resource, namespace));
             let single: Vec<ListOutcome<'_>> =
                 stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await;
             if single.iter().all(|outcome| outcome.error.is_some() && outcome.objects.is_empty()) {
@@ -283,7 +298,11 @@ impl<'a> Lister<'a> {
     }
 
     /// Reads one list completely, and restarts it if it expires.
-    async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> ListOutcome<'r> {
+    pub(super) async fn list<'r>(
+        &self,
+        resource: &'r Resource,
+        namespace: Option<String>,
+    ) -> ListOutcome<'r> {
         let outcome = self.list_at(&self.path(resource, namespace.as_deref()), resource, namespace).await;
         self.finish(resource);
         outcome
@@ -377,10 +396,13 @@ impl<'a> Lister<'a> {
         }
 
         let page = self.request_page(path, resource, size).await;
-        if let Some(namespace) = self.options.namespace
-            && page.as_ref().is_err_and(ListError::is_forbidden)
-        {
-            self.permissions.review(self.client, namespace).await;
+        if page.as_ref().is_err_and(ListError::is_forbidden) {
+            if resource.is_extension {
+                self.permissions.was_custom_forbidden.set(true);
+            }
+            if let Some(namespace) = self.options.namespace {
+                self.permissions.review(self.client, namespace).await;
+            }
         }
         if let Some(shared) = shared {
             shared.borrow_mut().insert(key, page.clone());

@@ -317,6 +317,41 @@ fn a_forbidden_custom_resource_is_not_requested_in_each_of_many_namespaces() {
     assert_eq!((failed(&loaded).len(), server.requests().len()), (1, 5));
 }
 
+/// Serves 100 custom resources. Its webhook authorizer allows one of them, and Secrets in one of 100 namespaces.
+fn server_with_webhook(answers_reviews: bool) -> HttpServer {
+    let kinds: Vec<String> = (0..100).map(|at| format!("x.io/v1/kind{at}s/Kind{at}")).collect();
+    let groups = json::to_vec(&discovery(&kinds.iter().map(String::as_str).collect::<Vec<_>>()));
+
+    HttpServer::start(move |request| match request.path() {
+        "/version" => ok(&value!({"gitVersion": "v1.36.3"})),
+        "/api" => ok(&discovery(&["/v1/secrets/Secret", "!/v1/namespaces/Namespace"])),
+        "/apis" => HttpReply::json(200, groups.clone()),
+        "/api/v1/namespaces" => page_of(request, 100),
+        "/api/v1/namespaces/item-99/secrets" => list("SecretList", &["item-99/a"]),
+        "/apis/x.io/v1/kind99s" => list("Kind99List", &["x/a"]),
+        path if path.ends_with("/selfsubjectrulesreviews") => ok(&value!({"status": {"incomplete": true}})),
+        path if path.ends_with("/selfsubjectaccessreviews") && answers_reviews => {
+            let is_allowed = request.body.contains("kind99s") || request.body.contains("item-99");
+            ok(&value!({"status": {"allowed": is_allowed}}))
+        }
+        path => refuse(403, path),
+    })
+}
+
+#[test]
+fn a_webhook_authorizer_forbids_few_requests_and_everything_that_it_allows_is_read() {
+    for answers_reviews in [true, false] {
+        let server = server_with_webhook(answers_reviews);
+        let loaded = read_only(&server, &["namespaces", "secrets", source::CUSTOM]);
+
+        assert_eq!((loaded.view.count("kind99s.x.io"), loaded.view.count("secrets")), (1, 1));
+        assert_eq!(loaded.view.unread().iter().filter(|unread| unread.is_forbidden()).count(), 99 + 99);
+
+        let lists = server.requests().iter().filter(|request| request.method == "GET").count();
+        assert_eq!(lists < 20, answers_reviews, "{lists} requests");
+    }
+}
+
 #[test]
 fn computed_mirrored_secret_and_bulk_resources_are_read_only_by_name() {
     let groups = &[
