@@ -255,3 +255,26 @@ fn view_in_one_namespace_finds_what_is_broken_there() {
     let optional = findings(&check(&cli, &["--require-secrets=false", "-n=shop"]));
     assert!(optional.iter().any(|line| line.contains("phrase")), "{optional:#?}");
 }
+
+#[test]
+fn view_in_all_namespaces_gets_a_short_report_that_is_no_pass() {
+    let cli = cli();
+    let binding = value!({
+        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "dev"},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "view"},
+        "subjects": [{"kind": "User", "name": "dev"}],
+    });
+    cli.write("binding.json", binding.to_string());
+    cli.write("tokens", TOKENS);
+    let _cluster = up(&cli, &["-f", "binding.json", "--token-auth-file=tokens"]);
+    cli.write("dev.yaml", cli.read("ship.yaml").replace("of-admin", "of-dev"));
+
+    let text = cli.run(["check", "--kubeconfig=dev.yaml"]).exits(3).to_owned();
+    assert!(text.lines().count() < 35 && !text.contains("(403)"), "{text}");
+    assert!(text.contains("not allowed to list nodes") && text.contains("Coverage: forbidden: "), "{text}");
+
+    for flag in ["-v", "--format=json"] {
+        let ran = cli.run(["check", "--kubeconfig=dev.yaml", flag]);
+        assert!(ran.exits(3).contains("nodes could not be read: forbidden (403)"), "{flag}");
+    }
+}

@@ -43,6 +43,18 @@ fn a_row_of_the_user_replaces_the_built_in_row() {
 }
 
 #[test]
+fn old_data_is_announced_even_if_the_user_has_a_new_row() {
+    let cli = cli();
+    cli.write("cluster.yaml", KARPENTER);
+    cli.write("data.yaml", NEWER_DATA);
+    let on =
+        |day: &str| run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml --at {day}T00:00:00Z"), 0);
+
+    assert!(on("2099-02-01").contains("months old"));
+    assert!(!on("2027-03-01").contains("months old"));
+}
+
+#[test]
 fn a_data_file_may_have_an_empty_table() {
     let cli = cli();
     cli.write("cluster.yaml", KARPENTER);

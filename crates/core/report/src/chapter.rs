@@ -98,6 +98,9 @@ pub struct CheckResult {
     /// The objects that have no finding but are not healthy. They are taken from the notes when a report is concluded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsettled: Vec<ObjectRef>,
+    /// Says that the built-in data behind the check is old, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outdated: Option<String>,
     /// The result of each call or route, if the check probes them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub probes: Vec<ProbeRecord>,
@@ -125,6 +128,7 @@ impl CheckResult {
             too_new: Vec::new(),
             notes: Vec::new(),
             unsettled: Vec::new(),
+            outdated: None,
             probes: Vec::new(),
             gaps: Vec::new(),
         }

@@ -73,6 +73,8 @@ pub(crate) struct CheckContext<'a> {
     findings: Vec<Finding>,
     too_new: Vec<report::TooNew>,
     skipped: Option<String>,
+    /// See [`CheckResult::outdated`].
+    pub(crate) outdated: Option<String>,
 }
 
 impl<'a> CheckContext<'a> {
@@ -102,6 +104,7 @@ impl<'a> CheckContext<'a> {
             findings: Vec::new(),
             too_new: Vec::new(),
             skipped: None,
+            outdated: None,
         }
     }
 
@@ -394,6 +397,7 @@ impl<'a> CheckContext<'a> {
             .with_findings(self.findings);
         result.unknown.extend(unknown_resources);
         result.gaps = self.not_covered;
+        result.outdated = self.outdated;
         result.too_new = self.too_new;
         if let Some(reason) = self.skipped {
             // Objects that the role cannot see may still exist.

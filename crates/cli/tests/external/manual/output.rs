@@ -9,6 +9,9 @@ const ELLIPSIS: &str = "...";
 const MASKS: [&str; 3] =
     [r"(?:\d+(?:\.\d+)? ?(?:ms|s|min|m|h|d))+", r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", r"127\.0\.0\.1:\d+"];
 
+/// The notice that the examples start to print as the clock advances.
+const OLD_DATA: &str = r"(?m)^note: the upgrade data is \d+ months old.*\n";
+
 /// The lines of an output block, each with the regular expression for it.
 pub struct ExpectedOutput(Vec<(String, String)>);
 
@@ -46,6 +49,8 @@ impl ExpectedOutput {
 
     /// Checks that the block accounts for the whole output, from its first line to its last.
     pub fn check(&self, output: &str) -> Result<(), String> {
+        let output: &str = &regex(OLD_DATA).replace_all(output, "");
+
         let mut pattern = r"\A".to_owned();
         for (line, line_pattern) in &self.0 {
             pattern.push_str(line_pattern);

@@ -5,6 +5,7 @@ use std::fmt;
 
 use object::OrderBy;
 
+use super::denials::Denials;
 use super::workloads::name;
 use crate::phrase::abbreviate;
 use crate::{Decision, Gap, Report};
@@ -62,13 +63,14 @@ pub(super) struct Gaps<'a> {
 
 impl<'a> Gaps<'a> {
     pub(super) fn of(report: &'a Report, limits: Limits) -> Self {
+        let denials = Denials::of(report);
         let mut open: BTreeMap<_, Vec<&Gap>> = BTreeMap::new();
         let mut accepted: BTreeMap<&str, Vec<&Gap>> = BTreeMap::new();
         for gap in report.coverage.iter().flat_map(|coverage| &coverage.gaps) {
             if let Some(reason) = &gap.accepted {
                 accepted.entry(reason).or_default().push(gap);
             } else if gap.is_decisive() {
-                open.entry((gap.kind, &gap.reason, &gap.remedy)).or_default().push(gap);
+                open.entry((gap.kind, denials.reason_of(gap), &gap.remedy)).or_default().push(gap);
             }
         }
 
@@ -80,7 +82,7 @@ impl<'a> Gaps<'a> {
 
         let explain = |alike: &Vec<&'a Gap>| OpenGap {
             heading: format!("{}: {}", alike[0].kind.words(), names(alike, limits)),
-            reason: &alike[0].reason,
+            reason: denials.reason_of(alike[0]),
             affects: dependents.describe(alike, limits),
             remedy: alike[0].remedy.as_deref(),
         };

@@ -5,6 +5,7 @@
 //! Prometheus and the summary count what exceeds their limits. Findings are in the order of [`Report::ranked`].
 
 mod chart;
+mod denials;
 mod fixes;
 mod gaps;
 mod html;
@@ -104,7 +105,13 @@ fn remarks(report: &Report) -> Vec<String> {
         remarks.insert(0, verdict::nothing_checked(&report.chapters).to_owned());
     }
     remarks.extend(crate::too_new::lines(crate::too_new::states(&report.chapters)));
+    remarks.extend(outdated(report).cloned());
     remarks
+}
+
+/// Returns the notice that the data behind a check is old.
+fn outdated(report: &Report) -> Option<&String> {
+    report.chapters.iter().flat_map(|chapter| &chapter.checks).find_map(|check| check.outdated.as_ref())
 }
 
 /// Returns the lines on the decision and the coverage, for the formats that have no place of their own for them.

@@ -190,6 +190,7 @@ fn samples() -> Vec<Value> {
     chapter.checks.push(report::CheckResult::new("pod-health", "compute", "").with_notes([note]));
     chapter.checks[0].too_new.push(report::TooNew::of(chapter.findings[0].clone()));
     chapter.checks[0].probes.push(probe_record());
+    chapter.checks[0].outdated = Some(String::new());
     chapter.checks[0].unknown.push("secrets".to_owned());
     draft.chapters.push(chapter);
 

@@ -2,11 +2,17 @@
 
 use std::sync::LazyLock;
 
+use object::Time;
+
 use crate::rule_file::upgrade_data::version_range::Version;
 use crate::rule_file::upgrade_data::{
     AddOn, AddOnChange, Change, ControlPlane, DataFile, Platform, Regression, RemovedFlags, RemovedLabel, Row,
 };
 use crate::rule_file::{Owners, RuleSet};
+
+/// Kubernetes has three releases a year.
+const RELEASE_CYCLE_MONTHS: u64 = 4;
+const MONTH_SECONDS: u64 = 365 * 24 * 60 * 60 / 12;
 
 macro_rules! files {
     ($($name:literal),*) => {
@@ -142,18 +148,33 @@ impl<'a> UpgradeData<'a> {
         errors
     }
 
-    /// Says how old the data is.
-    pub fn describe_age(self) -> String {
+    /// Returns the dates of the oldest and the newest source.
+    fn dates(self) -> [&'a str; 2] {
         fn days<T>(rows: Vec<&Row<T>>) -> impl Iterator<Item = &str> {
             rows.into_iter().map(|row| row.checked.as_str())
         }
         let all = days(self.platforms()).chain(days(self.add_ons())).chain(days(self.removed_flags()));
         let all = all.chain(days(self.add_on_changes())).chain(days(self.removed_labels()));
         let all: Vec<&str> = all.chain(days(self.changes())).chain(days(self.regressions())).collect();
-        let [oldest, newest] = [all.iter().min(), all.iter().max()].map(|day| day.unwrap_or(&""));
+        [all.iter().min(), all.iter().max()].map(|day| day.copied().unwrap_or_default())
+    }
+
+    /// Says how old the data is.
+    pub fn describe_age(self) -> String {
+        let [oldest, newest] = self.dates();
         format!(
             "the data on platforms, add-ons and Kubernetes versions is from sources dated {oldest} to \
              {newest}"
         )
     }
+}
+
+/// Returns a notice if the built-in data is older than a release cycle. The user's rows do not make it any newer.
+pub(super) fn outdated_at(now: Time) -> Option<String> {
+    let no_rules = RuleSet::default();
+    let [_, newest] = UpgradeData::of(&no_rules).dates();
+    let months = now.since(Time::parse(&format!("{newest}T00:00:00Z")).ok()?).as_secs() / MONTH_SECONDS;
+
+    (months >= RELEASE_CYCLE_MONTHS)
+        .then(|| format!("the upgrade data is {months} months old ({newest}); update Seaworthy"))
 }

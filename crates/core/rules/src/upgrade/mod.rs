@@ -211,6 +211,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         context.note(Note::new(NoteKind::NoRemovedApis, no_removed_apis(context, to)));
     }
     context.note(Note::new(NoteKind::DataAge, data.describe_age()));
+    context.outdated = data::outdated_at(context.view().now());
 }
 
 /// Says that no removed API is in use, and which resources that statement does not cover.

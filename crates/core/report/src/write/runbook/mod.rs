@@ -39,6 +39,7 @@ impl Banner {
 
         let mut reasons = vec![report.verdict.words.clone()];
         reasons.extend(errors(report));
+        reasons.extend(super::outdated(report).cloned());
         reasons.extend(report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary)));
 
         let reasons = reasons.iter().map(|reason| sentence(reason.trim_end_matches('.'))).collect();

@@ -7,6 +7,7 @@ mod fixes;
 mod page;
 mod summary;
 
+use super::denials::Denials;
 use super::gaps::Limits;
 use super::outline::{Cause, Outline, affected, cause_text};
 use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason, workloads};
@@ -53,15 +54,17 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     page.gap();
     page.open_and_accepted_gaps(report, if options.verbose { Limits::NONE } else { Limits::SCREEN });
 
+    let denials = if options.verbose { Denials::default() } else { Denials::of(report) };
     let is_restricted = report.unread.iter().any(|unread| unread.forbidden && unread.not_given);
     for (at, chapter) in report.chapters.iter().enumerate() {
-        page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at), is_restricted);
+        page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at));
+        page.checks(chapter, is_restricted, &denials);
     }
     if let Some(fixes) = &report.fixes {
         page.fixes(fixes);
     }
     page.notes(report);
-    page.problems(report);
+    page.problems(report, &denials);
     page.next(report);
 
     let (causes, minor) = outline.causes();
@@ -81,13 +84,7 @@ impl Page {
         self.wrapped("", DIM, &super::source_facts(report).join(" · "));
     }
 
-    /// `is_restricted` says whether checks may have been skipped for lack of permissions.
-    fn chapter<'a>(
-        &mut self,
-        chapter: &Chapter,
-        findings: impl Iterator<Item = &'a Ranked<'a>>,
-        is_restricted: bool,
-    ) {
+    fn chapter<'a>(&mut self, chapter: &Chapter, findings: impl Iterator<Item = &'a Ranked<'a>>) {
         self.gap();
         self.wrapped(&format!("{} ", self.badge(chapter.outcome)), BOLD, &chapter.title);
         self.wrapped("      ", PLAIN, &chapter.headline);
@@ -125,7 +122,6 @@ impl Page {
         }
         self.figures(chapter);
         chapter.tables.iter().for_each(|table| self.table(table));
-        self.checks(chapter, is_restricted);
     }
 
     /// Names the workloads that come to harm or, with `verbose`, all whose claims do not simply hold.
@@ -236,7 +232,8 @@ impl Page {
         }
     }
 
-    fn checks(&mut self, chapter: &Chapter, is_restricted: bool) {
+    /// `is_restricted` says whether checks may have been skipped for lack of permissions.
+    fn checks(&mut self, chapter: &Chapter, is_restricted: bool, denials: &Denials<'_>) {
         let checks = &chapter.checks;
         let verbose = self.options.verbose;
         let is_alone = checks.len() == 1 && chapter.prose.is_empty();
@@ -249,13 +246,17 @@ impl Page {
         let is_folded = skipped.len() > SKIPPED_MAX && !verbose;
         for check in checks.iter().filter(|check| !is_folded || check.skipped.is_none()) {
             let lead = format!("  {} ", self.badge(check.outcome));
-            let result = check.skipped.clone().unwrap_or_else(|| check.result_text(verbose));
+            let mut result = check.skipped.clone().unwrap_or_else(|| check.result_text(verbose));
+            if let Some(denied) = denials.describe(&check.errors) {
+                result = if result.is_empty() { denied } else { format!("{result}; {denied}") };
+            }
+
             if columns(&check.name) > names {
                 self.fields(&lead, &[(PLAIN, &check.name), (DIM, &result)]);
             } else {
                 self.wrapped(&format!("{lead}{:<names$}  ", check.name), DIM, &result);
             }
-            for error in &check.errors {
+            for error in check.errors.iter().filter(|error| denials.quoted_by(error).is_none()) {
                 self.wrapped("        error: ", colour_of(Outcome::Error), error);
             }
             // A check that was run alone has room for its notes, such as "no removed APIs found".
@@ -294,9 +295,15 @@ impl Page {
         }
     }
 
-    fn problems(&mut self, report: &Report) {
+    fn problems(&mut self, report: &Report, denials: &Denials<'_>) {
         self.gap();
+        if let Some(message) = denials.summary(&report.command) {
+            self.wrapped("warning: ", colour_of(Outcome::Error), &message);
+        }
         for (reason, resources) in unread_by_reason(report) {
+            if denials.has_reason(reason) {
+                continue;
+            }
             let message = format!("could not read {}: {reason}", resources.join(", "));
             self.wrapped("warning: ", colour_of(Outcome::Error), &message);
         }

@@ -6,9 +6,10 @@ use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::change::existing_problems;
 use crate::claims::Event;
 use crate::phrase::plural;
+use crate::write::denials::Denials;
 use crate::write::gaps::Limits;
 use crate::write::outline::{Cause, Outline, more};
-use crate::write::{errors, source_facts, workloads};
+use crate::write::{errors, outdated, source_facts, workloads};
 use crate::{Chapter, Decision, Outcome, Report, Table};
 use object::OrderBy;
 
@@ -78,6 +79,9 @@ pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> Stri
         let rows = if report.verdict.exit_code == 0 { ROWS_IF_PASSED } else { ROWS_IF_FAILED };
         page.fix_first(&outline, &urgent, Place::Summary, rows.saturating_sub(page.rows + end.rows));
     }
+    if let Some(notice) = outdated(report) {
+        page.wrapped("note: ", PLAIN, notice);
+    }
     page.append(&end);
     page.out
 }
@@ -122,7 +126,10 @@ impl Page {
     }
 
     fn first_errors(&mut self, report: &Report) {
-        let errors = errors(report);
+        let denials = Denials::of(report);
+        let others = errors(report).into_iter().filter(|error| denials.quoted_by(error).is_none());
+        let errors: Vec<String> = denials.summary(&report.command).into_iter().chain(others).collect();
+
         for error in errors.iter().take(ERRORS_MAX) {
             self.wrapped("error: ", colour_of(Outcome::Error), error);
         }
