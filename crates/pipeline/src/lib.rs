@@ -34,6 +34,7 @@ mod load;
 mod memory;
 pub mod notify;
 pub mod panics;
+mod provider;
 pub mod publish;
 pub mod rbac;
 mod repository;

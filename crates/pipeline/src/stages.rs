@@ -226,6 +226,7 @@ impl Cluster<'_> {
         let config = &self.pipeline.config;
 
         let hidden = self.scope.filter(chapter);
+        crate::provider::mark(chapter, view, config);
         config.set_severities(chapter);
         let notes = config.waive_annotated(chapter, view);
         self.waivers.mark(chapter, today);

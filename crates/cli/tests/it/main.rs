@@ -38,6 +38,7 @@ mod inputs;
 mod laws;
 mod live_reads;
 mod logging;
+mod managed;
 mod notify;
 mod observed_load;
 mod operators;

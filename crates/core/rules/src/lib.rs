@@ -77,6 +77,7 @@ mod paused;
 mod pods;
 mod policies;
 pub mod property;
+mod provider;
 mod registry;
 mod remedy;
 mod routes;
@@ -103,6 +104,7 @@ pub use parameters::{
 pub use pods::config_maps_used_by_key;
 pub use policies::dns::server::is_cluster_dns;
 pub use policies::isolation;
+pub use provider::ProviderObjects;
 pub use registry::{ALL, conclude, find, find_rule, observe, observe_recording, run_all};
 pub use remedy::CommandTarget;
 pub use report::Rule;

@@ -46,6 +46,7 @@ pub mod placement;
 mod plurals;
 mod pod_spec;
 pub mod ports;
+pub mod provider;
 mod references;
 mod rollout;
 mod routes;

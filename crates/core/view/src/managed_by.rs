@@ -6,19 +6,16 @@ use object::{ObjectExt, Value};
 
 use crate::externally_managed::on_cordon;
 use crate::managers::writers;
+use crate::provider::Provider;
 
 /// The prefixes of the labels with which Flux marks its objects, and the kinds that they name (fluxcd.io, "Kustomization" and
 /// "HelmRelease").
 const FLUX: [(&str, &str); 2] =
     [("helm.toolkit.fluxcd.io", "HelmRelease"), ("kustomize.toolkit.fluxcd.io", "Kustomization")];
 
-/// The prefixes of the labels and annotations with which EKS, kOps and OpenShift mark their own objects.
-const PLATFORM_KEYS: [&str; 4] = [
-    "eks.amazonaws.com/component",
-    "addon.kops.k8s.io/",
-    "include.release.openshift.io/",
-    "operator.openshift.io/",
-];
+/// The prefixes of the labels and annotations with which kOps and OpenShift mark their own objects.
+const PLATFORM_KEYS: [&str; 3] =
+    ["addon.kops.k8s.io/", "include.release.openshift.io/", "operator.openshift.io/"];
 
 const PLATFORM_NAMESPACES: [&str; 4] = ["kube-system", "openshift", "openshift-*", "gke-managed-*"];
 
@@ -121,13 +118,22 @@ pub fn operator(object: &Value) -> Option<String> {
 }
 
 /// Returns whether GKE, AKS or RKE2 ships the workload, and so upgrades it with the control plane.
-pub fn is_upgraded_by_provider(workload: &Value) -> bool {
-    workload.label("addonmanager.kubernetes.io/mode") == Some("Reconcile")
-        || workload.label("kubernetes.azure.com/managedby") == Some("aks")
-        || workload.annotation("meta.helm.sh/release-name").is_some_and(|name| name.starts_with("rke2-"))
+pub fn is_upgraded_by_provider(provider: Option<Provider>, workload: &Value) -> bool {
+    // On EKS, users upgrade the add-ons.
+    provider.is_some_and(|provider| provider != Provider::Eks && provider.has_marked(workload))
+        || is_of_rke2(workload)
 }
 
-/// Returns whether an object is part of the Kubernetes distribution or of the managed service.
+fn is_of_rke2(object: &Value) -> bool {
+    object.annotation("meta.helm.sh/release-name").is_some_and(|name| name.starts_with("rke2-"))
+}
+
+pub(crate) fn is_stored(object: &Value) -> bool {
+    !object.uid().is_empty() || !object["metadata"]["creationTimestamp"].is_empty()
+}
+
+/// Returns whether an object may be part of the Kubernetes distribution or of the managed service. That includes whatever
+/// [`Provider::owns`], and is enough to withhold a patch, but not to excuse a finding.
 ///
 /// Platforms leave many of their objects unmarked. In their namespaces, an object is therefore the user's only if it is a
 /// manifest, or if Helm or a GitOps tool deploys it.
@@ -135,14 +141,13 @@ pub fn is_of_platform(object: &Value) -> bool {
     let metadata = &object["metadata"];
     let mut keys = metadata["labels"].entries().chain(metadata["annotations"].entries());
     let is_marked = keys.any(|(key, _)| PLATFORM_KEYS.iter().any(|start| key.as_str().starts_with(start)));
-    if is_marked || is_upgraded_by_provider(object) {
+    if is_marked || is_of_rke2(object) || Provider::ALL.iter().any(|provider| provider.has_marked(object)) {
         return true;
     }
 
     let is_reserved =
         PLATFORM_NAMESPACES.iter().any(|pattern| object::name_fits(pattern, object.namespace()));
-    let is_stored = !object.uid().is_empty() || !metadata["creationTimestamp"].is_empty();
-    is_reserved && is_stored && deployer(object).is_none()
+    is_reserved && is_stored(object) && deployer(object).is_none()
 }
 
 #[cfg(test)]

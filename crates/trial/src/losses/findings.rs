@@ -254,10 +254,12 @@ impl<'a> Findings<'a> {
             by_workload.entry(harm.effect.workload).or_insert(harm);
         }
 
-        // One replica that nothing calls is usually a controller, and can be away for some minutes.
+        // One replica that nothing calls is usually a controller, and can be away for some minutes. Those of the provider
+        // must not share a finding with the user's.
         let is_minor = |harm: &&Damage<'_>| {
             harm.workload.pods.len() == 1
                 && harm.workload.role.is_none()
+                && !harm.workload.may_be_down
                 && !harm.workload.has_clients(self.cluster.view)
         };
         let (minor, others): (Vec<&Damage<'_>>, Vec<&Damage<'_>>) =

@@ -215,8 +215,12 @@ fn report_results(chapter: &mut Chapter, cluster: &Cluster<'_>, results: &[LossR
     for kind in [Kind::Node, Kind::Zone, Kind::Webhook] {
         let of_kind = || results.iter().zip(&harms).filter(|(result, _)| result.loss.kind == kind);
         let is_harmful = |(result, harms): (&LossResult<'_>, &Vec<Damage<'_>>)| {
-            let goes_down = result.effects.iter().any(|it| it.goes_down(&cluster.workloads.all[it.workload]));
-            result.control_plane.is_some() || !harms.is_empty() || goes_down && kind != Kind::Webhook
+            let goes_down = result.effects.iter().any(|effect| {
+                let workload = &cluster.workloads.all[effect.workload];
+                effect.goes_down(workload) && !workload.may_be_down
+            });
+            let has_harm = harms.iter().any(|harm| harm.is_lasting() || !harm.workload.may_be_down);
+            result.control_plane.is_some() || has_harm || goes_down && kind != Kind::Webhook
         };
         if of_kind().next().is_none() || of_kind().any(is_harmful) {
             continue;

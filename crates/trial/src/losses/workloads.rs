@@ -3,6 +3,7 @@
 use super::roles::{self, Role};
 use object::{CollectMap, ObjectExt, Value};
 use report::ObjectRef;
+use rules::ProviderObjects;
 use rules::harm::{RunningWorkload, belongs_to_node};
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -18,6 +19,8 @@ pub(super) struct Workload<'a> {
     pub(super) role: Option<Role>,
     /// How long a new pod takes to become Ready.
     pub(super) start: Duration,
+    /// Whether a temporary outage concerns only the provider.
+    pub(super) may_be_down: bool,
 }
 
 pub(super) struct Workloads<'a> {
@@ -30,6 +33,7 @@ impl<'a> Workloads<'a> {
     /// Finds the workloads of a cluster. `start_times` has one pod of each.
     pub(super) fn of(view: &'a View, start_times: &[(&Value, Duration)]) -> Self {
         let roles = roles::find(view);
+        let provider = ProviderObjects::of(view);
         let starts: BTreeMap<ObjectRef, Duration> =
             start_times.iter().map(|(pod, start)| (rules::workload_of(view, pod), *start)).collect_map();
 
@@ -37,7 +41,8 @@ impl<'a> Workloads<'a> {
         for running in RunningWorkload::all(view) {
             let role = roles.get(&running.name).cloned();
             let start = starts.get(&running.name).copied().unwrap_or_default();
-            let workload = Workload { running, role, start };
+            let may_be_down = provider.may_be_down(&running.name);
+            let workload = Workload { running, role, start, may_be_down };
 
             // A node's own agents are not missed once the node is gone, unless others call them.
             let is_called = || workload.name.kind == "DaemonSet" && workload.has_clients(view);

@@ -11,9 +11,11 @@ use crate::{ClusterPart, Direction, Plan, PlanStep};
 use empty_dir::{Contents, EmptyDir};
 use object::{ObjectExt, OrderBy, Value};
 use report::{Chapter, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
+use rules::ProviderObjects;
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_per_node_pod;
+use view::provider::is_balloon_pod;
 
 /// The groups and kinds of owners that recreate their pods, although their reference has `controller: false`.
 const RECREATING_OWNERS: [(&str, &str); 1] = [
@@ -43,7 +45,8 @@ impl LossyEviction {
     pub(crate) fn of(pod: &Value) -> Option<Self> {
         let eviction = Self { pod: pod.clone(), volumes: EmptyDir::all_of(pod) };
         let loses = eviction.is_unmanaged() || !eviction.volumes.is_empty();
-        (loses && steps::is_evicted_by_drain(pod) && !pod.is_deleting()).then_some(eviction)
+        (loses && steps::is_evicted_by_drain(pod) && !pod.is_deleting() && !is_balloon_pod(pod))
+            .then_some(eviction)
     }
 
     /// Returns whether a pod or a pod template has an emptyDir volume that is probably more than scratch space.
@@ -168,7 +171,14 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
         finding.impact = keeps_running.then_some(Impact::AtRisk);
         finding
     }));
-    chapter.findings.extend(data_lost(with_data).map(|finding| finding.because(consequence)));
+
+    let provider = ProviderObjects::of(view);
+    let (of_provider, own) = with_data.into_iter().partition(|(workload, _)| provider.contains(workload));
+    let of_provider =
+        data_lost(of_provider).map(|finding| finding.about(["emptyDir", ProviderObjects::SUBJECT]));
+    chapter
+        .findings
+        .extend(data_lost(own).into_iter().chain(of_provider).map(|finding| finding.because(consequence)));
 
     let jobs: BTreeSet<ObjectRef> =
         drained_pods(view, steps).filter_map(|pod| job_without_retry(view, pod)).collect();

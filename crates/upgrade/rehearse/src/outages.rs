@@ -3,6 +3,7 @@
 use crate::{Downtime, DurationRange, codes};
 use object::OrderBy;
 use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use rules::ProviderObjects;
 use rules::calls::CallGraph;
 use rules::harm::{Availability, Harm, Outage, Recovery, Subject};
 use std::cell::LazyCell;
@@ -21,6 +22,7 @@ struct Group {
     is_workload: bool,
     is_lasting: bool,
     harm: Harm,
+    is_of_provider: bool,
 }
 
 /// The pods of a DaemonSet are meant to stop with their nodes, so only its Services count.
@@ -84,12 +86,14 @@ pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View
         explained.extend(pods.into_iter().map(|pod| rules::workload_of(view, pod)));
     }
 
+    let provider = LazyCell::new(|| ProviderObjects::of(view));
     let mut groups: BTreeMap<Group, Vec<Downtime>> = BTreeMap::new();
     for downtime in downtimes {
         let group = Group {
             is_workload: !downtime.subject.is_service(),
             is_lasting: !downtime.recovers,
             harm: downtime.harm,
+            is_of_provider: downtime.recovers && provider.may_be_down(&downtime.subject.object),
         };
         if !(group.is_workload && group.is_lasting && explained.contains(&downtime.subject.object)) {
             groups.entry(group).or_default().push(downtime);
@@ -117,15 +121,16 @@ impl Group {
             Finding::new(code, outcome, downtimes[0].subject.object.clone(), self.title(state, downtimes))
         };
 
+        let owner = if self.is_of_provider { ProviderObjects::SUBJECT } else { "" };
         let mut finding = match self.harm {
             _ if !self.is_workload => new(codes::UPGRADE_SERVICE_SILENT, "no ready endpoints")
-                .about([outcome.as_str()])
+                .about([outcome.as_str(), owner])
                 .because("requests to a Service fail while it has no ready endpoints"),
             Harm::Down => new(codes::UPGRADE_WORKLOAD_DOWN, "no Ready pod")
-                .about([outcome.as_str(), "down"])
+                .about([outcome.as_str(), "down", owner])
                 .because("a workload does no work while it has no Ready pod"),
             Harm::BelowMajority => new(codes::UPGRADE_WORKLOAD_DOWN, "no majority of Ready pods")
-                .about([outcome.as_str(), "majority"])
+                .about([outcome.as_str(), "majority", owner])
                 .because("members that vote cannot elect a leader or accept writes without a majority"),
         };
 

@@ -67,7 +67,7 @@ pub enum Status {
     Holds,
     /// It holds if its assumptions do.
     Assumed,
-    /// It is violated or unknown, and the user has accepted that.
+    /// It is violated or unknown, and the user has accepted that, or the harm concerns only the provider.
     Accepted,
     Unknown,
     Violated,
@@ -104,6 +104,9 @@ pub struct ClaimEvidence {
 pub struct Claim {
     pub object: ObjectRef,
     pub is_workload: bool,
+    /// The managed service that runs the workload, if what happens to it concerns nobody else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<String>,
     status: Status,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     result: Option<ClaimResult>,
@@ -122,6 +125,7 @@ impl Claim {
         Self {
             object,
             is_workload,
+            provider: None,
             status: Status::Unknown,
             result: None,
             downtime_seconds: None,

@@ -170,6 +170,7 @@ pub(crate) fn assign_statuses(chapters: &mut [Chapter], gaps: &mut [Gap], decide
                 Some(result) if result.is_lasting() => of_harm,
                 _ if open.contains(&at) || !claims.gaps.is_empty() => Status::Unknown,
                 None if claim.gaps.is_empty() => Status::Unknown,
+                Some(result) if result.is_harm() && claim.provider.is_some() => Status::Accepted,
                 Some(result) if result.is_harm() => of_harm,
                 _ if has_accepted_gap || !claim.gaps.is_empty() => Status::Accepted,
                 _ if claim.assumptions.is_empty() && claims.assumptions.is_empty() => Status::Holds,

@@ -12,6 +12,11 @@ impl Claim {
         self.result.filter(|result| result.is_lasting() || self.gaps.is_empty())
     }
 
+    /// Returns whether a summary counts it. An unknown workload of the provider does, because it leaves the decision open.
+    pub(crate) fn is_counted(&self) -> bool {
+        self.provider.is_none() || self.shown_result().is_none()
+    }
+
     /// Returns what happens to the object, such as `is down for up to 40 s`.
     pub fn words(&self) -> String {
         predicate(self.shown_result(), &[self])
@@ -21,12 +26,17 @@ impl Claim {
 impl Claims {
     /// Counts the claims by their result.
     pub fn summary(&self) -> String {
+        let (counted, managed): (Vec<&Claim>, Vec<&Claim>) =
+            self.iter().partition(|claim| claim.is_counted());
         let (workloads, others): (Vec<&Claim>, Vec<&Claim>) =
-            self.iter().partition(|claim| claim.is_workload);
+            counted.into_iter().partition(|claim| claim.is_workload);
 
         let mut parts = Vec::new();
         parts.extend(tally(&workloads, "workload", ClaimResult::StaysUp));
         parts.extend(tally(&others, "other object", ClaimResult::Applied));
+        if let Some(provider) = managed.first().and_then(|claim| claim.provider.as_ref()) {
+            parts.push(format!("not counted: {} of {provider}", plural(managed.len(), "workload")));
+        }
         if parts.is_empty() {
             return "there are no workloads".to_owned();
         }
@@ -82,7 +92,10 @@ pub(crate) fn predicate(result: Option<ClaimResult>, claims: &[&Claim]) -> Strin
         }
     }
 
-    if result.is_none_or(ClaimResult::is_harm) {
+    let provider = claims.first().and_then(|claim| claim.provider.as_ref());
+    if let Some(provider) = provider.filter(|_| !claims.iter().any(|claim| claim.is_counted())) {
+        text += &format!(" (managed by {provider})");
+    } else if result.is_none_or(ClaimResult::is_harm) {
         match claims.iter().filter(|claim| claim.status == Status::Accepted).count() {
             0 => {}
             count if count == claims.len() => text += " (accepted)",

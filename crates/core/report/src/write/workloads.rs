@@ -74,7 +74,7 @@ pub(super) fn harms(chapter: &Chapter) -> Vec<String> {
     let Some(claims) = &chapter.claims else { return Vec::new() };
 
     let mut harmed: Vec<&Claim> = claims.iter().filter(|claim| claim.status() != Status::Accepted).collect();
-    harmed.retain(|claim| claim.shown_result().is_some_and(ClaimResult::is_harm));
+    harmed.retain(|claim| claim.is_counted() && claim.shown_result().is_some_and(ClaimResult::is_harm));
     harmed.order_by_key(|claim| Reverse(Severity::of(claim, claims.event)));
 
     // "For up to 40 s" must be true of every workload in its sentence.
@@ -89,12 +89,15 @@ pub(super) fn harms(chapter: &Chapter) -> Vec<String> {
     sentences
 }
 
-/// Names every workload whose claim does not simply hold, with its status and what it rests on.
+/// Names every workload whose claim does not simply hold or is not counted, with its status and what it rests on.
 pub(super) fn exceptions(claims: &Claims) -> Vec<String> {
     let mut groups: BTreeMap<_, Vec<&Claim>> = BTreeMap::new();
-    for claim in claims.iter().filter(|claim| claim.status() != Status::Holds) {
+    for claim in claims.iter().filter(|claim| claim.status() != Status::Holds || !claim.is_counted()) {
         let worst_first = Reverse(Severity::of(claim, claims.event));
-        groups.entry((worst_first, &claim.assumptions, claim.gaps())).or_default().push(claim);
+        groups
+            .entry((&claim.provider, worst_first, &claim.assumptions, claim.gaps()))
+            .or_default()
+            .push(claim);
     }
 
     let mut lines = Vec::new();

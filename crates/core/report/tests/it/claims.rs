@@ -45,6 +45,7 @@ pub fn sample() -> Report {
     let mut draft = with_harm(ClaimResult::Down, Outcome::Warn);
     let claims = draft.chapters[0].claims.as_mut().unwrap();
     claims.remarks.push("a sample was simulated".to_owned());
+    claims.entry(&workload("web")).provider = Some("GKE".to_owned());
     claims.assumptions.insert(Assumption::new("the dump is complete", ""));
     claims.entry(&workload("web")).assumptions.insert(Assumption::new("the image works in", "shop/web"));
 

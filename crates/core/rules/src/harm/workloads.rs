@@ -5,6 +5,7 @@ use object::{ObjectExt, Value};
 use report::ObjectRef;
 use std::collections::BTreeMap;
 use view::externally_managed::is_per_node_pod;
+use view::provider::is_balloon_pod;
 use view::{PodSpec, View, is_controlled_by, stays_on_node};
 
 /// The smallest group that can lose a member and keep its majority.
@@ -136,7 +137,7 @@ pub fn is_serving(view: &View, pod: &Value) -> bool {
 
 /// Returns whether a pod is never replaced on another node: that of a DaemonSet, a static pod, or the like.
 pub fn belongs_to_node(pod: &Value) -> bool {
-    stays_on_node(pod) || is_per_node_pod(pod)
+    stays_on_node(pod) || is_per_node_pod(pod) || is_balloon_pod(pod)
 }
 
 /// Returns whether a pod is a member of a group with state: of a StatefulSet, or of an operator's set of pods with PVCs.

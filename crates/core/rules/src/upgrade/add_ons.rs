@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, OrderBy};
 use report::{Finding, ObjectRef};
 use view::managed_by::is_upgraded_by_provider;
+use view::provider::Provider;
 
 use super::Upgrade;
 use super::add_on_changes::VersionChange;
@@ -42,7 +43,8 @@ pub(super) fn judge(
 ) {
     let view = context.view();
     let mut running = running(view);
-    running.retain(|template| !is_upgraded_by_provider(template.workload));
+    let provider = Provider::named(&platforms.control_plane().name);
+    running.retain(|template| !is_upgraded_by_provider(provider, template.workload));
 
     let to = upgrade.to;
     let mut probable = BTreeSet::new();

@@ -16,6 +16,12 @@ const OWN: &str = "addon admin agent all amazonaws amd64 api apiserver app arch 
     scheduler server slow ssl standard static storage svc sys system systemd tcp template test tls token true ubuntu udp uid unauthenticated unix \
     degraded healthy progressing stalled synced unhealthy usr var view webhook worker workload x86 yaml json yml zone";
 
+/// The words in the labels, names and fields that show a managed service, the kinds of its pools and what it runs itself.
+const PROVIDERS: &str = "agentpool aks alpha auto autopilot autoscaler aws balloon budgets capacitytype compute disrupt disruption \
+    do drifted eks eksctl fargate gatekeeper gce gk3 gke gmp google grp helm karpenter managedby meta nap nodeclaim nodeclaims \
+    nodegroup nodepool nodepools not preemptible reasons reconcile release routing scalesetpriority sh sku spot \
+    terminationgraceperiod virtual vmss";
+
 /// The names of public images, which must be kept so that the copy can run.
 const IMAGES: &str = "alpine busybox cassandra consul couchdb elasticsearch envoyproxy fluent fluentd golang grafana haproxy httpd influxdb \
     kafka kibana logstash mariadb memcached mongo mysql nats nginx openjdk perl php postgres prometheus python rabbitmq redis ruby \
@@ -32,6 +38,7 @@ impl Vocabulary {
         let mut own = HashSet::new();
         let mut common = HashSet::new();
         add(&mut own, OWN);
+        add(&mut own, PROVIDERS);
         add(&mut own, IMAGES);
 
         let mut products = BTreeSet::new();

@@ -3,6 +3,7 @@
 //! A query is a connection like any other, except that the view may not show its server.
 
 mod cilium;
+mod on_nodes;
 pub(crate) mod other_policies;
 pub(crate) mod server;
 
@@ -17,6 +18,7 @@ use super::labels::Endpoint;
 use super::network_policy::{Answer, Connection};
 use super::other_kinds::{CILIUM, may_select};
 use super::{Direction, NETWORK_POLICIES, Peer, Policies};
+use on_nodes::NodeDns;
 use server::{PORT, Server};
 
 /// How close an egress rule comes to allowing DNS, from worst to best.
@@ -49,17 +51,24 @@ pub(crate) struct DnsBlock<'a> {
     pub(crate) access: Access,
     /// The container port of the DNS pods.
     pub(crate) port: i64,
+    /// The DNS server, if it is no pod.
+    pub(crate) on_nodes: Option<NodeDns>,
 }
 
 pub(super) struct ClusterDns<'a> {
     servers: Vec<Server<'a>>,
+    on_nodes: Option<NodeDns>,
     /// The access that each NetworkPolicy gives, by namespace and name.
     by_policy: RefCell<BTreeMap<(&'a str, &'a str), Access>>,
 }
 
 impl<'a> ClusterDns<'a> {
     fn of(view: &'a View) -> Self {
-        Self { servers: server::all(view), by_policy: RefCell::default() }
+        let servers = server::all(view);
+        let has_no_pods = servers.iter().all(|server| server.is_assumed && !server.endpoint.is_unknown);
+        let on_nodes = if has_no_pods { NodeDns::of(view) } else { None };
+
+        Self { servers, on_nodes, by_policy: RefCell::default() }
     }
 
     fn best(&self, access: impl Fn(&Server<'_>) -> Access) -> Access {
@@ -71,7 +80,10 @@ impl<'a> ClusterDns<'a> {
         *self.by_policy.borrow_mut().entry((policy.namespace(), policy.name())).or_insert_with(|| {
             let mut access = Access::NoPort;
             for rule in policy["spec"]["egress"].items() {
-                access = access.max(self.best(|server| rule_access(policy, rule, client, client_ip, server)));
+                access = access.max(match self.on_nodes {
+                    Some(server) => server.access(rule),
+                    None => self.best(|server| rule_access(policy, rule, client, client_ip, server)),
+                });
             }
             access
         })
@@ -128,12 +140,24 @@ impl<'a> Policies<'a> {
         }
 
         let port = servers.first().map_or(PORT, |server| server.port);
-        Some(DnsBlock { network_policies, cilium_policy, access, port })
+        Some(DnsBlock {
+            network_policies,
+            cilium_policy,
+            access,
+            port,
+            on_nodes: self.cluster_dns().on_nodes,
+        })
     }
 
     /// Returns the NetworkPolicy of a [`DnsBlock`] that is beyond doubt, wherever the DNS server runs.
     pub(crate) fn blocking_dns(&self, from: &Peer<'a>) -> Option<&'a Value> {
-        let policies = self.dns_block(from)?.network_policies;
+        // AWS has its own kinds of policy, which may allow the server on the nodes.
+        let block = self.dns_block(from)?;
+        if block.on_nodes.is_some() && block.access == Access::OtherPeers {
+            return None;
+        }
+
+        let policies = block.network_policies;
         if self.overruling(&[from]).is_some() || self.unread(NETWORK_POLICIES, from.namespace).is_some() {
             return None;
         }

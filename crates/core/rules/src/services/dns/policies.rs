@@ -7,7 +7,7 @@ use report::{Evidence, ObjectRef};
 
 use crate::codes;
 use crate::context::CheckContext;
-use crate::policies::dns::{Access, other_policies};
+use crate::policies::dns::{Access, DnsBlock, other_policies};
 use crate::policies::other_kinds::CILIUM;
 use crate::policies::{Direction, NETWORK_POLICIES, Peer, Policies};
 
@@ -29,7 +29,7 @@ pub(in crate::services) fn judge(context: &mut CheckContext<'_>) {
         if let Some(policy) = first.or(block.cilium_policy)
             && reported.insert(ObjectRef::of(policy))
         {
-            report(context, policy, pod, block.access, block.port);
+            report(context, policy, pod, &block);
         }
     }
 }
@@ -65,10 +65,13 @@ fn restrictable_pods<'a>(context: &mut CheckContext<'a>) -> Vec<&'a Value> {
     pods
 }
 
-fn report(context: &mut CheckContext<'_>, policy: &Value, pod: &Value, access: Access, port: i64) {
-    let gap = match access {
+fn report(context: &mut CheckContext<'_>, policy: &Value, pod: &Value, block: &DnsBlock<'_>) {
+    let port = block.port;
+    let server = block.on_nodes.map_or_else(|| "the pods of the cluster DNS".to_owned(), |it| it.to_string());
+
+    let gap = match block.access {
         Access::OnlyTcp => format!("the egress rules allow port {port} only for TCP, but DNS uses UDP"),
-        Access::OtherPeers => format!("no egress rule allows UDP port {port} to the pods of the cluster DNS"),
+        Access::OtherPeers => format!("no egress rule allows UDP port {port} to {server}"),
         _ => format!("no egress rule allows port {port}"),
     };
     let mut title = format!("blocks DNS for pod {}: {gap}", pod.full_name());

@@ -16,7 +16,7 @@ mod template;
 
 pub(super) use process::start;
 
-use super::{StandIn, StandIns};
+use super::{Purpose, StandIn, StandIns};
 use crate::kinds::group_resource;
 use controller::Controller;
 use model::{Model, Zones};
@@ -30,6 +30,7 @@ use template::Template;
 use view::View;
 use view::node_autoscalers::{NODE_POOLS, NodeAutoscaler, karpenter_pool};
 use view::placement::Resources;
+use view::provider::is_of_on_demand_pool;
 
 /// The annotations of an added Node: the name of its pool, and why the real autoscaler might not add it.
 const ADDED_BY: &str = "seaworthy.dev/added-by";
@@ -117,14 +118,20 @@ impl Pool {
 
 impl Autoscaling {
     /// `changed` names the NodePools that the real autoscaler has not seen in this form.
-    fn learn(dump: &View, changed: &[&str]) -> Self {
+    fn learn(dump: &View, changed: &[&str], creates_groups: bool) -> Self {
         let mut pools = Vec::new();
-        for kind in NodeAutoscaler::ALL.into_iter().filter(|kind| kind.is_installed(dump)) {
+        for kind in NodeAutoscaler::ALL {
+            let is_on_demand = creates_groups && kind == NodeAutoscaler::ClusterAutoscaler;
+            if !is_on_demand && !kind.is_installed(dump) {
+                continue;
+            }
+
             let Some(controller) = Controller::learn(dump, kind).map(Arc::new) else { continue };
             pools.extend(match kind {
                 NodeAutoscaler::Karpenter => node_pools::learn(dump, &controller),
                 NodeAutoscaler::ClusterAutoscaler => node_groups::learn(dump, &controller),
             });
+            pools.extend(is_on_demand.then(|| node_groups::on_demand(&controller)));
         }
         let Some(delay) = pools.iter().map(|pool| pool.controller.delay()).max() else {
             return Self::default();
@@ -232,7 +239,11 @@ impl StandIns {
     }
 
     pub(super) fn learn_node_autoscalers(&mut self, dump: &View, changed: &[&str]) {
-        let mut autoscaling = Autoscaling::learn(dump, changed);
+        // The saved run keys of scenarios must replay.
+        let creates_groups =
+            matches!(self.purpose, Purpose::Trial) && dump.list("nodes").any(is_of_on_demand_pool);
+        let mut autoscaling = Autoscaling::learn(dump, changed, creates_groups);
+
         // Nothing would tell the clients of a served copy that a node is only a guess.
         autoscaling.pools.retain(|pool| !self.is_served() || pool.doubt.is_none());
 

@@ -4,6 +4,7 @@ use super::Pool;
 use super::controller::Controller;
 use super::model::{Model, ZONE};
 use super::status::{NodeGroup, node_groups};
+use super::template::Template;
 use object::{ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -55,6 +56,13 @@ pub(super) fn learn(dump: &View, controller: &Arc<Controller>) -> Vec<Pool> {
         pools.push(Pool::unknown(controller, "node groups that are not in the input".to_owned(), doubt));
     }
     pools
+}
+
+/// Returns the groups that GKE creates when a pod fits none of the present ones.
+pub(super) fn on_demand(controller: &Arc<Controller>) -> Pool {
+    let subject = "node pools that GKE creates on demand".to_owned();
+    let doubt = "the input does not show whether GKE can create a node pool for it".to_owned();
+    Pool { template: Some(Template::of_gke()), ..Pool::unknown(controller, subject, doubt) }
 }
 
 fn may_be_in_group(node: &Value) -> bool {

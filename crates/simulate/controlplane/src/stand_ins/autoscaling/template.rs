@@ -34,6 +34,21 @@ pub(super) struct Template {
     blank: Model,
     /// Whether the pool is unknown, so that its nodes may have any label and resource.
     pub(super) is_open: bool,
+    /// Whether its labels are limited to those that GKE gives a new pool.
+    is_of_gke: bool,
+}
+
+/// GKE gives a new pool a label of the user's own only if the pod also tolerates a taint with that key (GKE's documentation,
+/// "Configure workload separation"). It chooses the name of the pool itself.
+fn gke_can_meet(requirement: &Value, pod: &Value) -> bool {
+    let key = requirement["key"].str();
+    let domain = key.split_once('/').map_or("", |(domain, _)| domain);
+    let is_known =
+        ["cloud.google.com", "gke.io", "kubernetes.io"].iter().any(|known| domain.ends_with(known));
+
+    is_known && key != "cloud.google.com/gke-nodepool"
+        || matches!(requirement["operator"].str(), "NotIn" | "DoesNotExist")
+        || pod["spec"]["tolerations"].items().iter().any(|toleration| toleration["key"] == key)
 }
 
 /// Returns whether the requirements on one label allow a value, or its absence.
@@ -79,11 +94,15 @@ impl Template {
         }
 
         let sizes = sizes(&requirements, models);
-        Self { requirements, taints, sizes, blank: blank(models), is_open: false }
+        Self { requirements, taints, sizes, blank: blank(models), ..Self::default() }
     }
 
     pub(super) fn open() -> Self {
         Self { sizes: sizes(&[], &[]), blank: blank(&[]), is_open: true, ..Self::default() }
+    }
+
+    pub(super) fn of_gke() -> Self {
+        Self { is_of_gke: true, ..Self::open() }
     }
 
     /// Returns the sets of requirements under which a node of this pool would suit a pod.
@@ -99,6 +118,9 @@ impl Template {
             terms.map(|term| [&common[..], term["matchExpressions"].items()].concat()).collect();
         if alternatives.is_empty() {
             alternatives.push(common);
+        }
+        if self.is_of_gke {
+            alternatives.retain(|rules| rules.iter().all(|rule| gke_can_meet(rule, pod)));
         }
 
         // A pod that is spread over a label, such as the capacity type, may need any of the pool's values.
