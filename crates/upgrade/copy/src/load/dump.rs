@@ -241,7 +241,7 @@ mod tests {
     use super::*;
     use crate::DataPlan;
 
-    fn copied(mask: &str, check: &str) -> Result<String, String> {
+    fn copied(mask: &str, check: &str) -> Result<String, DataError> {
         let text = format!(
             "apiVersion: seaworthy.dev/v1alpha1\nkind: Data\ndata:\n- claim: shop/data\n  dump: seq 3\n  mask: {mask}\n  \
              load: cat > $OUT\n  check: {{source: 'seq 3 | wc -l', copy: '{check}'}}\n"
@@ -253,19 +253,22 @@ mod tests {
         let out = directory.path().join("out");
         claim.load = format!("cat > {}", out.display());
         claim.check[1] = claim.check[1].replace("OUT", &out.display().to_string());
-        claim.copy(&config).check.map_err(|error| error.to_string())
+        claim.copy(&config).check
     }
 
     #[test]
     fn data_is_masked_and_verified_after_copying() {
-        assert_eq!(copied("cat", "wc -l < OUT"), Ok("3".to_owned()));
+        let error = |mask: &str, check: &str| copied(mask, check).unwrap_err().to_string();
+
+        assert_eq!(copied("cat", "wc -l < OUT").unwrap(), "3");
         assert_eq!(
-            copied("head -n1", "wc -l < OUT"),
-            Err("the copied data differs from the source data: your `check` command printed \"3\" for the source, but \"1\" for the copy".to_owned())
+            error("head -n1", "wc -l < OUT"),
+            "the copied data differs from the source data: your `check` command printed \"3\" for the source, but \"1\" for the copy"
         );
-        assert!(copied("cat", "echo ada@real.example").is_err_and(|error| error.contains("but \"*\" for")));
-        assert!(copied("exit 3", "wc -l < OUT").is_err_and(|error| {
-            error.starts_with("the `mask` command for copying data failed with exit status: 3")
-        }));
+        assert!(error("cat", "echo ada@real.example").contains("but \"*\" for"));
+        assert!(
+            error("exit 3", "wc -l < OUT")
+                .starts_with("the `mask` command for copying data failed with exit status: 3")
+        );
     }
 }

@@ -210,6 +210,10 @@ impl<C: LiveClient, P: Prober> LiveUpgrade<'_, C, P> {
             failures.extend(restored.err().map(|error| PlanStepFailure { node: None, error }));
         }
 
+        if let Some(canary) = self.canary.as_mut().filter(|_| matches!(step.part, ClusterPart::AddOns)) {
+            found.extend(canary.retest_isolation(&self.now, self.observers.prober).await);
+        }
+
         let mut canary = self.canary.take_if(|_| !step.nodes().is_empty() && failures.is_empty());
         let mut note = |tried: Result<Vec<Finding>, UpgradeError>| match tried {
             Ok(findings) => found.extend(findings),

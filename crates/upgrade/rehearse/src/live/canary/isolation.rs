@@ -5,6 +5,7 @@ use crate::codes;
 use crate::live::{LiveClient, Prober};
 use object::ObjectExt;
 use report::{Finding, Gap, GapKind, ObjectRef, Outcome};
+use std::collections::BTreeSet;
 use steps::temporary_pod::is_linux;
 use view::{CopyMark, View};
 
@@ -24,12 +25,40 @@ fn is_isolated_copy(view: &View) -> bool {
 impl<C: LiveClient> Canary<'_, C> {
     /// Tests the upgraded nodes that this run has not tested yet.
     pub(super) async fn test_isolation(&mut self, view: &View, prober: &impl Prober) -> Vec<Finding> {
+        self.test_nodes(view, Nodes::of(view, self.release).upgraded, prober).await
+    }
+
+    /// Repeats the test after an add-on step, which may have changed the network plugin.
+    pub(in crate::live) async fn retest_isolation(
+        &mut self,
+        view: &View,
+        prober: &impl Prober,
+    ) -> Vec<Finding> {
+        if !self.plan.has_canary {
+            return Vec::new();
+        }
+
+        // One old node stands for the others, each of which is tested after its upgrade.
+        let mut nodes = Nodes::of(view, self.release).upgraded;
+        let old = view.list("nodes").find(|node| is_linux(node) && !nodes.contains(node.name()));
+        nodes.extend(old.map(|node| node.name().to_owned()));
+
+        self.results.enforcement.clear();
+        self.test_nodes(view, nodes, prober).await
+    }
+
+    async fn test_nodes(
+        &mut self,
+        view: &View,
+        nodes: BTreeSet<String>,
+        prober: &impl Prober,
+    ) -> Vec<Finding> {
         if !is_isolated_copy(view) {
             return Vec::new();
         }
 
         let mut findings = Vec::new();
-        for node in Nodes::of(view, self.release).upgraded {
+        for node in nodes {
             if self.results.enforcement.contains_key(&node)
                 || !view.get("nodes", "", &node).is_some_and(is_linux)
             {
@@ -70,7 +99,7 @@ fn failure(node: &str, enforcement: Enforcement) -> Option<Finding> {
     let title = match enforcement {
         Enforcement::Enforced => return None,
         Enforcement::Late => "enforces NetworkPolicies only some time after a pod has started",
-        Enforcement::Missing => "does not enforce NetworkPolicies after its upgrade",
+        Enforcement::Missing => "no longer enforces NetworkPolicies",
     };
 
     let finding = Finding::new(

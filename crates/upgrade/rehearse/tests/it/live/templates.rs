@@ -4,7 +4,7 @@ use super::canary::{deployment, plan, results};
 use super::{FORWARD, FakeLiveCluster, codes, run_in_turn, upgrade_after};
 use api::{Request, Verb};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value, yaml};
-use rehearse::{Direction, Plan};
+use rehearse::{ClusterPart, Direction, Plan, PlanStep};
 use report::{Chapter, GapKind};
 use std::time::Duration;
 use steps::Client;
@@ -332,4 +332,20 @@ fn a_node_whose_policies_cannot_be_tested_is_a_gap_and_runs_no_cron_job() {
         let has_gap = upgraded.chapter.gaps.iter().any(|gap| gap.subject == "NetworkPolicies on n1");
         assert_eq!((upgraded.stopped, has_gap, job_count(&commands)), (None, expects_gap, jobs));
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_add_on_step_that_ends_the_enforcement_of_policies_stops_the_upgrade() {
+    let mut plan = plan_with("runCronJobs: []");
+    let add_on =
+        PlanStep { part: ClusterPart::AddOns, run: Some("damage".to_owned()), ..plan.steps[0].clone() };
+    plan.steps.insert(1, add_on);
+
+    let (broken, ..) = upgrade_after(ISOLATE, FORWARD, &plan, false, ("network plugin", ""));
+    assert_eq!(broken.stopped, Some(2));
+    assert_eq!(codes(&broken.chapter), ["UPGRADE_CANARY_FAILED"]);
+
+    let (healthy, ..) = upgrade_after(ISOLATE, FORWARD, &plan, false, ("", ""));
+    assert_eq!(healthy.stopped, None);
 }

@@ -27,6 +27,7 @@ impl Prober for FakeLiveCluster {
     async fn enforcement(&self, _node: &str) -> Result<Enforcement, BoxError> {
         match self.broken {
             "policies" => Ok(Enforcement::Missing),
+            "network plugin" if self.is_damaged() => Ok(Enforcement::Missing),
             "test image" => Err("cannot pull the image".into()),
             _ => Ok(Enforcement::Enforced),
         }
