@@ -1,8 +1,9 @@
 apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradeData
-# nodeTime and controlPlaneTime are assumptions, unless a comment names their source.
+# nodeTime and controlPlaneTime are assumptions, unless a comment names their source. The default kubeletSkew is that of Kubernetes,
+# which only the documentation of EKS and AKS confirms.
 controlPlanes:
-  # The suffix of the version is unconfirmed.
+  # The suffix of the version is unconfirmed. The label is in the source of eks-auto-mode, and the skew in that of fargate.
   - name: eks
     title: EKS
     detect: {versions: [-eks-], labels: [eks.amazonaws.com/compute-type]}
@@ -30,6 +31,7 @@ controlPlanes:
     rollback: AKS documents no rollback of the control plane.
     source: https://learn.microsoft.com/azure/aks/upgrade-aks-control-plane
     checked: 2027-01-01
+  # The time is in update-duration-cvo.adoc, next to the source. The resource is unconfirmed.
   - name: openshift
     title: OpenShift
     detect: {resources: [clusterversions.config.openshift.io]}
@@ -37,16 +39,18 @@ controlPlanes:
     rollsBackControlPlane: false
     restoresEtcd: true
     rollback: OpenShift does not support a rollback. Restoring etcd is the last resort.
-    source: https://github.com/openshift/runbooks/blob/master/alerts/machine-config-operator/MachineConfigControllerDrainError.md
-    checked: 2026-07-08
+    source: https://github.com/openshift/openshift-docs/blob/main/modules/update-etcd-backup.adoc
+    checked: 2027-01-01
+  # The source has the restore. What else can be rolled back is unconfirmed.
   - name: kops
     title: kOps
     controlPlaneTime: [5m, 30m]
     rollsBackControlPlane: false
     restoresEtcd: true
     rollback: kOps can replace the nodes again with the old version. Restoring a backup of etcd is the last resort for the control plane.
-    source: https://github.com/kubernetes/kops/blob/master/docs/operations/rolling-update.md
-    checked: 2026-12-29
+    source: https://github.com/kubernetes/kops/blob/master/docs/operations/etcd_backup_restore_encryption.md
+    checked: 2027-01-01
+  # The source describes no rollback, so that of the workers is unconfirmed.
   - name: cluster-api
     title: Cluster API
     controlPlaneTime: [5m, 30m]
@@ -54,6 +58,8 @@ controlPlanes:
     rollback: Cluster API can replace the workers again with the old version. Do not expect a rollback of the control plane.
     source: https://github.com/kubernetes-sigs/cluster-api/blob/main/docs/book/src/tasks/upgrading-clusters.md
     checked: 2026-12-29
+  # kubernetes/upgrade/path.go in siderolabs/go-kubernetes rejects an older minor version. The source sets the images only for an
+  # upgrade, so the rollback is unconfirmed, as are the restore and the name of the OS.
   - name: talos
     title: Talos
     detect: {osImages: [Talos]}
@@ -61,6 +67,7 @@ controlPlanes:
     rollback: Talos has no command to downgrade Kubernetes, so a rollback sets the old images in the machine configurations.
     source: https://www.talos.dev/latest/kubernetes-guides/upgrading-kubernetes/
     checked: 2026-12-29
+  # The suffixes of the versions in the next three rows are unconfirmed.
   - name: rke2
     title: RKE2
     detect: {versions: [+rke2]}
@@ -81,6 +88,7 @@ controlPlanes:
     rollback: The platform is unknown, so find out whether it can roll the control plane back.
     source: https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/
     checked: 2026-12-27
+  # The rollback and the restore are manual, and not in the source.
   - name: kubeadm
     title: kubeadm
     restoresEtcd: true
@@ -93,7 +101,8 @@ controlPlanes:
     checked: 2026-12-29
 
 # A node belongs to the first platform of which it has a sign. Installers that build on kubeadm therefore come before it.
-# With `afterTimeout: wait`, drainTimeout is only how long a simulation waits.
+# With `afterTimeout: wait`, drainTimeout is only how long a simulation waits. Where users drain the nodes themselves, `wait` is an
+# assumption. A sign that a control plane has too is explained there.
 platforms:
   # The source has the label. That an upgrade leaves the node and its pods alone is unconfirmed.
   - name: virtual-node
@@ -113,7 +122,8 @@ platforms:
     rollback: Fargate pods that already run the new version must be deleted before a rollback. Their downtime was not simulated.
     source: https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html
     checked: 2027-01-01
-  # The rollback is in https://docs.aws.amazon.com/eks/latest/userguide/rollback-automode.html.
+  # For the surge, the source refers to Karpenter. The rollback is in
+  # https://docs.aws.amazon.com/eks/latest/userguide/rollback-automode.html.
   - name: eks-auto-mode
     title: EKS Auto Mode
     variantOf: karpenter
@@ -129,7 +139,8 @@ platforms:
     rollback: EKS Auto Mode rolls its nodes back with the control plane.
     source: https://docs.aws.amazon.com/eks/latest/userguide/create-node-pool.html
     checked: 2027-01-01
-  # The defaults are those of Karpenter.
+  # The labels are in node-auto-provisioning-node-pools, and the rollback in node-auto-provisioning-aksnodeclass, next to the source.
+  # The surge is that of Karpenter.
   - name: aks-auto-provisioning
     title: AKS node auto-provisioning
     variantOf: karpenter
@@ -142,8 +153,9 @@ platforms:
     drainTimeout: 60m
     afterTimeout: wait
     rollback: Auto-provisioned nodes follow the version of the control plane, unless their AKSNodeClass pins one.
-    source: https://learn.microsoft.com/azure/aks/node-auto-provisioning-upgrade-image
+    source: https://learn.microsoft.com/azure/aks/node-auto-provisioning-disruption
     checked: 2027-01-01
+  # Pinning is in https://karpenter.sh/docs/tasks/managing-amis/.
   - name: karpenter
     title: Karpenter
     nodeLabel: karpenter.sh/nodepool
@@ -156,7 +168,7 @@ platforms:
     rollback: To roll Karpenter's nodes back, pin the previous node image; Karpenter then replaces the nodes again.
     source: https://karpenter.sh/docs/concepts/disruption/
     checked: 2027-01-01
-  # The source makes no exception for Spot node groups.
+  # The source makes no exception for Spot node groups. The rollback is from the source of the control plane.
   - name: eks
     title: EKS managed node groups
     nodeLabel: eks.amazonaws.com/nodegroup
@@ -168,12 +180,13 @@ platforms:
     rollback: You must roll back the node groups yourself.
     source: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
     checked: 2027-01-01
-  # GKE chooses how many nodes go at once, up to 20, so one is the slowest case. The prefix is from pkg/util/autopilot.go in
-  # GoogleContainerTools/kpt-config-sync, and GKE's labels are from system_labels.go in GoogleCloudPlatform/cluster-autoscaler.
+  # GKE chooses how many nodes go at once, up to 20, so one is the slowest case. The prefix is in some versions of
+  # pkg/util/autopilot.go in GoogleContainerTools/kpt-config-sync. An Autopilot-managed pool of a Standard cluster does not belong
+  # here, because users can upgrade and downgrade it like any other.
   - name: gke-autopilot
     title: GKE Autopilot
     variantOf: gke
-    detect: {nodeNames: [gk3-], labels: [cloud.google.com/autopilot-managed-node=true]}
+    detect: {nodeNames: [gk3-]}
     nodes: replaced
     surge: true
     nodeTime: [2m, 6m]
@@ -182,7 +195,7 @@ platforms:
     rollback: You cannot choose the version of Autopilot's nodes.
     source: https://cloud.google.com/kubernetes-engine/docs/concepts/cluster-upgrades-autopilot
     checked: 2027-01-01
-  # GKE drains a Spot node without waiting for its surge node.
+  # GKE drains a Spot node without waiting for its surge node. That it does so with preemptible nodes is unconfirmed.
   - name: gke-spot
     title: GKE Spot pools
     variantOf: gke
@@ -194,6 +207,8 @@ platforms:
     rollback: GKE can downgrade node pools.
     source: https://cloud.google.com/kubernetes-engine/docs/concepts/node-pool-upgrade-strategies
     checked: 2027-01-01
+  # In this row and the previous one, the rollback is from the source of the control plane, and the labels are from system_labels.go in
+  # GoogleCloudPlatform/cluster-autoscaler.
   - name: gke
     title: GKE
     nodeLabel: cloud.google.com/gke-nodepool
@@ -204,9 +219,10 @@ platforms:
     drainTimeout: 60m
     afterTimeout: force
     rollback: GKE can downgrade node pools.
-    source: https://cloud.google.com/kubernetes-engine/docs/how-to/upgrading-a-cluster
+    source: https://cloud.google.com/kubernetes-engine/docs/concepts/node-pool-upgrade-strategies
     checked: 2027-01-01
-  # One node at a time is unconfirmed. The timeout is for a live run, which drains every node.
+  # The source speaks of an eviction notice without a drain. That PDBs play no part is unconfirmed, as is one node at a time.
+  # The timeout is for a live run, which drains every node.
   - name: aks-spot
     title: AKS Spot pools
     variantOf: aks
@@ -219,7 +235,7 @@ platforms:
     source: https://learn.microsoft.com/azure/aks/spot-node-pool
     checked: 2027-01-01
   # The default is one surge node in the source, and 10% in the description of the API.
-  # The rollback is in https://learn.microsoft.com/azure/aks/roll-back-node-pool-version.
+  # The rollback is in https://learn.microsoft.com/azure/aks/roll-back-node-pool-version, and the labels of both rows are in use-labels.
   - name: aks
     title: AKS
     nodeLabel: kubernetes.azure.com/agentpool
@@ -231,6 +247,8 @@ platforms:
     rollback: AKS can roll node pools back within 7 days.
     source: https://learn.microsoft.com/azure/aks/upgrade-aks-node-pools-rolling
     checked: 2027-01-01
+  # One node at a time is in modules/update-duration-estimate-cluster-update-time.adoc in openshift/openshift-docs.
+  # The label is unconfirmed.
   - name: openshift
     title: OpenShift
     detect: {labels: [node.openshift.io/os_id]}
@@ -240,7 +258,8 @@ platforms:
     afterTimeout: wait
     source: https://github.com/openshift/runbooks/blob/master/alerts/machine-config-operator/MachineConfigControllerDrainError.md
     checked: 2026-07-08
-  # kOps adds a surge node only where the instance group has a maxSurge, and never for the control plane.
+  # The surge assumes AWS, because maxSurge is 0 by default elsewhere (pkg/instancegroups/settings.go). The control plane never has one.
+  # The timeout and the failure are the defaults of `kops rolling-update cluster`. The signs are unconfirmed.
   - name: kops
     title: kOps
     nodeLabel: kops.k8s.io/instancegroup
@@ -252,6 +271,7 @@ platforms:
     afterTimeout: fail
     source: https://github.com/kubernetes/kops/blob/master/docs/operations/rolling-update.md
     checked: 2026-12-29
+  # The annotations are in reference/api/labels-and-annotations.md of the same book, and the defaults are in the API's types.
   # Rancher registers its RKE2 and K3s nodes with Cluster API, but upgrades them in place. Its label is unconfirmed.
   - name: cluster-api
     title: Cluster API
@@ -265,6 +285,7 @@ platforms:
     afterTimeout: wait
     source: https://github.com/kubernetes-sigs/cluster-api/blob/main/docs/book/src/tasks/upgrading-clusters.md
     checked: 2026-12-29
+  # The annotations are among the constants in siderolabs/talos.
   - name: talos
     title: Talos
     detect: {osImages: [Talos], annotations: [talos.dev/owned-labels, talos.dev/owned-annotations]}
@@ -273,6 +294,7 @@ platforms:
     afterTimeout: wait
     source: https://www.talos.dev/latest/kubernetes-guides/upgrading-kubernetes/
     checked: 2026-12-29
+  # In this row and the next, the annotation is NodeArgsAnnotation in k3s-io/k3s, and the provider ID is unconfirmed.
   - name: rke2
     title: RKE2
     detect: {versions: [+rke2], annotations: [rke2.io/node-args], providerIDs: ["rke2://"]}
@@ -290,7 +312,7 @@ platforms:
     source: https://github.com/k3s-io/docs/blob/main/docs/upgrades/roll-back.md
     checked: 2026-12-29
   # This is also the platform of nodes without any sign. The signs here are those of providers without a row, whose nodes could
-  # otherwise be taken for one of the platforms below.
+  # otherwise be taken for one of the platforms below. They are unconfirmed.
   - name: unknown
     title: an unknown platform
     detect:
@@ -300,7 +322,7 @@ platforms:
     afterTimeout: wait
     source: https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/
     checked: 2026-12-27
-  # Newer versions of kubeadm no longer annotate the nodes.
+  # The signs are in cmd/kubeadm/app/constants. Newer versions of kubeadm no longer annotate the nodes.
   - name: kubeadm
     title: kubeadm
     detect:
@@ -314,7 +336,8 @@ platforms:
     afterTimeout: wait
     source: https://github.com/kubernetes/kubernetes/tree/v1.37.0/cmd/kubeadm/app/cmd/upgrade
     checked: 2026-08-26
-  # The source recommends creating a new node group, and then draining the old one.
+  # The source recommends creating a new node group, and then draining the old one. The rollback is from the source of the control
+  # plane. The label of eksctl and one node at a time are unconfirmed.
   - name: eks-self-managed
     title: self-managed EKS nodes
     controlPlane: eks

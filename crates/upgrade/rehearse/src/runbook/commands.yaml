@@ -188,6 +188,7 @@ platforms:
     sources:
       - https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html
       - https://docs.aws.amazon.com/eks/latest/userguide/rollback-cluster.html
+      - https://docs.aws.amazon.com/eks/latest/userguide/rollback-automode.html
     controlPlane:
       irreversible:
         - when: minor
@@ -207,7 +208,9 @@ platforms:
       rollback:
         - *laterStepsFirst
         - when: minor
-          say: Check that no rollback insight has the status ERROR or UNKNOWN.
+          say: >-
+            Check that no rollback insight has the status ERROR or UNKNOWN. In EKS Auto Mode, first remove each NodePool's budget of
+            0 nodes, because it blocks the rollback.
           run:
             - >-
               aws eks list-insights --region {{REGION}} --cluster-name {{CLUSTER}} --filter '{"categories": ["ROLLBACK_READINESS"]}'
@@ -271,7 +274,9 @@ platforms:
 
   - name: fargate
     checked: 2026-12-27
-    sources: [https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html]
+    sources:
+      - https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html
+      - https://docs.aws.amazon.com/eks/latest/userguide/rollback-cluster.html
     nodes:
       do:
         - say: A Fargate pod keeps its kubelet until the pod is recreated. Restart these workloads, one at a time.
@@ -289,7 +294,7 @@ platforms:
 
   - name: karpenter
     checked: 2026-12-27
-    sources: [https://karpenter.sh/docs/concepts/disruption/]
+    sources: [https://karpenter.sh/docs/concepts/disruption/, https://karpenter.sh/docs/tasks/managing-amis/]
     beforeControlPlane:
       do:
         - say: Keep Karpenter from replacing the nodes of NodePool {{pool}} as soon as the control plane has the new version.
@@ -306,9 +311,9 @@ platforms:
     nodes:
       pool: NodePool
       do:
-        - say: Unless the provider chooses the node images, write them down for a rollback.
+        - say: Write down the current node images for a rollback, except in EKS Auto Mode.
           run: ["kubectl get nodeclaims -l karpenter.sh/nodepool={{pool}} -o custom-columns=NAME:.metadata.name,IMAGE:.status.imageID"]
-        - If the NodeClass pins an image or a Kubernetes version, change it to one for {{minor}}.
+        - If the NodeClass pins a Kubernetes version, or an image other than by an alias, change it to one for {{minor}}.
         - say: Remove the budget that the control plane step added. Karpenter then replaces the drifted nodes.
           run: [*resumeDrift]
       check: [*poolVersion]
@@ -327,6 +332,7 @@ platforms:
     sources:
       - https://docs.aws.amazon.com/eks/latest/userguide/auto-upgrade.html
       - https://docs.aws.amazon.com/eks/latest/userguide/create-node-pool.html
+      - https://docs.aws.amazon.com/eks/latest/userguide/rollback-automode.html
     beforeControlPlane:
       do:
         - >-
@@ -346,7 +352,7 @@ platforms:
 
   - name: eks-self-managed
     checked: 2026-12-29
-    sources: [https://docs.aws.amazon.com/eks/latest/userguide/update-workers.html]
+    sources: [https://docs.aws.amazon.com/eks/latest/userguide/migrate-stack.html]
     nodes:
       pool: self-managed node group
       do:
@@ -358,7 +364,7 @@ platforms:
               eksctl create nodegroup --region {{REGION}} --cluster {{CLUSTER}} --name {{NEW_POOL}} --version {{minor}} --managed=false
         - say: Pause the Cluster Autoscaler, if you have one. Then cordon the old nodes, and drain them.
           run: ["kubectl cordon {{nodeArguments}}", "kubectl drain {{nodeArguments}} {{drainOptions}}"]
-        - say: Delete the old node group only after the checks below have passed, because a rollback needs it.
+        - say: Delete the old node group only after the checks below have passed, because a rollback needs it. Then resume the autoscaler.
           run: ["eksctl delete nodegroup --region {{REGION}} --cluster {{CLUSTER}} --name {{pool}}"]
       check:
         - say: The new nodes are Ready and run {{minor}}, and no pod is Pending.
@@ -414,7 +420,7 @@ platforms:
         - when: notEmulated
           say: &noRollback There is no rollback. Leave the node pools on {{oldMinor}} and fix the problem, or move the workloads to another cluster.
         - when: patch
-          say: Roll back all later steps first, and then install the old patch version.
+          say: Roll back all later steps first. Add a maintenance exclusion, so that GKE does not upgrade again, and install the old patch version.
           run: ["gcloud container clusters upgrade {{CLUSTER}} --location {{LOCATION}} --master --cluster-version {{oldVersion}}"]
     apis:
       warnings:
@@ -440,7 +446,9 @@ platforms:
       rollback:
         - say: If the upgrade failed or was canceled, roll it back. Without --respect-pdb, the rollback ignores PDBs.
           run: ["gcloud container node-pools rollback {{pool}} --cluster {{CLUSTER}} --location {{LOCATION}} --respect-pdb=true"]
-        - say: If the upgrade has finished, install the old version. This replaces the nodes again.
+        - say: >-
+            If the upgrade has finished, add a maintenance exclusion, so that GKE does not repeat it, and install the old version.
+            This replaces the nodes again.
           run: ["gcloud container clusters upgrade {{CLUSTER}} --location {{LOCATION}} --node-pool {{pool}} --cluster-version {{nodeVersion}}"]
 
   - name: gke-autopilot
@@ -457,7 +465,7 @@ platforms:
           run: [kubectl get nodes --watch]
       check: [*poolVersion]
       stop:
-        - You cannot cancel this step. To postpone it, add a maintenance exclusion to the cluster beforehand.
+        - To postpone this step, add a maintenance exclusion to the cluster beforehand.
       rollback:
         - You cannot choose the version of these nodes. Fix the problem, or move the workloads to another cluster.
 
@@ -575,6 +583,9 @@ platforms:
         - say: If a server does not become Ready, do not upgrade the next one, and read its log.
           run: [sudo journalctl -u k3s -n 100]
       rollback:
+        - &drainBeforeKill >-
+          If the API server still responds, drain all nodes, and uncordon them at the end. The next command kills the pods, which can
+          lose data.
         - say: On every node, stop K3s and all pods. On each node that was upgraded, restore the old binary.
           run:
             - sudo k3s-killall.sh
@@ -626,6 +637,7 @@ platforms:
           run: [sudo journalctl -u rke2-server -n 100]
       rollback:
         - *laterStepsFirst
+        - *drainBeforeKill
         - say: On every node, stop RKE2 and all pods.
           run: [sudo rke2-killall.sh]
         - say: On each server, install the old version.

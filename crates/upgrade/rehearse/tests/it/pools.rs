@@ -83,6 +83,7 @@ fn assert_doubt(objects: Vec<Value>, fields: &str, expected: Option<&str>) {
 #[test]
 fn the_control_plane_does_not_depend_on_the_largest_pool() {
     let gke_spot = "cloud.google.com/gke-nodepool: b, cloud.google.com/gke-spot: 'true'";
+    let gke_managed = "cloud.google.com/gke-nodepool: b, cloud.google.com/autopilot-managed-node: 'true'";
     let fargate = "eks.amazonaws.com/compute-type: fargate";
 
     for (labels, chosen, expected) in [
@@ -92,6 +93,7 @@ fn the_control_plane_does_not_depend_on_the_largest_pool() {
         ([KARPENTER, fargate, fargate], "", "eks: karpenter fargate"),
         ([AUTO_MODE, AUTO_MODE, EKS], "", "eks: eks-auto-mode eks"),
         ([GKE, GKE, gke_spot], "", "gke: gke gke-spot"),
+        ([gke_managed; 3], "", "gke: gke"),
         ([KARPENTER; 3], "", "unknown: karpenter"),
         ([""; 3], "gke-autopilot", "gke: gke-autopilot"),
     ] {
