@@ -1,4 +1,4 @@
-//! The objects that the provider of a managed cluster runs, and whose design users cannot change.
+//! The objects that the provider of a managed cluster runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ const WEBHOOKS: [&str; 2] = [
 pub struct ProviderObjects {
     pub provider: Option<Provider>,
     all: BTreeSet<ObjectRef>,
-    /// Those whose outage is also one of the user's workloads.
+    /// Those whose outage counts.
     essential: BTreeSet<ObjectRef>,
 }
 
@@ -51,7 +51,8 @@ impl ProviderObjects {
 
         let mut found = Self { provider: Some(provider), ..Self::default() };
         for (name, object) in marked.into_iter().filter(|(_, object)| provider.owns(object)) {
-            if is_essential(view, object) {
+            // On EKS, users choose the replicas of an add-on (EKS User Guide, kubernetes-field-management.adoc).
+            if provider == Provider::Eks || is_essential(view, object) {
                 found.essential.insert(name.clone());
             }
             found.all.insert(name);
