@@ -233,6 +233,12 @@ impl<'a> MinorUpgrade<'a> {
                         .extend(without_eviction(self.runner.platforms.of_simulated(pod.node_name()), pod));
                 }
             }
+
+            if !reasons.is_empty() {
+                let remedy =
+                    "where a PDB does not help, keep the replicas on different nodes with pod anti-affinity";
+                finding.remedy.insert(0, remedy.to_owned());
+            }
             finding.consequences.extend(reasons);
         }
     }

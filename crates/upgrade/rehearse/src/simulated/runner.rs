@@ -156,7 +156,8 @@ impl Simulation<'_> {
             if steps::is_evicted_by_drain(pod) && pool.deletes_after(pod).is_some() {
                 let mut target = value!({"kind": "Pod", "namespace": pod.namespace(), "name": pod.name()});
                 if !pool.platform.facts.drains {
-                    target.set(&["gracePeriodSeconds"], 0);
+                    // With 0, a StatefulSet's new pod could start while the old one still runs.
+                    target.set(&["gracePeriodSeconds"], 1);
                 }
                 steps.push(step(&format!("delete {} on", pod.full_name())).with(&["delete"], target));
             }

@@ -162,6 +162,7 @@ fn a_pdb_neither_protects_nor_blocks_in_a_pool_that_is_not_drained() {
     assert!(finding(on(AKS, 1), "UPGRADE_WORKLOAD_DOWN").is_none());
     let down = finding(on(AKS_SPOT, 1), "UPGRADE_WORKLOAD_DOWN").unwrap();
     assert!(down.consequences.concat().contains("pool aks/a is not drained"), "{down:?}");
+    assert!(finding(on(AKS_SPOT, 1), "UPGRADE_BREAKS_RULE").is_none());
 
     assert!(finding(on(AKS, 0), "UPGRADE_DRAIN_BLOCKED").is_some());
     assert!(finding(on(AKS_SPOT, 0), "UPGRADE_DRAIN_BLOCKED").is_none());
