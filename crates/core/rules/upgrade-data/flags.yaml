@@ -1,42 +1,7 @@
+# What generated-flags.yaml lacks: versions without binaries, etcd, and flags that still parse but no longer work.
 apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradeData
 removedFlags:
-  - name: security-context-deny
-    component: kube-apiserver
-    kubernetes: "1.30"
-    flags: [--enable-admission-plugins=SecurityContextDeny, --disable-admission-plugins=SecurityContextDeny]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.30/release-notes/release-notes-draft.md
-    checked: 2026-08-13
-  - name: persistent-volume-label
-    component: kube-apiserver
-    kubernetes: "1.31"
-    flags: [--enable-admission-plugins=PersistentVolumeLabel, --disable-admission-plugins=PersistentVolumeLabel]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.31/release-notes/release-notes-draft.md
-    checked: 2026-08-13
-  - name: autoscaler-delays
-    component: kube-controller-manager
-    kubernetes: "1.31"
-    flags: [--horizontal-pod-autoscaler-upscale-delay, --horizontal-pod-autoscaler-downscale-delay]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.31/release-notes/release-notes-draft.md
-    checked: 2026-08-13
-  - name: volume-hosts
-    component: kube-controller-manager
-    kubernetes: "1.31"
-    flags: [--volume-host-cidr-denylist, --volume-host-allow-local-loopback]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.31/release-notes/release-notes-draft.md
-    checked: 2026-08-13
-  - name: proxy-port-range
-    component: kube-proxy
-    kubernetes: "1.31"
-    flags: [--proxy-port-range]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.31/release-notes/release-notes-draft.md
-    checked: 2026-08-13
-  - name: cloud-provider
-    component: kube-apiserver
-    kubernetes: "1.33"
-    flags: [--cloud-provider, --cloud-config]
-    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.33/release-notes/release-notes-draft.md
-    checked: 2026-08-13
   # kubeadm installs etcd 3.6 with Kubernetes 1.34.
   - name: etcd-v2
     component: etcd
@@ -221,23 +186,11 @@ removedFlags:
     flags: [--cloud-provider=gce]
     source: https://github.com/kubernetes/kubernetes/blob/v1.37.0/CHANGELOG/CHANGELOG-1.31.md
     checked: 2026-08-26
-  - name: kubelet-1.31
-    component: kubelet
-    kubernetes: "1.31"
-    flags: [--iptables-drop-bit, --iptables-masquerade-bit, --keep-terminated-pod-volumes]
-    source: https://github.com/kubernetes/kubernetes/blob/v1.37.0/CHANGELOG/CHANGELOG-1.31.md
-    checked: 2026-08-26
   - name: kubelet-1.32
     component: kubelet
     kubernetes: "1.32"
     flags: [--runonce]
     source: https://github.com/kubernetes/kubernetes/blob/v1.37.0/CHANGELOG/CHANGELOG-1.32.md
-    checked: 2026-08-26
-  - name: kubelet-1.34
-    component: kubelet
-    kubernetes: "1.34"
-    flags: [--cloud-config, --register-schedulable]
-    source: https://github.com/kubernetes/kubernetes/blob/v1.37.0/CHANGELOG/CHANGELOG-1.34.md
     checked: 2026-08-26
   - name: kubelet-1.35
     component: kubelet

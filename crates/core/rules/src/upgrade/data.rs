@@ -38,6 +38,7 @@ static BUILT_IN: LazyLock<RuleSet> = LazyLock::new(|| {
         "add-ons",
         "control-plane",
         "flags",
+        "generated-flags",
         "node-replacement",
         "nodes",
         "objects",

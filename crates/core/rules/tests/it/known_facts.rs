@@ -107,7 +107,7 @@ fn the_built_in_changes_of_add_ons_are_frozen() {
     while let Some(path) = pending.pop() {
         if let Ok(entries) = std::fs::read_dir(&path) {
             pending.extend(entries.map(|entry| entry.unwrap().path()));
-        } else {
+        } else if path.extension().is_some_and(|extension| extension == "yaml") {
             let data = yaml::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
             rows.extend(data["addOnChanges"].items().iter().map(|row| row["name"].str().to_owned()));
         }

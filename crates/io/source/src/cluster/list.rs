@@ -42,9 +42,6 @@ const NAMESPACE_LISTS_MAX: usize = 2_000;
 /// user most likely omits the resource everywhere.
 const CUSTOM_NAMESPACE_LISTS_MAX: usize = 200;
 
-/// Up to this many custom resources that are requested by name are listed without a review of the permissions.
-const UNREVIEWED_MAX: usize = 20;
-
 /// Why a list is incomplete.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum ListError {
@@ -218,20 +215,6 @@ impl<'a> Lister<'a> {
         self.add_bodies(discovered, &mut listed).await;
 
         Ok(listed)
-    }
-
-    async fn list_each<'r>(&self, resources: Vec<&'r Resource>) -> Vec<ListOutcome<'r>> {
-        let has_many_custom =
-            resources.iter().filter(|resource| resource.is_extension).count() > UNREVIEWED_MAX;
-
-        let lists = resources.into_iter().map(|resource| async move {
-            if resource.is_extension && has_many_custom {
-                self.list_custom_if_allowed(resource).await
-            } else {
-                self.list(resource, self.namespace_of(resource).map(str::to_owned)).await
-            }
-        });
-        stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await
     }
 
     /// Adds the CRDs of the requested custom objects, so that users' rules can be checked against their schemas. No role

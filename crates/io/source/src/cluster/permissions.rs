@@ -2,8 +2,9 @@
 
 use super::discovery::{Discovered, Resource};
 use super::is_namespace;
-use super::list::{ListError, ListOutcome, Lister};
+use super::list::{LISTS_AT_ONCE, ListError, ListOutcome, Lister};
 use super::page_size::PageSize;
+use futures::{StreamExt, stream};
 use kubeclient::{Client, escape};
 use object::{Value, value};
 use std::cell::{Cell, OnceCell, RefCell};
@@ -11,6 +12,9 @@ use std::collections::BTreeMap;
 
 const RULES_REVIEWS: &str = "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews";
 const ACCESS_REVIEWS: &str = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+
+/// Up to this many custom resources that are requested by name are listed without a review of the permissions.
+const UNREVIEWED_MAX: usize = 20;
 
 /// What the API server has said about the user's permissions. Nothing is inferred from one resource about another.
 #[derive(Default)]
@@ -133,8 +137,22 @@ impl Lister<'_> {
         }
     }
 
+    pub(super) async fn list_each<'r>(&self, resources: Vec<&'r Resource>) -> Vec<ListOutcome<'r>> {
+        let has_many_custom =
+            resources.iter().filter(|resource| resource.is_extension).count() > UNREVIEWED_MAX;
+
+        let lists = resources.into_iter().map(|resource| async move {
+            if resource.is_extension && has_many_custom {
+                self.list_custom_if_allowed(resource).await
+            } else {
+                self.list(resource, self.namespace_of(resource).map(str::to_owned)).await
+            }
+        });
+        stream::iter(lists).buffer_unordered(LISTS_AT_ONCE).collect().await
+    }
+
     /// Lists one of many custom resources that are requested by name.
-    pub(super) async fn list_custom_if_allowed<'r>(&self, resource: &'r Resource) -> ListOutcome<'r> {
+    async fn list_custom_if_allowed<'r>(&self, resource: &'r Resource) -> ListOutcome<'r> {
         if self.is_custom_forbidden(resource).await {
             return self.outcome(resource, Err(ListError::Forbidden));
         }
