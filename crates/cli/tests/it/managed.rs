@@ -7,20 +7,21 @@ use testkit::{Cli, CratePath};
 
 static FIXTURES: CratePath = CratePath::new("tests/fixtures/managed");
 
-const VARIANTS: [&str; 13] = [
-    "aks",
-    "aks-auto-provisioning",
-    "aks-spot",
-    "aks-virtual-node",
-    "eks",
-    "eks-auto-mode",
-    "eks-fargate",
-    "eks-karpenter",
-    "eks-self-managed",
-    "eks-spot",
-    "gke",
-    "gke-autopilot",
-    "gke-spot",
+/// Each fixture, with the platform of the pool that sets it apart.
+const VARIANTS: [(&str, &str); 13] = [
+    ("aks", "AKS"),
+    ("aks-auto-provisioning", "AKS node auto-provisioning"),
+    ("aks-spot", "AKS Spot pools"),
+    ("aks-virtual-node", "virtual nodes"),
+    ("eks", "EKS managed node groups"),
+    ("eks-auto-mode", "EKS Auto Mode"),
+    ("eks-fargate", "EKS Fargate"),
+    ("eks-karpenter", "Karpenter"),
+    ("eks-self-managed", "self-managed EKS nodes"),
+    ("eks-spot", "EKS managed node groups"),
+    ("gke", "GKE"),
+    ("gke-autopilot", "GKE Autopilot"),
+    ("gke-spot", "GKE Spot pools"),
 ];
 
 fn fixture(name: &str) -> String {
@@ -85,7 +86,7 @@ fn deployment(namespace: &str, spec: &str) -> String {
 #[test]
 #[ignore = "slow"]
 fn a_healthy_cluster_of_each_variant_is_a_go_with_nothing_to_fix_even_if_anonymized() {
-    for variant in VARIANTS {
+    for (variant, platform) in VARIANTS {
         let cli = copy_of(&healthy(variant));
         cli.run("copy anonymize -f copy.tar.gz -o anonymous.tar.gz".split(' ')).exits(0);
 
@@ -93,10 +94,8 @@ fn a_healthy_cluster_of_each_variant_is_a_go_with_nothing_to_fix_even_if_anonymi
         for report in &reports {
             assert_eq!(report["decision"], "go", "{variant}: {}", report["coverage"]);
             assert_eq!(findings(report, "counted"), [""; 0], "{variant}");
+            assert!(report["chapters"].to_string().contains(&format!("({platform}):")), "{variant}");
         }
-
-        let [original, anonymous] = reports.each_ref().map(|it| it["runbook"]["platform"].as_str().unwrap());
-        assert_eq!(original, anonymous);
     }
 }
 

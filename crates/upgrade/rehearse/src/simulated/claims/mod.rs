@@ -13,6 +13,7 @@ use scenario::InitialState;
 use scenario::simulation::claims::{self, Comparison, Reach, Unproven};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
+use view::provider::is_balloon_pod;
 
 pub(super) use rollback::RolledBack;
 
@@ -70,6 +71,15 @@ impl Runner<'_> {
             claims,
             &Comparison { input, before, after, reach: Reach::Pods(is_removed), untouched },
         );
+
+        // The first drain deletes these for good, so later states do not show them.
+        for pod in self.input.list_in("pods", "kube-system").filter(|pod| is_balloon_pod(pod)) {
+            let workload = rules::workload_of(self.input, pod);
+            if let Some(claim) = claims.get_mut(&workload) {
+                claim.prove(Proof::Untouched("it only reserves capacity on its node"));
+                unproven.remove(&workload);
+            }
+        }
 
         for (omitted, kept) in self.sample.iter().flat_map(|sample| &sample.equivalents) {
             let Some(equivalent) = claims.get(kept).cloned() else { continue };
