@@ -1,6 +1,7 @@
 //! Integration tests of upgrade plans and rehearsals.
 
 mod claims;
+mod conditions;
 mod crash_loops;
 mod live;
 mod platforms;

@@ -1,5 +1,6 @@
 //! Settles the claims of a simulated upgrade and of its rollback.
 
+mod conditions;
 mod harms;
 mod rollback;
 
@@ -51,6 +52,7 @@ impl Runner<'_> {
         let whole = self.sample.map_or(&upgraded.before, |sample| sample.whole);
         harms::of_simulation(claims, &chapter.findings, &upgraded.forecasts, [whole, after]);
         chapter.gaps.extend(harms::of_preflight(claims, predicted, self.input, self.platforms));
+        chapter.gaps.extend(self.add_conditions(claims, whole, &drained));
 
         unproven.retain(|workload, _| !claims.get(workload).is_some_and(needs_no_replacement));
         chapter.gaps.extend(unproven.into_iter().map(|(workload, why)| gap("upgrade", workload, why)));
