@@ -258,14 +258,24 @@ platforms:
     afterTimeout: wait
     source: https://github.com/openshift/runbooks/blob/master/alerts/machine-config-operator/MachineConfigControllerDrainError.md
     checked: 2026-07-08
-  # The surge assumes AWS, because maxSurge is 0 by default elsewhere (pkg/instancegroups/settings.go). The control plane never has one.
+  # By default, maxSurge is 1 on AWS and 0 elsewhere (pkg/instancegroups/settings.go). The control plane never has a surge.
+  - name: kops-aws
+    title: kOps on AWS
+    variantOf: kops
+    detect: {providerIDs: ["aws://"]}
+    nodes: replaced
+    surge: true
+    nodeTime: [2m, 10m]
+    drainTimeout: 15m
+    afterTimeout: fail
+    source: https://github.com/kubernetes/kops/blob/master/docs/operations/rolling-update.md
+    checked: 2026-12-29
   # The timeout and the failure are the defaults of `kops rolling-update cluster`. The signs are unconfirmed.
   - name: kops
     title: kOps
     nodeLabel: kops.k8s.io/instancegroup
     detect: {labels: [kops.k8s.io/kops-controller-pki], configMaps: [kops-controller]}
     nodes: replaced
-    surge: true
     nodeTime: [2m, 10m]
     drainTimeout: 15m
     afterTimeout: fail

@@ -116,7 +116,7 @@ fn describe_pool(pool: &Pool<'_>, plan: &Plan) -> String {
     if platform.drains {
         text += &format!(" A simulated drain may take {}.", time_text(plan.drain_timeout_of(pool)));
     } else {
-        text += " They are not drained, so PDBs do not protect their pods.";
+        text += " They are not drained, so PDBs are assumed not to protect their pods.";
     }
 
     text.extend(pool.at_once.value.map(|at_once| describe_settings(pool, at_once)));
@@ -182,7 +182,9 @@ pub(crate) fn without_eviction(pool: &Pool<'_>, pod: &object::Value) -> Option<S
             time_text(delay)
         )
     } else {
-        format!("pool {id} is not drained, so all pods of a node stop at once, regardless of PDBs")
+        format!(
+            "pool {id} is not drained, so all pods of a node are assumed to stop at once, regardless of PDBs"
+        )
     })
 }
 

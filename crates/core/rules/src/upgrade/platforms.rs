@@ -17,6 +17,8 @@ use crate::rule_file::upgrade_data::{ControlPlane, NodeUpgrade, Platform, Row};
 const UNKNOWN: &str = "unknown";
 const KUBEADM: &str = "kubeadm";
 const VIRTUAL_NODE: &str = "virtual-node";
+/// The provider IDs of test clusters.
+const LOCAL_PROVIDERS: [&str; 2] = ["kind://", "kwok://"];
 const CONTROL_PLANE_ROLES: [&str; 2] =
     ["node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"];
 
@@ -62,6 +64,18 @@ impl<'a> NodePlatforms<'a> {
 
     pub fn control_plane(&self) -> &'a Row<ControlPlane> {
         self.control_planes[0]
+    }
+
+    /// Returns whether a cloud provider without a row seems to run the control plane.
+    pub fn has_unknown_provider(&self, view: &View) -> bool {
+        let is_in_cloud = |node: &Value| {
+            let id = node["spec"]["providerID"].str();
+            !id.is_empty() && !LOCAL_PROVIDERS.iter().any(|start| id.starts_with(*start))
+        };
+
+        self.control_plane().name == UNKNOWN
+            && !view.list("nodes").any(Self::is_control_plane)
+            && view.list("nodes").any(is_in_cloud)
     }
 
     /// Returns all rows that describe the control plane, the most specific first: a user's own may refine a provider's.

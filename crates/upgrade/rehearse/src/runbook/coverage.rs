@@ -1,7 +1,7 @@
 //! The nodes and steps of an upgrade that its rehearsal did not cover.
 
-use super::Emulation;
 use super::stages::Cluster;
+use super::{Emulation, provider_gaps};
 use crate::waves::waves;
 use crate::{ClusterPart, Forecast, Plan, PlanStep, Release};
 use object::{ObjectExt, Value};
@@ -36,6 +36,7 @@ pub(super) fn gaps(
         for pool in cluster.platforms.pools() {
             gaps.extend(of_karpenter(view, pool));
             gaps.extend(of_parallelism(plan, pool));
+            gaps.extend(provider_gaps::of_pool(view, plan, pool));
         }
     } else {
         gaps.push(Gap::new(GapKind::NotSimulated, "an upgrade", "the plan does not change the version"));
@@ -44,7 +45,7 @@ pub(super) fn gaps(
     gaps
 }
 
-fn kubelet_version(node: &Value) -> &str {
+pub(super) fn kubelet_version(node: &Value) -> &str {
     node["status"]["nodeInfo"]["kubeletVersion"].str()
 }
 

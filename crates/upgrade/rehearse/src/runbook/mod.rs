@@ -3,6 +3,7 @@
 mod commands;
 mod coverage;
 mod plan_tests;
+mod provider_gaps;
 mod stages;
 mod values;
 

@@ -214,6 +214,12 @@ impl<'a> Rehearsal<'a> {
             back.skipped.get_or_insert_with(|| {
                 format!("on {} you cannot roll back the control plane", control_plane.title)
             });
+        } else if self.runner.platforms.has_unknown_provider(self.view) {
+            // As above, the upgrade itself does not depend on it.
+            let reason = "the provider is unknown, and may not roll back the control plane";
+            let gap = Gap::new(GapKind::NotVerified, "rollback of the control plane", reason);
+            back.gaps.push(gap.affecting_no_claim());
+            back.skipped.get_or_insert_with(|| reason.to_owned());
         }
         back.judge();
     }

@@ -12,6 +12,7 @@ const AKS_SPOT: &str = "kubernetes.azure.com/agentpool: a, kubernetes.azure.com/
 const AKS_AUTO: &str = "karpenter.sh/nodepool: a, kubernetes.azure.com/cluster: c";
 const AUTO_MODE: &str = "karpenter.sh/nodepool: a, eks.amazonaws.com/compute-type: auto";
 const EKS: &str = "eks.amazonaws.com/nodegroup: a";
+const FARGATE: &str = "eks.amazonaws.com/compute-type: fargate";
 const GKE: &str = "cloud.google.com/gke-nodepool: a";
 const KARPENTER: &str = "karpenter.sh/nodepool: a";
 const VIRTUAL: &str = "type: virtual-kubelet, kubernetes.azure.com/agentpool: v";
@@ -84,13 +85,12 @@ fn assert_doubt(objects: Vec<Value>, fields: &str, expected: Option<&str>) {
 fn the_control_plane_does_not_depend_on_the_largest_pool() {
     let gke_spot = "cloud.google.com/gke-nodepool: b, cloud.google.com/gke-spot: 'true'";
     let gke_managed = "cloud.google.com/gke-nodepool: b, cloud.google.com/autopilot-managed-node: 'true'";
-    let fargate = "eks.amazonaws.com/compute-type: fargate";
 
     for (labels, chosen, expected) in [
         ([AKS, AKS_AUTO, AKS_AUTO], "", "aks: aks-auto-provisioning aks"),
         ([AKS_AUTO; 3], "karpenter", "aks: aks-auto-provisioning"),
         ([AKS_SPOT, VIRTUAL, VIRTUAL], "aks", "aks: aks-spot virtual-node"),
-        ([KARPENTER, fargate, fargate], "", "eks: karpenter fargate"),
+        ([KARPENTER, FARGATE, FARGATE], "", "eks: karpenter fargate"),
         ([AUTO_MODE, AUTO_MODE, EKS], "", "eks: eks-auto-mode eks"),
         ([GKE, GKE, gke_spot], "", "gke: gke gke-spot"),
         ([gke_managed; 3], "", "gke: gke"),
@@ -299,5 +299,109 @@ fn do_not_disrupt_with_a_duration_delays_the_upgrade_until_it_expires() {
 
         let (_, runbook) = rehearsed(objects, "").unwrap();
         assert_eq!(runbook.expected_window().as_secs() / 86_400, days);
+    }
+}
+
+fn changed(mut objects: Vec<Value>, kind: &str, path: &[&str], value: impl Into<Value>) -> Vec<Value> {
+    objects.iter_mut().find(|object| object["kind"] == kind).unwrap().set(path, value.into());
+    objects
+}
+
+fn has_doubt(objects: Vec<Value>, text: &str) -> bool {
+    let (chapters, runbook) = rehearsed(objects, "").unwrap();
+    doubts(chapters, &runbook).contains(text)
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_an_ami_alias_follows_the_control_plane() {
+    for (term, is_pinned) in [("alias: al2023@latest", false), ("id: ami-1", true), ("name: own", true)] {
+        let pool = karpenter("NodePool", "template: {spec: {nodeClassRef: {kind: EC2NodeClass, name: a}}}");
+        let class = karpenter("EC2NodeClass", &format!("amiSelectorTerms: [{{{term}}}]"))
+            .with(&["apiVersion"], "karpenter.k8s.aws/v1");
+
+        let objects = [with_nodes(&[KARPENTER, EKS]), vec![pool, class]].concat();
+        assert_eq!(has_doubt(objects, "without an alias"), is_pinned, "{term}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn eks_may_refuse_an_upgrade_while_its_own_nodes_are_behind() {
+    for (labels, version, expected) in [
+        (EKS, "v1.34.1", true),
+        (FARGATE, "v1.34.1", true),
+        (EKS, "v1.35.0", false),
+        (KARPENTER, "v1.34.1", false),
+    ] {
+        let objects =
+            changed(with_nodes(&[labels, EKS]), "Node", &["status", "nodeInfo", "kubeletVersion"], version);
+        assert_eq!(has_doubt(objects, "EKS may refuse"), expected, "{labels} {version}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_workload_on_fargate_needs_a_rollout_that_keeps_a_pod() {
+    let two = || with_nodes(&[FARGATE, EKS]);
+    let mut one = changed(two(), "StatefulSet", &["spec", "replicas"], 1_i64);
+    one.pop();
+
+    assert!(!has_doubt(two(), "must be recreated"));
+    assert!(has_doubt(one, "must be recreated"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_autopilot_waits_for_a_pod_that_is_not_safe_to_evict() {
+    let path = ["metadata", "annotations", "cluster-autoscaler.kubernetes.io/safe-to-evict"];
+
+    for (node, is_safe, expected) in
+        [("gk3-a", "false", true), ("gk3-a", "true", false), ("gke-a", "false", false)]
+    {
+        let mut objects = changed(with_nodes(&[GKE; 2]), "Pod", &path, is_safe);
+        objects[2].set(&["metadata", "name"], node);
+
+        let objects = changed(objects, "Pod", &["spec", "nodeName"], node);
+        assert_eq!(has_doubt(objects, "up to 7 days"), expected, "{node} {is_safe}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn aks_validates_the_pdbs_of_a_spot_pool() {
+    for unavailable in [0, 1] {
+        let mut objects = with_budget(with_nodes(&[AKS_SPOT; 2]), unavailable);
+        let status = map(&format!("expectedPods: 2, desiredHealthy: {}", 2 - unavailable));
+        objects.last_mut().unwrap().set(&["status"], status);
+
+        assert_eq!(has_doubt(objects, "AKS may refuse"), unavailable == 0);
+    }
+}
+
+#[test]
+fn kops_adds_a_surge_node_only_on_aws() {
+    for (id, expected) in [("aws:///a/i-1", true), ("gce://a/b/c", false)] {
+        let view =
+            view(changed(with_nodes(&["kops.k8s.io/instancegroup: a"]), "Node", &["spec", "providerID"], id));
+
+        let surge = NodePlatforms::of_cluster(&view, &Parameters::default()).unwrap().pools()[0].surge;
+        assert_eq!(surge.value, expected, "{id}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_rollback_of_an_unknown_providers_control_plane_does_not_pass() {
+    for (labels, id, expected) in [
+        ("", "linode://1", true),
+        ("", "", false),
+        ("", "kind://docker/a/b", false),
+        (EKS, "aws:///a/i-1", false),
+    ] {
+        let objects = changed(with_nodes(&[labels; 2]), "Node", &["spec", "providerID"], id);
+        let (chapters, _) = rehearsed(objects, "").unwrap();
+
+        assert_eq!(chapters[1].skipped.is_some(), expected, "{id}");
     }
 }

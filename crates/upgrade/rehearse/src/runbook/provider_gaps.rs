@@ -1,0 +1,156 @@
+//! What a provider may refuse, delay or restart in a pool, although the simulated upgrade succeeds.
+
+use super::coverage::kubelet_version;
+use crate::{Plan, PlanStep};
+use object::{ObjectExt, Value, try_int_or_percent};
+use report::{Gap, GapKind, ObjectRef};
+use rules::{ClusterVersion, Pool};
+use std::collections::BTreeSet;
+use view::View;
+use view::node_autoscalers::NODE_POOLS;
+
+const NODE_CLASSES: &str = "ec2nodeclasses.karpenter.k8s.aws";
+const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+
+pub(super) fn of_pool(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+
+    if plan.target().minor != plan.from.minor {
+        gaps.extend(old_kubelet(view, plan, pool));
+        gaps.extend(pinned_image(view, pool));
+    }
+
+    let pods = pool.nodes.iter().flat_map(|node| view.pods_on_node(node));
+    let mut of_pods = BTreeSet::new();
+    for pod in pods.filter(|pod| steps::is_evicted_by_drain(pod)) {
+        if pool.is("fargate") {
+            of_pods.extend(restart(view, pod));
+        }
+        if pool.is("gke-autopilot") {
+            of_pods.extend(extended_duration(view, pod));
+        }
+        if pool.is("aks-spot") {
+            let budgets = view.budgets_selecting(pod.namespace(), pod.labels());
+            of_pods.extend(budgets.into_iter().filter_map(refused_budget));
+        }
+    }
+
+    gaps.extend(of_pods);
+    gaps
+}
+
+/// EKS asks for equal versions, but also allows the skew of Kubernetes, so a refusal is not certain
+/// (<https://docs.aws.amazon.com/eks/latest/userguide/update-cluster.html>).
+fn old_kubelet(view: &View, plan: &Plan, pool: &Pool<'_>) -> Option<Gap> {
+    if !pool.is("eks") && !pool.is("fargate") {
+        return None;
+    }
+
+    let early_steps = plan.steps.iter().filter(|step| step.to.minor == plan.from.minor);
+    let upgraded: BTreeSet<&str> = early_steps.flat_map(PlanStep::nodes).map(String::as_str).collect();
+    let others = pool.nodes.iter().copied().filter(|name| !upgraded.contains(name));
+
+    let current = rules::cluster_version(view)?;
+    let old = others
+        .filter_map(|name| ClusterVersion::parse(kubelet_version(view.get("nodes", "", name)?)))
+        .find(|version| version.minor < current.minor)?;
+
+    let reason =
+        format!("EKS may refuse to upgrade a control plane of {current} while these nodes run {old}");
+    let gap = Gap::new(GapKind::NotVerified, format!("the old kubelets of pool {}", pool.id()), reason);
+    Some(
+        gap.remedy(format!(
+            "first bring them to {current}: update the node group, or restart the Fargate pods"
+        )),
+    )
+}
+
+/// Only an alias follows the version of the control plane (<https://karpenter.sh/docs/tasks/managing-amis/>).
+fn pinned_image(view: &View, pool: &Pool<'_>) -> Option<Gap> {
+    if !pool.is_of_karpenter() {
+        return None;
+    }
+
+    let reference = &view.get(NODE_POOLS, "", pool.name)?["spec"]["template"]["spec"]["nodeClassRef"];
+    if reference["kind"] != "EC2NodeClass" {
+        return None;
+    }
+
+    let class = view.get(NODE_CLASSES, "", reference["name"].str())?;
+    if class["spec"]["amiSelectorTerms"].items().iter().all(|term| !term["alias"].is_null()) {
+        return None;
+    }
+
+    let reason = format!(
+        "EC2NodeClass {} selects it without an alias, so the nodes do not follow the control plane",
+        class.name()
+    );
+    let gap = Gap::new(GapKind::NotVerified, format!("the AMI of pool {}", pool.id()), reason);
+    Some(gap.remedy("use an alias, or accept this gap once you have an AMI for the new version"))
+}
+
+/// A Fargate pod gets the new kubelet only when it is recreated, which the simulation does not do.
+fn restart(view: &View, pod: &Value) -> Option<Gap> {
+    let workload = rules::workload_of(view, pod);
+    let runs_to_completion = matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure");
+    if runs_to_completion || keeps_a_pod_in_rollout(view, &workload) == Some(true) {
+        return None;
+    }
+
+    let reason = "its Fargate pods must be recreated to get the new version, and may all be down at once";
+    let gap = Gap::new(GapKind::NotSimulated, format!("the restart of {workload}"), reason).remedy(
+        "use a rolling update that keeps a pod running, or plan for the downtime and accept this gap",
+    );
+
+    // Other kinds may have no claim of their own.
+    Some(if matches!(workload.kind.as_str(), "Deployment" | "StatefulSet") {
+        gap.about(workload)
+    } else {
+        gap
+    })
+}
+
+/// Returns `None` if the workload's strategy is unknown.
+fn keeps_a_pod_in_rollout(view: &View, workload: &ObjectRef) -> Option<bool> {
+    let (resource, field, default) = match workload.kind.as_str() {
+        "Deployment" => ("deployments.apps", "strategy", 0),
+        "StatefulSet" => ("statefulsets.apps", "updateStrategy", 1),
+        _ => return None,
+    };
+
+    let spec = &view.get(resource, &workload.namespace, &workload.name)?["spec"];
+    let replicas = spec["replicas"].as_i64().unwrap_or(1);
+    let rolling = &spec[field]["rollingUpdate"];
+    let unavailable = try_int_or_percent(&rolling["maxUnavailable"], replicas, false).unwrap_or(default);
+
+    // Without a surge, at least one pod stops first.
+    let has_no_surge = matches!(try_int_or_percent(&rolling["maxSurge"], replicas, true), Ok(0));
+    let least = if has_no_surge { 1 } else { default };
+    Some(spec[field]["type"] != "Recreate" && unavailable.max(least) < replicas)
+}
+
+/// See <https://cloud.google.com/kubernetes-engine/docs/how-to/extended-duration-pods>.
+fn extended_duration(view: &View, pod: &Value) -> Option<Gap> {
+    // Users cannot run pods in Autopilot's kube-system.
+    if pod.annotation(SAFE_TO_EVICT) != Some("false") || pod.namespace() == "kube-system" {
+        return None;
+    }
+
+    let subject = format!("the extended duration of {}", rules::workload_of(view, pod));
+    let reason =
+        "Autopilot delays the upgrade of its nodes by up to 7 days, which the window does not include";
+    let remedy = format!("remove the annotation {SAFE_TO_EVICT}, or accept this gap");
+    Some(Gap::new(GapKind::NotSimulated, subject, reason).remedy(remedy))
+}
+
+/// In other pools, such a PDB blocks the simulated drain (<https://learn.microsoft.com/azure/aks/upgrade-cluster>).
+fn refused_budget(budget: &Value) -> Option<Gap> {
+    let status = &budget["status"];
+    if status["expectedPods"].int() > status["desiredHealthy"].int() {
+        return None;
+    }
+
+    let subject = format!("the validation of PodDisruptionBudget {}", budget.full_name());
+    let reason = "its status allows no eviction, so AKS may refuse the upgrade even of a Spot pool";
+    Some(Gap::new(GapKind::NotVerified, subject, reason).remedy("let the PDB allow at least one disruption"))
+}
