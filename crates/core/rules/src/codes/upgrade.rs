@@ -305,6 +305,18 @@ report::define_codes! {
         source: "concepts/storage/volumes",
     }
 
+    UPGRADE_BUDGET_IGNORED {
+        outcome: Warn,
+        meaning: "the upgrade stops more pods at once than their PDB allows, because it does not drain their node",
+        example: "PodDisruptionBudget media/render: has more pods on node aks-spot-0 than it allows to be disrupted, and pool aks/spot is not drained",
+        causes: &["AKS upgrades the nodes of a Spot pool without a drain."],
+        why: "a PDB limits only evictions",
+        remedy: &["keep the replicas on different nodes with pod anti-affinity, or move them to a regular pool"],
+        advice: &["The provider can also reclaim a Spot node at any time, with the same effect."],
+        parameters: &["platform"],
+        source: "concepts/workloads/pods/disruptions",
+    }
+
     UPGRADE_NODE_LABEL_LOST {
         outcome: Warn,
         meaning: "a workload selects nodes by a label that new nodes will not have",

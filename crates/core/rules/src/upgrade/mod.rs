@@ -25,6 +25,7 @@ mod regressions;
 mod removed;
 mod replacement;
 mod replicas;
+mod undrained;
 mod versions;
 
 pub use add_on_changes::add_on_change_findings;
@@ -67,6 +68,7 @@ pub(crate) const CHECK: Check = Check {
         "nodes",
         "persistentvolumeclaims",
         "persistentvolumes",
+        "poddisruptionbudgets.policy",
         "pods",
         "prometheusrules.monitoring.coreos.com",
         "roles.rbac.authorization.k8s.io",
@@ -206,6 +208,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     labels::judge(context, upgrade, data, &platforms);
     regressions::judge(context, upgrade, &target, data);
     replacement::judge(context, &platforms);
+    undrained::judge(context, &platforms);
 
     if has_read_releases && !upgrade.is_beyond_tables() && !context.has_reported(&REMOVED_API_CODES) {
         context.note(Note::new(NoteKind::NoRemovedApis, no_removed_apis(context, to)));
