@@ -5,6 +5,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use pipeline::failure::Failure;
 use std::ffi::OsString;
 use std::io::{IsTerminal, Write};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// The line width when stdout is not a terminal.
@@ -146,16 +147,34 @@ impl Console {
     }
 }
 
+/// Counts the bars started and the lines logged, so that a bar knows whether something newer reports on the work.
+static REPORTS: AtomicUsize = AtomicUsize::new(0);
+
 /// Prints progress lines until the bar is finished.
 fn print_progress(bar: &ProgressBar) {
     let bar = bar.downgrade();
+    let number = REPORTS.fetch_add(1, Ordering::Relaxed) + 1;
+
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(PROGRESS_INTERVAL);
             let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
-            print_stderr(&progress_line(&bar));
+            if has_news(&bar, REPORTS.load(Ordering::Relaxed) == number) {
+                print_stderr(&progress_line(&bar));
+            }
         }
     });
+}
+
+/// The name of a bar alone only shows that the process is alive.
+fn has_news(bar: &ProgressBar, is_latest: bool) -> bool {
+    is_latest || progress_line(bar) != bar.prefix()
+}
+
+/// Prints a line of progress that stays.
+pub(crate) fn log_progress(line: &str) {
+    REPORTS.fetch_add(1, Ordering::Relaxed);
+    print_stderr(line);
 }
 
 fn progress_line(bar: &ProgressBar) -> String {
@@ -214,6 +233,15 @@ mod tests {
     #[test]
     fn progress_shows_a_count_only_if_the_total_is_known() {
         assert_eq!([count(3, Some(10)), count(0, Some(0)), count(0, None)], [" 3/10", "", ""]);
+    }
+
+    #[test]
+    fn a_bare_name_is_not_printed_beside_other_progress() {
+        let bar = ProgressBar::hidden().with_prefix("rehearse");
+
+        assert!(has_news(&bar, true));
+        assert!(!has_news(&bar, false));
+        assert!(has_news(&bar.with_message("node a"), false));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Gives the pipeline this process's terminal, runtime and compiled controllers.
 
 use crate::commands::programs;
-use crate::console::{Console, print_stderr};
+use crate::console::{Console, log_progress, print_stderr};
 use indicatif::ProgressBar;
 use pipeline::Frontend;
 use scenario::simulation::{RealControllerManager, Release};
@@ -22,7 +22,7 @@ impl Frontend for Console {
 
     fn log(&self, line: &str) {
         if !self.quiet {
-            print_stderr(line);
+            log_progress(line);
         }
     }
 

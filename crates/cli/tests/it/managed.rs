@@ -161,18 +161,35 @@ fn only_a_pool_that_gke_could_create_leaves_a_pending_pod_undecided() {
 fn a_policy_must_allow_the_dns_of_auto_mode_by_its_address() {
     let pods = "namespaceSelector: {}, podSelector: {matchLabels: {k8s-app: kube-dns}}";
 
-    for (variant, peer, is_blocked) in [
-        ("eks", pods, false),
-        ("eks-auto-mode", pods, true),
-        ("eks-auto-mode", "ipBlock: {cidr: 10.96.0.10/32}", false),
-        ("eks-auto-mode", "ipBlock: {cidr: 172.20.0.10/32}", true),
+    let only_pod_addresses = "ipBlock: {cidr: 0.0.0.0/0, except: [10.96.0.0/24]}";
+    let coredns = fixture("eks-system");
+
+    for (variant, extra, peer, is_blocked) in [
+        ("eks", "", pods, false),
+        ("eks-auto-mode", "", pods, true),
+        ("eks-auto-mode", "", "ipBlock: {cidr: 10.96.0.10/32}", false),
+        ("eks-auto-mode", "", "ipBlock: {cidr: 172.20.0.10/32}", true),
+        ("eks-auto-mode", coredns.as_str(), pods, false),
+        ("eks-auto-mode", coredns.as_str(), only_pod_addresses, true),
     ] {
         let policy = format!(
             "{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: dns, namespace: shop}},
               spec: {{podSelector: {{}}, policyTypes: [Egress], egress: [{{to: [{{{peer}}}], ports: [{{port: 53, protocol: UDP}}]}}]}}}}"
         );
-        let output = copy_of(&(healthy(variant) + &policy)).run(["check", "-f", "copy.tar.gz"]);
+        let output = copy_of(&(healthy(variant) + extra + &policy)).run(["check", "-f", "copy.tar.gz"]);
 
         assert_eq!(output.exits(0).contains("POLICY_BLOCKS_NAMES"), is_blocked, "{variant}, {peer}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_outage_of_the_provider_counts_if_a_workload_of_the_user_calls_it() {
+    let variable =
+        "name: main, env: [{name: BACKEND_URL, value: 'http://default-http-backend.kube-system.svc'}]";
+    let caller = deployment("shop", "hostNetwork: false").replace("name: main", variable);
+    let report = trial(&copy_of(&(healthy("gke") + &caller)), "-f copy.tar.gz");
+
+    has(&report, "counted", "LOSS_CAUSES_OUTAGE l7-default-backend");
+    has(&report, "expected", "LOSS_CAUSES_OUTAGE event-exporter-gke");
 }

@@ -1,5 +1,6 @@
 //! The objects that the provider of a managed cluster runs.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Value};
@@ -7,6 +8,7 @@ use report::ObjectRef;
 use view::provider::Provider;
 use view::{PodTemplate, View};
 
+use crate::calls::CallGraph;
 use crate::{NodePlatforms, Parameters, guards_pods, is_cluster_dns, workload_of};
 
 const RESOURCES: [&str; 8] = [
@@ -57,7 +59,25 @@ impl ProviderObjects {
             }
             found.all.insert(name);
         }
+
+        let graph = LazyCell::new(|| CallGraph::of(view));
+        for name in &found.all {
+            if found.may_be_down(name) && found.serves_users(&graph, name) {
+                found.essential.insert(name.clone());
+            }
+        }
         found
+    }
+
+    /// Returns whether a route or a workload of the user depends on a Service or workload, even indirectly.
+    fn serves_users(&self, graph: &CallGraph<'_>, object: &ObjectRef) -> bool {
+        let affected = if object.kind == "Service" {
+            graph.affected_by_services(std::slice::from_ref(object))
+        } else {
+            graph.affected_by_workload(object)
+        };
+
+        !affected.routes.is_empty() || affected.workloads.iter().any(|caller| !self.contains(caller))
     }
 
     pub fn contains(&self, object: &ObjectRef) -> bool {

@@ -74,6 +74,6 @@ pub use routes::{Backend, BackendPort, BackendTarget, Route};
 pub use shift::shift_times;
 pub use times::mend_times;
 pub use unknown::{Lookup, Unknown};
-pub use unread::{METADATA_ONLY, Unread, UnreadCause, is_metadata_only};
+pub use unread::{METADATA_ONLY, MissingNodes, Unread, UnreadCause, is_metadata_only};
 pub use view::View;
 pub use workload::{Replicas, Workload, WorkloadKind};

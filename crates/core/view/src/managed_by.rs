@@ -120,7 +120,7 @@ pub fn operator(object: &Value) -> Option<String> {
 /// Returns whether GKE, AKS or RKE2 ships the workload, and so upgrades it with the control plane.
 pub fn is_upgraded_by_provider(provider: Option<Provider>, workload: &Value) -> bool {
     // On EKS, users upgrade the add-ons.
-    provider.is_some_and(|provider| provider != Provider::Eks && provider.has_marked(workload))
+    provider.is_some_and(|provider| provider != Provider::Eks && provider.owns(workload))
         || is_of_rke2(workload)
 }
 
@@ -141,7 +141,7 @@ pub fn is_of_platform(object: &Value) -> bool {
     let metadata = &object["metadata"];
     let mut keys = metadata["labels"].entries().chain(metadata["annotations"].entries());
     let is_marked = keys.any(|(key, _)| PLATFORM_KEYS.iter().any(|start| key.as_str().starts_with(start)));
-    if is_marked || is_of_rke2(object) || Provider::ALL.iter().any(|provider| provider.has_marked(object)) {
+    if is_marked || is_of_rke2(object) || Provider::ALL.iter().any(|provider| provider.owns(object)) {
         return true;
     }
 
@@ -180,11 +180,24 @@ mod tests {
         assert!(check(
             "uid: a, namespace: kube-system, annotations: {meta.helm.sh/release-name: rke2-coredns}"
         ));
-        assert!(check("uid: a, namespace: dns, labels: {eks.amazonaws.com/component: coredns}"));
+        assert!(check("uid: a, namespace: amazon-cloudwatch, managedFields: [{manager: eks}]"));
 
+        assert!(!check("uid: a, namespace: dns, labels: {eks.amazonaws.com/component: coredns}"));
         assert!(!check("uid: a, namespace: kube-system, annotations: {meta.helm.sh/release-name: reloader}"));
         assert!(!check("namespace: kube-system"));
         assert!(!check("uid: a, namespace: shop"));
+    }
+
+    #[test]
+    fn a_provider_does_not_upgrade_a_copy_of_its_add_on() {
+        let check = |namespace: &str| {
+            let metadata =
+                format!("uid: a, namespace: {namespace}, labels: {{kubernetes.azure.com/managedby: aks}}");
+            is_upgraded_by_provider(Some(Provider::Aks), &object("Deployment", &metadata))
+        };
+
+        assert!(check("kube-system"));
+        assert!(!check("shop"));
     }
 
     #[test]

@@ -5,6 +5,8 @@ use object::{ObjectExt, Value};
 use crate::managed_by::{deployer, is_stored};
 use crate::managers::writers;
 
+const ADD_ON_MODE: &str = "addonmanager.kubernetes.io/mode";
+
 /// A managed Kubernetes service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Provider {
@@ -36,7 +38,11 @@ impl Provider {
         let namespace = object.namespace();
         let is_reserved = matches!(namespace, "" | "kube-system")
             || self.namespaces().iter().any(|pattern| object::name_fits(pattern, namespace));
-        if !is_reserved || !is_stored(object) || !self.has_marked(object) {
+        let is_eks_add_on = self == Self::Eks && is_written_by(object, "eks");
+        let is_marked = is_eks_add_on || is_reserved && self.has_marked(object);
+
+        // EKS may install its default add-ons with kubectl.
+        if !is_marked || !is_stored(object) || self != Self::Eks && is_from_users_kubectl(object) {
             return false;
         }
 
@@ -53,18 +59,35 @@ impl Provider {
         }
     }
 
-    pub(crate) fn has_marked(self, object: &Value) -> bool {
+    fn has_marked(self, object: &Value) -> bool {
         // Users may edit an object with the other mode, EnsureExists (kubernetes/kubernetes, cluster/addons/addon-manager).
-        let is_reconciled = object.label("addonmanager.kubernetes.io/mode") == Some("Reconcile");
+        let is_reconciled = object.label(ADD_ON_MODE) == Some("Reconcile");
 
         match self {
-            Self::Eks => {
-                object.label("eks.amazonaws.com/component").is_some()
-                    || writers(object).any(|writer| writer.name() == "eks")
-            }
+            Self::Eks => object.label("eks.amazonaws.com/component").is_some(),
             Self::Gke => is_reconciled || is_balloon_pod(object),
             Self::Aks => is_reconciled || object.label("kubernetes.azure.com/managedby") == Some("aks"),
         }
+    }
+}
+
+fn is_written_by(object: &Value, manager: &str) -> bool {
+    writers(object).any(|writer| writer.name() == manager)
+}
+
+/// Returns whether kubectl has made an object in a way that the add-on manager does not.
+///
+/// That applies the objects with the mode Reconcile, creates those with EnsureExists, and ignores the rest.
+fn is_from_users_kubectl(object: &Value) -> bool {
+    let is_created = is_written_by(object, "kubectl-create");
+    let is_applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration").is_some()
+        || is_written_by(object, "kubectl-client-side-apply")
+        || is_written_by(object, "kubectl");
+
+    match object.label(ADD_ON_MODE) {
+        Some("Reconcile") => is_created && !is_applied,
+        Some("EnsureExists") => is_applied && !is_created,
+        _ => is_created || is_applied,
     }
 }
 
@@ -107,6 +130,13 @@ mod tests {
             Provider::Aks,
             &[system, mark, "annotations: {meta.helm.sh/release-name: aks-managed-keda}"]
         ));
+
+        let of_aks = "labels: {kubernetes.azure.com/managedby: aks}";
+        let applied = "managedFields: [{manager: kubectl-client-side-apply}]";
+        assert!(check(Provider::Gke, &[system, mark, applied]));
+        assert!(check(Provider::Aks, &[system, of_aks, "managedFields: [{manager: kubectl-rollout}]"]));
+        assert!(!check(Provider::Aks, &[system, of_aks, applied]));
+        assert!(!check(Provider::Gke, &[system, mark, "managedFields: [{manager: kubectl-create}]"]));
 
         assert!(!check(Provider::Gke, &[system]));
         assert!(!check(Provider::Gke, &[system, "labels: {addonmanager.kubernetes.io/mode: EnsureExists}"]));

@@ -99,6 +99,41 @@ impl Unread {
     }
 }
 
+impl crate::View {
+    /// Explains why a view has no Nodes.
+    pub fn missing_nodes(&self) -> MissingNodes {
+        if self.recording().readable_in("nodes", "").is_err_and(|unread| unread.is_forbidden()) {
+            MissingNodes { reason: "listing Nodes is forbidden", remedy: "use a role that may list Nodes" }
+        } else {
+            MissingNodes {
+                reason: "the input has no Nodes",
+                remedy: "add the output of `kubectl get nodes -o yaml` to the input",
+            }
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct MissingNodes {
+    pub reason: &'static str,
+    pub remedy: &'static str,
+}
+
 fn in_namespace(namespace: Option<&str>) -> String {
     namespace.map(|namespace| format!(" in namespace {namespace}")).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn forbidden_nodes_are_not_called_absent() {
+        let view =
+            crate::View::from_objects([], object::Time::parse("2026-01-01T00:00:00Z").expect("a time"));
+        assert_eq!(view.missing_nodes().reason, "the input has no Nodes");
+
+        let view = view.with_unread(Unread::new("nodes", None, "403").with_cause(UnreadCause::Forbidden));
+        assert_eq!(view.missing_nodes().reason, "listing Nodes is forbidden");
+    }
 }

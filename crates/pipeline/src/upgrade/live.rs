@@ -141,9 +141,6 @@ impl Job for LiveUpgrade {
 
         // An upgrade may take hours, and the canary's results matter before its end, so every line of progress stays.
         let bar = frontend.progress("upgrade");
-        if bar.is_hidden() {
-            bar.finish_and_clear();
-        }
         let progress = |what: &str| {
             if !bar.is_hidden() {
                 bar.set_message(what.to_owned());

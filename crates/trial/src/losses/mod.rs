@@ -89,7 +89,7 @@ pub fn test_losses(
         chapter.gaps.push(if has_nodes {
             gap.affecting_no_claim()
         } else {
-            gap.remedy("include Nodes in the input")
+            gap.remedy(view.missing_nodes().remedy)
         });
     }
     if losses.is_empty() {
@@ -135,7 +135,7 @@ fn machines<'a>(cluster: &Cluster<'a>) -> Result<Vec<&'a Value>, &'static str> {
     let is_autoscaled = |node: &&Value| cluster.state.stand_ins().pool_of(node).is_some();
 
     if cluster.state.made_nodes() > 0 {
-        Err("the input has no Nodes")
+        Err(cluster.view.missing_nodes().reason)
     } else if nodes.len() < 2 && !nodes.iter().any(is_autoscaled) {
         Err("the cluster has fewer than two nodes")
     } else {

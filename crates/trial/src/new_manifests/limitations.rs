@@ -26,8 +26,7 @@ const STATUS_MISSING: [Code; 8] = [
     codes::SERVICE_NO_ADDRESS,
 ];
 
-pub(super) const NO_NODES: &str =
-    "the input has no Nodes, so it is unknown whether its pods can be scheduled";
+pub(super) const NO_NODES: &str = "no Nodes were read, so it is unknown whether its pods can be scheduled";
 pub(super) const NO_CONTROLLER: &str = "its controller does not run in the simulation";
 
 /// Returns whether a finding of a user's rule is about the status of a custom resource, which nothing writes in the simulation.

@@ -57,10 +57,8 @@ fn of_input(view: &View, plan: &Plan) -> Vec<Gap> {
     let mut gaps = Vec::new();
 
     if view.count("nodes") == 0 {
-        gaps.push(
-            Gap::new(GapKind::NotSimulated, "node drains", "the input has no Nodes")
-                .remedy("add the output of `kubectl get nodes -o yaml` to the input"),
-        );
+        let missing = view.missing_nodes();
+        gaps.push(Gap::new(GapKind::NotSimulated, "node drains", missing.reason).remedy(missing.remedy));
     }
 
     if let Some(runs) =

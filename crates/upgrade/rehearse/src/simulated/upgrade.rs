@@ -525,7 +525,7 @@ fn report_restore(
 fn report_skipped_drain(chapter: &mut Chapter, view: &View) {
     let is_drainable = |node: &&Value| !is_virtual_node(node) && node.is_ready();
     let reason = match view.list("nodes").filter(is_drainable).count() {
-        _ if view.count("nodes") == 0 => "the input has no Nodes",
+        _ if view.count("nodes") == 0 => view.missing_nodes().reason,
         0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods have no other node",
         _ => "the plan upgrades no node",
     };

@@ -10,7 +10,7 @@ pub(crate) mod server;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use object::{ObjectExt, Value};
+use object::{ObjectExt, Value, value};
 use view::View;
 
 use super::cilium::selects;
@@ -58,15 +58,15 @@ pub(crate) struct DnsBlock<'a> {
 pub(super) struct ClusterDns<'a> {
     servers: Vec<Server<'a>>,
     on_nodes: Option<NodeDns>,
-    /// The access that each NetworkPolicy gives, by namespace and name.
-    by_policy: RefCell<BTreeMap<(&'a str, &'a str), Access>>,
+    /// The access that each NetworkPolicy gives, by namespace, name and whether the server is on the node.
+    by_policy: RefCell<BTreeMap<(&'a str, &'a str, bool), Access>>,
 }
 
 impl<'a> ClusterDns<'a> {
     fn of(view: &'a View) -> Self {
         let servers = server::all(view);
-        let has_no_pods = servers.iter().all(|server| server.is_assumed && !server.endpoint.is_unknown);
-        let on_nodes = if has_no_pods { NodeDns::of(view) } else { None };
+        let is_unread = servers.iter().any(|server| server.is_assumed && server.endpoint.is_unknown);
+        let on_nodes = if is_unread { None } else { NodeDns::of(view) };
 
         Self { servers, on_nodes, by_policy: RefCell::default() }
     }
@@ -76,14 +76,30 @@ impl<'a> ClusterDns<'a> {
     }
 
     /// Returns the access that a NetworkPolicy gives to the pods that it selects, such as `client`.
-    fn access(&self, policy: &'a Value, client: &Endpoint<'_>, client_ip: Option<&str>) -> Access {
-        *self.by_policy.borrow_mut().entry((policy.namespace(), policy.name())).or_insert_with(|| {
+    fn access(
+        &self,
+        policy: &'a Value,
+        client: &Endpoint<'_>,
+        client_ip: Option<&str>,
+        on_nodes: Option<NodeDns>,
+    ) -> Access {
+        let to_pods = |rule: &Value| self.best(|server| rule_access(policy, rule, client, client_ip, server));
+        let key = (policy.namespace(), policy.name(), on_nodes.is_some());
+
+        *self.by_policy.borrow_mut().entry(key).or_insert_with(|| {
             let mut access = Access::NoPort;
             for rule in policy["spec"]["egress"].items() {
-                access = access.max(match self.on_nodes {
+                access = access.max(match on_nodes {
                     Some(server) => server.access(rule),
-                    None => self.best(|server| rule_access(policy, rule, client, client_ip, server)),
+                    None => to_pods(rule),
                 });
+
+                // A selector also allows the address of a Service that it matches (aws/amazon-network-policy-controller-k8s).
+                if on_nodes.is_some_and(|server| server.has_service) {
+                    for peer in rule["to"].items().iter().filter(|peer| peer["ipBlock"].is_null()) {
+                        access = access.max(to_pods(&rule.clone().with(&["to"], value!([peer.clone()]))));
+                    }
+                }
             }
             access
         })
@@ -106,9 +122,10 @@ impl<'a> Policies<'a> {
         let mut candidates = self.candidates(from);
         candidates.retain(|policy| Direction::Egress.isolates(policy, &client) != Answer::No);
 
+        let on_nodes = || self.cluster_dns().on_nodes.filter(|server| server.serves(self.view, from.spec));
         let mut access = Access::NoPort;
         for policy in &candidates {
-            access = access.max(self.cluster_dns().access(policy, &client, from.ip));
+            access = access.max(self.cluster_dns().access(policy, &client, from.ip, on_nodes()));
         }
 
         let mut cilium_policy = None;
@@ -140,13 +157,7 @@ impl<'a> Policies<'a> {
         }
 
         let port = servers.first().map_or(PORT, |server| server.port);
-        Some(DnsBlock {
-            network_policies,
-            cilium_policy,
-            access,
-            port,
-            on_nodes: self.cluster_dns().on_nodes,
-        })
+        Some(DnsBlock { network_policies, cilium_policy, access, port, on_nodes: on_nodes() })
     }
 
     /// Returns the NetworkPolicy of a [`DnsBlock`] that is beyond doubt, wherever the DNS server runs.

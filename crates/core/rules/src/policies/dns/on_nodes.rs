@@ -11,18 +11,20 @@ use super::Access;
 use super::server::{PORT, services};
 use crate::policies::cidr::is_in_block;
 
-/// A DNS server that no selector matches.
+/// A DNS server that has only the address of the DNS Service.
 #[derive(Clone, Copy)]
 pub(crate) struct NodeDns {
     address: Option<IpAddr>,
+    pub(super) has_service: bool,
+    is_on_all_nodes: bool,
 }
 
 impl NodeDns {
-    /// Returns the server of a cluster without DNS pods, if its nodes have one.
+    /// Returns the server if any node has one.
     pub(super) fn of(view: &View) -> Option<Self> {
         // Without the nodes, the usual pods are assumed, so this is no gap.
         let view = &view.recording();
-        if !view.list("nodes").any(has_own_dns) || services(view).next().is_some() {
+        if !view.list("nodes").any(has_own_dns) {
             return None;
         }
 
@@ -33,7 +35,20 @@ impl NodeDns {
             IpAddr::V4(first) => IpAddr::V4(Ipv4Addr::from_bits(first.to_bits().saturating_add(9))),
             IpAddr::V6(first) => IpAddr::V6(Ipv6Addr::from_bits(first.to_bits().saturating_add(9))),
         });
-        Some(Self { address })
+        let address = address.or_else(|| services(view).next()?["spec"]["clusterIP"].str().parse().ok());
+
+        Some(Self {
+            address,
+            has_service: services(view).next().is_some(),
+            is_on_all_nodes: view.list("nodes").all(has_own_dns),
+        })
+    }
+
+    /// Returns whether a pod queries this server. Only those on other nodes use the DNS pods ("CoreDNS considerations").
+    pub(super) fn serves(self, view: &View, spec: &Value) -> bool {
+        self.is_on_all_nodes
+            || !self.has_service
+            || view.recording().get("nodes", "", spec["nodeName"].str()).is_some_and(has_own_dns)
     }
 
     /// Evaluates an egress rule of a NetworkPolicy. Only pods have named ports.
