@@ -76,7 +76,11 @@ fn pinned_image(view: &View, pool: &Pool<'_>) -> Option<Gap> {
         return None;
     }
 
-    let class = view.get(NODE_CLASSES, "", reference["name"].str())?;
+    let subject = format!("the AMI of pool {}", pool.id());
+    let Some(class) = view.get(NODE_CLASSES, "", reference["name"].str()) else {
+        let gap = Gap::new(GapKind::NotVerified, subject, "its EC2NodeClass was not read");
+        return Some(gap.remedy("add the output of `kubectl get ec2nodeclasses -o yaml` to the input"));
+    };
     if class["spec"]["amiSelectorTerms"].items().iter().all(|term| !term["alias"].is_null()) {
         return None;
     }
@@ -85,7 +89,7 @@ fn pinned_image(view: &View, pool: &Pool<'_>) -> Option<Gap> {
         "EC2NodeClass {} selects it without an alias, so the nodes do not follow the control plane",
         class.name()
     );
-    let gap = Gap::new(GapKind::NotVerified, format!("the AMI of pool {}", pool.id()), reason);
+    let gap = Gap::new(GapKind::NotVerified, subject, reason);
     Some(gap.remedy("use an alias, or accept this gap once you have an AMI for the new version"))
 }
 

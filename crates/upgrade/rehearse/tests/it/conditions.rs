@@ -9,8 +9,6 @@ use scenario::simulation;
 use view::View;
 
 const QUICK: &str = "readinessProbe: {httpGet: {port: 80}}";
-const SLOW: &str = "startupProbe: {httpGet: {port: 80}, failureThreshold: 90}";
-const ALL_AT_ONCE: &str = "pools: {eks/pool: {atOnce: 100%}}\n";
 const BUDGET: &str = "---
 {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: shop},
   spec: {maxUnavailable: 1, selector: {matchLabels: {app: web}}}}";
@@ -44,32 +42,29 @@ fn objects(manifests: &str) -> Vec<Value> {
     objects
 }
 
-fn upgrade(view: &View, plan_fields: &str) -> Report {
-    let text = Plan::new(view, Some("1.33"), "1.34").unwrap().to_yaml() + plan_fields;
-    let plan = Plan::parse("plan.yaml", &text).unwrap();
+fn upgrade(view: &View) -> Report {
+    let plan = Plan::new(view, Some("1.33"), "1.34").unwrap();
     conclude(rehearse(view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters)
 }
 
 /// Asserts that the assumptions of an upgrade have a text, or that there are none.
 #[track_caller]
-fn assert_condition(manifests: &str, plan_fields: &str, expected: Option<&str>) {
-    let found = upgrade(&view(objects(manifests)), plan_fields).assumptions.join("; ");
+fn assert_condition(manifests: &str, expected: Option<&str>) {
+    let found = upgrade(&view(objects(manifests))).assumptions.join("; ");
     assert!(expected.map_or(found.is_empty(), |text| found.contains(text)), "{expected:?}: {found}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn without_a_pdb_a_workload_must_start_before_its_pool_reaches_the_last_replica() {
-    for (probe, plan_fields, expected) in [
-        (QUICK, "", None),
-        (QUICK, ALL_AT_ONCE, Some("no PDB protects Deployment shop/web")),
-        (SLOW, "", Some("no PDB")),
-        ("readinessProbe: {tcpSocket: {port: 80}}", "", Some("no PDB")),
-    ] {
-        let manifests = web(probe, "type: ClusterIP");
+fn only_a_pdb_that_keeps_enough_pods_protects_a_workload_in_a_providers_pool() {
+    let deployment = web(QUICK, "type: ClusterIP");
+    let quorum = deployment.replace("Deployment", "StatefulSet").replace("replicas: 2", "replicas: 3");
+    let loose = BUDGET.replace("maxUnavailable: 1", "maxUnavailable: 2");
 
-        assert_condition(&manifests, plan_fields, expected);
-        assert_condition(&(manifests + BUDGET), plan_fields, None);
+    for workload in [deployment, quorum] {
+        assert_condition(&workload, Some("no PDB protects"));
+        assert_condition(&(workload.clone() + &loose), Some("no PDB protects"));
+        assert_condition(&(workload + BUDGET), None);
     }
 }
 
@@ -82,14 +77,14 @@ fn pods_behind_a_local_load_balancer_must_wait_before_they_stop() {
         [(QUICK, "Local", Some("clients retry")), (QUICK, "Cluster", None), (waits, "Local", None)]
     {
         let service = format!("type: LoadBalancer, externalTrafficPolicy: {policy}");
-        assert_condition(&(web(container, &service) + BUDGET), "", expected);
+        assert_condition(&(web(container, &service) + BUDGET), expected);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_webhook_that_admits_its_own_pods_must_stay_reachable() {
-    let upgrade = |policy: &str, plan_fields: &str| {
+fn a_webhook_that_admits_its_own_pods_or_the_control_plane_must_stay_reachable() {
+    let upgrade = |policy: &str, resource: &str, budget: &str| {
         let webhook = format!(
             "apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -100,25 +95,27 @@ webhooks:
   sideEffects: None
   failurePolicy: {policy}
   clientConfig: {{service: {{namespace: shop, name: web, port: 80}}}}
-  rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]
+  rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [{resource}]}}]
 "
         );
 
         // Its pods must run before it is registered.
-        let imported = simulation::import(&view(objects(&web(QUICK, "type: ClusterIP"))));
+        let imported = simulation::import(&view(objects(&(web(QUICK, "type: ClusterIP") + budget))));
         let running = simulation::start_workloads(imported, 1).unwrap().view();
 
         let mut objects = yaml::parse_all(&webhook).unwrap();
         objects.extend(running.resources().flat_map(|resource| running.list(resource)).cloned());
-        upgrade(&View::from_objects(objects, running.now()), plan_fields)
+        upgrade(&View::from_objects(objects, running.now()))
     };
     let is_assumed = |report: Report| report.assumptions.concat().contains("always reach the webhook");
     let is_gap = |report: Report| {
         report.chapters[0].gaps.iter().any(|gap| gap.reason.contains("admit their replacements"))
     };
 
-    assert!(is_assumed(upgrade("Fail", "")));
-    assert!(!is_assumed(upgrade("Ignore", "")));
-    assert!(is_gap(upgrade("Fail", ALL_AT_ONCE)));
-    assert!(!is_gap(upgrade("Ignore", ALL_AT_ONCE)));
+    assert!(is_assumed(upgrade("Fail", "pods", BUDGET)));
+    assert!(is_assumed(upgrade("Fail", "configmaps", BUDGET)));
+    assert!(!is_assumed(upgrade("Fail", "limitranges", BUDGET)));
+    assert!(!is_assumed(upgrade("Ignore", "pods", BUDGET)));
+    assert!(is_gap(upgrade("Fail", "pods", "")));
+    assert!(!is_gap(upgrade("Ignore", "pods", "")));
 }

@@ -315,14 +315,17 @@ fn has_doubt(objects: Vec<Value>, text: &str) -> bool {
 #[test]
 #[ignore = "slow"]
 fn only_an_ami_alias_follows_the_control_plane() {
+    let pool = karpenter("NodePool", "template: {spec: {nodeClassRef: {kind: EC2NodeClass, name: a}}}");
+
     for (term, is_pinned) in [("alias: al2023@latest", false), ("id: ami-1", true), ("name: own", true)] {
-        let pool = karpenter("NodePool", "template: {spec: {nodeClassRef: {kind: EC2NodeClass, name: a}}}");
         let class = karpenter("EC2NodeClass", &format!("amiSelectorTerms: [{{{term}}}]"))
             .with(&["apiVersion"], "karpenter.k8s.aws/v1");
 
-        let objects = [with_nodes(&[KARPENTER, EKS]), vec![pool, class]].concat();
+        let objects = [with_nodes(&[KARPENTER, EKS]), vec![pool.clone(), class]].concat();
         assert_eq!(has_doubt(objects, "without an alias"), is_pinned, "{term}");
     }
+
+    assert!(has_doubt([with_nodes(&[KARPENTER, EKS]), vec![pool]].concat(), "EC2NodeClass was not read"));
 }
 
 #[test]

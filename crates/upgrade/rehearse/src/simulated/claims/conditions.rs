@@ -4,17 +4,20 @@
 
 use crate::blocked_drains::{budgets_of, desired_healthy};
 use crate::simulated::runner::Runner;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, Value, value};
 use report::claims::{Assumption, ClaimResult, Claims};
 use report::{Gap, GapKind, ObjectRef};
-use rules::harm::{belongs_to_node, is_serving};
-use std::collections::{BTreeMap, BTreeSet};
+use rules::harm::{RunningWorkload, belongs_to_node};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
 use view::operators::WEBHOOK_CONFIGURATIONS;
 
 /// How long a load balancer is taken to need to notice that a node fails its health check.
 const HEALTH_CHECK: Duration = Duration::from_secs(30);
+
+/// What a control plane writes in `kube-system` as it starts.
+const WRITTEN_AT_START: [&str; 4] = ["*", "*/*", "configmaps", "leases"];
 
 // A short downtime does not prevent a "Go", so the chance of one is no gap.
 const NO_BUDGET: &str = "you accept possible downtime, because no PDB protects";
@@ -29,14 +32,9 @@ impl Runner<'_> {
         before: &View,
         drained: &BTreeSet<&str>,
     ) -> Vec<Gap> {
-        let mut workloads: BTreeMap<ObjectRef, Vec<&Value>> = BTreeMap::new();
-        for pod in before.list("pods").filter(|pod| is_serving(before, pod)) {
-            workloads.entry(rules::workload_of(before, pod)).or_default().push(pod);
-        }
-
         let of_provider = rules::ProviderObjects::of(self.input);
         let mut gaps = Vec::new();
-        for (workload, pods) in workloads {
+        for RunningWorkload { name: workload, pods, needed, .. } in RunningWorkload::all(before) {
             let Some(claim) = claims.get_mut(&workload) else { continue };
             let Some(pod) = pods.iter().copied().find(|pod| drained.contains(pod.node_name())) else {
                 continue;
@@ -56,75 +54,89 @@ impl Runner<'_> {
                 assume(LOAD_BALANCER);
             }
 
-            let is_start_known = services.is_empty() || shows_readiness(pod);
-            let start = times.start.longest + self.start_overhead();
-            let may_go_down =
-                self.time_to_evict(&pods, drained).is_some_and(|time| !is_start_known || time <= start);
+            let may_go_down = pods.len() - self.most_down_at_once(&pods, drained) < needed;
+            if may_go_down {
+                assume(NO_BUDGET);
+            }
 
-            let is_own_webhook = services.iter().any(|service| must_admit_own_pod(self.input, service, pod));
-            match (may_go_down, is_own_webhook) {
-                (true, true) => gaps.push(deadlock(workload)),
-                (true, false) => assume(NO_BUDGET),
-                (false, true) => assume(WEBHOOK),
-                (false, false) => {}
+            let webhooks = fail_closed_webhooks(self.input, &services);
+            let admits_itself =
+                webhooks.iter().any(|it| rules::guards_pods(it) && rules::must_admit(self.input, it, pod));
+
+            if admits_itself && may_go_down {
+                gaps.push(deadlock(workload));
+            } else if admits_itself || webhooks.iter().any(|it| guards_control_plane(self.input, it)) {
+                assume(WEBHOOK);
             }
         }
         gaps
     }
 
-    /// Returns the shortest time between the evictions of a workload's first and last pod. It is `None` if one of
-    /// them stays, or if a PDB or the plan makes its drain wait.
-    fn time_to_evict(&self, pods: &[&Value], drained: &BTreeSet<&str>) -> Option<Duration> {
-        let keeps_a_pod =
-            |budget: &Value| desired_healthy(budget, pods.len() as i64).is_some_and(|kept| kept > 0);
-        let mut by_pool: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-        let mut time = Duration::ZERO;
+    /// Returns how many of a workload's pods the providers' pools may have down at the same time.
+    fn most_down_at_once(&self, pods: &[&Value], drained: &BTreeSet<&str>) -> usize {
+        let mut unprotected = 0;
+        let mut protected = 0;
+        let mut allowed = 0;
 
         for pod in pods {
             let pool = self.platforms.of_simulated(pod.node_name());
-            let at_once = pool.at_once.value?.max(1);
-
-            let is_protected =
-                pool.deletes_after(pod).is_none() && budgets_of(self.input, pod).any(keeps_a_pod);
-            if is_protected || !super::is_moved(pod, drained) {
-                return None;
+            if pool.at_once.value.is_none() || !super::is_moved(pod, drained) {
+                continue;
             }
 
-            let nodes = by_pool.entry(pool.id()).or_default();
-            nodes.insert(pod.node_name());
-
-            // Several pools may be upgraded at the same time.
-            let earlier_rounds = (nodes.len() - 1) / at_once;
-            time = time.max(self.node_time(pool).shortest.saturating_mul(earlier_rounds as u32));
+            let limit = budgets_of(self.input, pod).filter_map(|it| evictions_allowed(it, pods.len())).min();
+            match limit.filter(|_| pool.deletes_after(pod).is_none()) {
+                Some(limit) => {
+                    protected += 1;
+                    allowed = limit.max(allowed);
+                }
+                None => unprotected += 1,
+            }
         }
-        Some(time)
+        unprotected + allowed.min(protected)
     }
+}
+
+/// A PDB may also select the pods of other workloads, and then allows more evictions.
+fn evictions_allowed(budget: &Value, pods: usize) -> Option<usize> {
+    let expected = budget["status"]["expectedPods"].int().max(pods as i64);
+    Some((expected - desired_healthy(budget, expected)?).max(0) as usize)
 }
 
 fn is_local_load_balancer(service: &Value) -> bool {
     service["spec"]["type"] == "LoadBalancer" && service["spec"]["externalTrafficPolicy"] == "Local"
 }
 
-/// Returns whether a probe asks the application. A port can be open long before it serves.
-fn shows_readiness(pod: &Value) -> bool {
-    let asks = |probe: &Value| !probe.is_null() && probe["tcpSocket"].is_null();
-    let containers = pod["spec"]["containers"].items();
-
-    containers.iter().any(|container| asks(&container["readinessProbe"]) || asks(&container["startupProbe"]))
-}
-
-/// Returns whether a Service is that of a fail-closed webhook that must admit the replacement of a pod behind it.
-fn must_admit_own_pod(view: &View, service: &Value, pod: &Value) -> bool {
+/// Returns the fail-closed webhooks behind some Services, without their `matchConditions`, which may all be true.
+fn fail_closed_webhooks(view: &View, services: &[&Value]) -> Vec<Value> {
+    if services.is_empty() {
+        return Vec::new();
+    }
     let configurations = WEBHOOK_CONFIGURATIONS.into_iter().flat_map(|resource| view.list(resource));
 
-    configurations.flat_map(|configuration| configuration["webhooks"].items()).any(|webhook| {
+    let mut found = Vec::new();
+    for webhook in configurations.flat_map(|configuration| configuration["webhooks"].items()) {
         let target = &webhook["clientConfig"]["service"];
+        let is_target = |service: &&Value| {
+            target["namespace"].str() == service.namespace() && target["name"].str() == service.name()
+        };
 
-        target["namespace"].str() == service.namespace()
-            && target["name"].str() == service.name()
-            && rules::guards_pods(webhook)
-            && rules::must_admit(view, webhook, pod)
-    })
+        if webhook["failurePolicy"] != "Ignore" && services.iter().any(is_target) {
+            found.push(webhook.clone().with(&["matchConditions"], Value::Null));
+        }
+    }
+    found
+}
+
+fn guards_control_plane(view: &View, webhook: &Value) -> bool {
+    let has = |list: &Value, wanted: &[&str]| list.items().iter().any(|entry| wanted.contains(&entry.str()));
+    let is_matched = |rule: &Value| {
+        has(&rule["apiGroups"], &["*", "", "coordination.k8s.io"])
+            && has(&rule["resources"], &WRITTEN_AT_START)
+    };
+
+    webhook["rules"].items().iter().any(is_matched)
+        && rules::must_admit(view, webhook, &value!({"metadata": {"namespace": "kube-system"}}))
 }
 
 fn deadlock(workload: ObjectRef) -> Gap {
