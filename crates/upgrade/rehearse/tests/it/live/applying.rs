@@ -95,14 +95,14 @@ fn a_failed_command_stops_the_upgrade_and_new_log_errors_are_reported() {
     assert_eq!(finding.title, "upgrade to 1.36 failed: the command exited with code 3");
     assert_eq!(finding.evidence[0].observed, "no space left");
     assert!(!commands.iter().any(|done| done.contains("n2")), "no further node is touched");
-    assert_eq!(cordoned(&after), ["n1"], "nobody knows what is on it");
+    assert_eq!(cordoned(&after), ["n1"], "its pods are unknown");
 
     let (upgraded, commands, _) = upgrade_one(&plan, false, "apiServers", "");
     assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (Some(1), vec!["UPGRADE_STEP_FAILED"]));
     assert_eq!(
         upgraded.chapter.errors,
         ["1. API servers to 1.36: connection refused"],
-        "why, and that nobody answers"
+        "the cause, and that the API server does not answer"
     );
     assert_eq!(
         commands.last().map(String::as_str),
