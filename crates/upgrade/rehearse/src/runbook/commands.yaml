@@ -313,7 +313,7 @@ platforms:
       do:
         - say: Write down the current node images for a rollback, except in EKS Auto Mode.
           run: ["kubectl get nodeclaims -l karpenter.sh/nodepool={{pool}} -o custom-columns=NAME:.metadata.name,IMAGE:.status.imageID"]
-        - If the NodeClass pins a Kubernetes version, or an image other than by an alias, change it to one for {{minor}}.
+        - If the NodeClass pins a Kubernetes version, or an image other than by an alias that ends in @latest, change it to one for {{minor}}.
         - say: Remove the budget that the control plane step added. Karpenter then replaces the drifted nodes.
           run: [*resumeDrift]
       check: [*poolVersion]

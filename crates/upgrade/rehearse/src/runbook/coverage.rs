@@ -1,7 +1,7 @@
 //! The nodes and steps of an upgrade that its rehearsal did not cover.
 
 use super::stages::Cluster;
-use super::{Emulation, provider_gaps};
+use super::{Emulation, new_nodes, node_launch, provider_gaps};
 use crate::waves::waves;
 use crate::{ClusterPart, Forecast, Plan, PlanStep, Release};
 use object::{ObjectExt, Value};
@@ -32,9 +32,11 @@ pub(super) fn gaps(
         gaps.extend(of_steps(plan, forecast));
         gaps.extend(of_nodes(view, plan));
         gaps.extend(of_platform(cluster, chapters));
+        gaps.extend(new_nodes::gaps(view, plan));
 
         for pool in cluster.platforms.pools() {
             gaps.extend(of_karpenter(view, pool));
+            gaps.extend(node_launch::gaps(view, plan, pool));
             gaps.extend(of_parallelism(plan, pool));
             gaps.extend(provider_gaps::of_pool(view, plan, pool));
         }

@@ -2,6 +2,8 @@
 
 mod commands;
 mod coverage;
+mod new_nodes;
+mod node_launch;
 mod plan_tests;
 mod provider_gaps;
 mod stages;

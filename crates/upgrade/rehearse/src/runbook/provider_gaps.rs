@@ -7,9 +7,7 @@ use report::{Gap, GapKind, ObjectRef};
 use rules::{ClusterVersion, Pool};
 use std::collections::BTreeSet;
 use view::View;
-use view::node_autoscalers::NODE_POOLS;
 
-const NODE_CLASSES: &str = "ec2nodeclasses.karpenter.k8s.aws";
 const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 
 pub(super) fn of_pool(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
@@ -17,7 +15,6 @@ pub(super) fn of_pool(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
 
     if plan.target().minor != plan.from.minor {
         gaps.extend(old_kubelet(view, plan, pool));
-        gaps.extend(pinned_image(view, pool));
     }
 
     let pods = pool.nodes.iter().flat_map(|node| view.pods_on_node(node));
@@ -63,34 +60,6 @@ fn old_kubelet(view: &View, plan: &Plan, pool: &Pool<'_>) -> Option<Gap> {
             "first bring them to {current}: update the node group, or restart the Fargate pods"
         )),
     )
-}
-
-/// Only an alias follows the version of the control plane (<https://karpenter.sh/docs/tasks/managing-amis/>).
-fn pinned_image(view: &View, pool: &Pool<'_>) -> Option<Gap> {
-    if !pool.is_of_karpenter() {
-        return None;
-    }
-
-    let reference = &view.get(NODE_POOLS, "", pool.name)?["spec"]["template"]["spec"]["nodeClassRef"];
-    if reference["kind"] != "EC2NodeClass" {
-        return None;
-    }
-
-    let subject = format!("the AMI of pool {}", pool.id());
-    let Some(class) = view.get(NODE_CLASSES, "", reference["name"].str()) else {
-        let gap = Gap::new(GapKind::NotVerified, subject, "its EC2NodeClass was not read");
-        return Some(gap.remedy("add the output of `kubectl get ec2nodeclasses -o yaml` to the input"));
-    };
-    if class["spec"]["amiSelectorTerms"].items().iter().all(|term| !term["alias"].is_null()) {
-        return None;
-    }
-
-    let reason = format!(
-        "EC2NodeClass {} selects it without an alias, so the nodes do not follow the control plane",
-        class.name()
-    );
-    let gap = Gap::new(GapKind::NotVerified, subject, reason);
-    Some(gap.remedy("use an alias, or accept this gap once you have an AMI for the new version"))
 }
 
 /// A Fargate pod gets the new kubelet only when it is recreated, which the simulation does not do.

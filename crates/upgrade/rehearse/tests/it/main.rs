@@ -4,6 +4,7 @@ mod claims;
 mod conditions;
 mod crash_loops;
 mod live;
+mod new_nodes;
 mod platforms;
 mod pools;
 mod simulated;

@@ -7,23 +7,23 @@ use report::runbook::Runbook;
 use report::{Chapter, Finding};
 use rules::{AfterTimeout, NodePlatforms, Parameters, Pauses};
 
-const AKS: &str = "kubernetes.azure.com/agentpool: a";
+pub(crate) const AKS: &str = "kubernetes.azure.com/agentpool: a";
 const AKS_SPOT: &str = "kubernetes.azure.com/agentpool: a, kubernetes.azure.com/scalesetpriority: spot";
-const AKS_AUTO: &str = "karpenter.sh/nodepool: a, kubernetes.azure.com/cluster: c";
+pub(crate) const AKS_AUTO: &str = "karpenter.sh/nodepool: a, kubernetes.azure.com/cluster: c";
 const AUTO_MODE: &str = "karpenter.sh/nodepool: a, eks.amazonaws.com/compute-type: auto";
 const EKS: &str = "eks.amazonaws.com/nodegroup: a";
 const FARGATE: &str = "eks.amazonaws.com/compute-type: fargate";
-const GKE: &str = "cloud.google.com/gke-nodepool: a";
-const KARPENTER: &str = "karpenter.sh/nodepool: a";
+pub(crate) const GKE: &str = "cloud.google.com/gke-nodepool: a";
+pub(crate) const KARPENTER: &str = "karpenter.sh/nodepool: a";
 const VIRTUAL: &str = "type: virtual-kubelet, kubernetes.azure.com/agentpool: v";
 const DO_NOT_DISRUPT: [&str; 3] = ["metadata", "annotations", "karpenter.sh/do-not-disrupt"];
 
-fn map(entries: &str) -> Value {
+pub(crate) fn map(entries: &str) -> Value {
     yaml::parse(&format!("{{{entries}}}")).unwrap()
 }
 
 /// Returns [`cluster`] with a node for each set of labels. Both pods are on the first node, and come last.
-fn with_nodes(labels: &[&str]) -> Vec<Value> {
+pub(crate) fn with_nodes(labels: &[&str]) -> Vec<Value> {
     let mut objects = cluster();
     let model = objects[1].clone().with(&["status", "nodeInfo", "kubeletVersion"], "v1.35.1");
 
@@ -46,7 +46,7 @@ fn with_budget(mut objects: Vec<Value>, unavailable: i64) -> Vec<Value> {
     objects
 }
 
-fn karpenter(kind: &str, spec: &str) -> Value {
+pub(crate) fn karpenter(kind: &str, spec: &str) -> Value {
     value!({"apiVersion": "karpenter.sh/v1", "kind": kind, "metadata": {"name": "a", "labels": map(KARPENTER)}, "spec": map(spec)})
 }
 
@@ -302,22 +302,32 @@ fn do_not_disrupt_with_a_duration_delays_the_upgrade_until_it_expires() {
     }
 }
 
-fn changed(mut objects: Vec<Value>, kind: &str, path: &[&str], value: impl Into<Value>) -> Vec<Value> {
+pub(crate) fn changed(
+    mut objects: Vec<Value>,
+    kind: &str,
+    path: &[&str],
+    value: impl Into<Value>,
+) -> Vec<Value> {
     objects.iter_mut().find(|object| object["kind"] == kind).unwrap().set(path, value.into());
     objects
 }
 
-fn has_doubt(objects: Vec<Value>, text: &str) -> bool {
+pub(crate) fn has_doubt(objects: Vec<Value>, text: &str) -> bool {
     let (chapters, runbook) = rehearsed(objects, "").unwrap();
     doubts(chapters, &runbook).contains(text)
 }
 
 #[test]
 #[ignore = "slow"]
-fn only_an_ami_alias_follows_the_control_plane() {
+fn only_the_latest_ami_alias_follows_the_control_plane() {
     let pool = karpenter("NodePool", "template: {spec: {nodeClassRef: {kind: EC2NodeClass, name: a}}}");
 
-    for (term, is_pinned) in [("alias: al2023@latest", false), ("id: ami-1", true), ("name: own", true)] {
+    for (term, is_pinned) in [
+        ("alias: al2023@latest", false),
+        ("alias: al2023@v20251103", true),
+        ("id: ami-1", true),
+        ("name: own", true),
+    ] {
         let class = karpenter("EC2NodeClass", &format!("amiSelectorTerms: [{{{term}}}]"))
             .with(&["apiVersion"], "karpenter.k8s.aws/v1");
 

@@ -35,10 +35,18 @@ impl Runner<'_> {
         let of_provider = rules::ProviderObjects::of(self.input);
         let mut gaps = Vec::new();
         for RunningWorkload { name: workload, pods, needed, .. } in RunningWorkload::all(before) {
-            let Some(claim) = claims.get_mut(&workload) else { continue };
             let Some(pod) = pods.iter().copied().find(|pod| drained.contains(pod.node_name())) else {
                 continue;
             };
+
+            let may_go_down = pods.len() - self.most_down_at_once(&pods, drained) < needed;
+            if may_go_down && is_konnectivity_agent(pod) {
+                let webhooks = fail_closed_webhooks(self.input, |_| true);
+                let blocking = webhooks.iter().filter(|it| guards_pod(self.input, it, pod));
+                gaps.extend(blocking.map(|it| konnectivity_deadlock(it, &workload)));
+            }
+
+            let Some(claim) = claims.get_mut(&workload) else { continue };
             if claim.result() != Some(ClaimResult::StaysUp) || of_provider.contains(&workload) {
                 continue;
             }
@@ -54,14 +62,16 @@ impl Runner<'_> {
                 assume(LOAD_BALANCER);
             }
 
-            let may_go_down = pods.len() - self.most_down_at_once(&pods, drained) < needed;
             if may_go_down {
                 assume(NO_BUDGET);
             }
 
-            let webhooks = fail_closed_webhooks(self.input, &services);
-            let admits_itself =
-                webhooks.iter().any(|it| rules::guards_pods(it) && rules::must_admit(self.input, it, pod));
+            let webhooks = fail_closed_webhooks(self.input, |target| {
+                services.iter().any(|it| {
+                    target["namespace"].str() == it.namespace() && target["name"].str() == it.name()
+                })
+            });
+            let admits_itself = webhooks.iter().any(|it| guards_pod(self.input, it, pod));
 
             if admits_itself && may_go_down {
                 gaps.push(deadlock(workload));
@@ -108,24 +118,26 @@ fn is_local_load_balancer(service: &Value) -> bool {
 }
 
 /// Returns the fail-closed webhooks behind some Services, without their `matchConditions`, which may all be true.
-fn fail_closed_webhooks(view: &View, services: &[&Value]) -> Vec<Value> {
-    if services.is_empty() {
-        return Vec::new();
-    }
+fn fail_closed_webhooks(view: &View, is_target: impl Fn(&Value) -> bool) -> Vec<Value> {
     let configurations = WEBHOOK_CONFIGURATIONS.into_iter().flat_map(|resource| view.list(resource));
 
     let mut found = Vec::new();
     for webhook in configurations.flat_map(|configuration| configuration["webhooks"].items()) {
         let target = &webhook["clientConfig"]["service"];
-        let is_target = |service: &&Value| {
-            target["namespace"].str() == service.namespace() && target["name"].str() == service.name()
-        };
-
-        if webhook["failurePolicy"] != "Ignore" && services.iter().any(is_target) {
+        if webhook["failurePolicy"] != "Ignore" && !target.is_null() && is_target(target) {
             found.push(webhook.clone().with(&["matchConditions"], Value::Null));
         }
     }
     found
+}
+
+fn guards_pod(view: &View, webhook: &Value, pod: &Value) -> bool {
+    rules::guards_pods(webhook) && rules::must_admit(view, webhook, pod)
+}
+
+/// The API servers reach Services through these pods (<https://kubernetes.io/docs/tasks/extend-kubernetes/setup-konnectivity/>).
+fn is_konnectivity_agent(pod: &Value) -> bool {
+    ["k8s-app", "app"].into_iter().any(|key| pod.label(key) == Some("konnectivity-agent"))
 }
 
 fn guards_control_plane(view: &View, webhook: &Value) -> bool {
@@ -137,6 +149,16 @@ fn guards_control_plane(view: &View, webhook: &Value) -> bool {
 
     webhook["rules"].items().iter().any(is_matched)
         && rules::must_admit(view, webhook, &value!({"metadata": {"namespace": "kube-system"}}))
+}
+
+/// Without an agent, no webhook answers, so this gap is about all workloads.
+fn konnectivity_deadlock(webhook: &Value, agent: &ObjectRef) -> Gap {
+    let reason = format!(
+        "the API servers reach it through {agent}, whose pods it must admit and which may all be evicted"
+    );
+
+    Gap::new(GapKind::NotVerified, format!("webhook {}", webhook["name"].str()), reason)
+        .remedy(format!("exclude the namespace {} from the webhook", agent.namespace))
 }
 
 fn deadlock(workload: ObjectRef) -> Gap {

@@ -1,0 +1,90 @@
+//! Why Karpenter may be unable to launch a node of the new version.
+
+use crate::Plan;
+use object::{ObjectExt, Quantity, Value};
+use report::{Gap, GapKind};
+use rules::Pool;
+use view::View;
+use view::node_autoscalers::{NODE_POOLS, NodeAutoscaler};
+
+const EC2_CLASSES: &str = "ec2nodeclasses.karpenter.k8s.aws";
+const AKS_CLASSES: &str = "aksnodeclasses.karpenter.azure.com";
+
+pub(super) fn gaps(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
+    let Some(node_pool) = view.get(NODE_POOLS, "", pool.name).filter(|_| pool.is_of_karpenter()) else {
+        return Vec::new();
+    };
+
+    let mut gaps = Vec::new();
+    gaps.extend(stopped_controller(view, pool));
+    gaps.extend(node_limit(node_pool, pool));
+
+    if plan.target().minor != plan.from.minor {
+        let class = &node_pool["spec"]["template"]["spec"]["nodeClassRef"];
+        gaps.extend(match class["kind"].str() {
+            "EC2NodeClass" => pinned_ami(view, pool, class["name"].str()),
+            "AKSNodeClass" => pinned_aks_image(view, pool, class["name"].str()),
+            _ => None,
+        });
+    }
+    gaps
+}
+
+fn stopped_controller(view: &View, pool: &Pool<'_>) -> Option<Gap> {
+    let controllers: Vec<&Value> = NodeAutoscaler::Karpenter.controllers(view).collect();
+    let may_run_outside = controllers.is_empty() || pool.is("eks-auto-mode");
+    if may_run_outside
+        || controllers.iter().any(|it| it.is_ready() || it["status"]["readyReplicas"].int() > 0)
+    {
+        return None;
+    }
+
+    let subject = format!("the controller of pool {}", pool.id());
+    let gap = Gap::new(GapKind::NotVerified, subject, "Karpenter has no ready replica to replace the nodes");
+    Some(gap.remedy("start Karpenter before the upgrade"))
+}
+
+/// Karpenter launches a replacement before it drains a node (<https://karpenter.sh/docs/concepts/disruption/>).
+fn node_limit(node_pool: &Value, pool: &Pool<'_>) -> Option<Gap> {
+    let spec = &node_pool["spec"];
+    let limit = &spec["limits"]["nodes"];
+    let nodes = spec["replicas"].int().max(pool.nodes.len() as i64);
+    if limit.is_null() || nodes < Quantity::of(limit).unwrap_or_default().value() {
+        return None;
+    }
+
+    let subject = format!("the node limit of pool {}", pool.id());
+    let reason = "its NodePool has reached limits.nodes, so Karpenter cannot launch a replacement";
+    Some(
+        Gap::new(GapKind::NotVerified, subject, reason)
+            .remedy(format!("raise spec.limits.nodes above {nodes}")),
+    )
+}
+
+/// An alias with a fixed release may be older than the new version (<https://karpenter.sh/docs/tasks/managing-amis/>).
+fn pinned_ami(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
+    let subject = format!("the AMI of pool {}", pool.id());
+    let Some(class) = view.get(EC2_CLASSES, "", name) else {
+        let gap = Gap::new(GapKind::NotVerified, subject, "its EC2NodeClass was not read");
+        return Some(gap.remedy("add the output of `kubectl get ec2nodeclasses -o yaml` to the input"));
+    };
+    if class["spec"]["amiSelectorTerms"].items().iter().all(|term| term["alias"].str().ends_with("@latest")) {
+        return None;
+    }
+
+    let reason = format!(
+        "EC2NodeClass {name} selects it without an alias that ends in @latest, so there may be none for the new version"
+    );
+    let gap = Gap::new(GapKind::NotVerified, subject, reason);
+    Some(gap.remedy("accept this gap once you have an AMI for the new version"))
+}
+
+fn pinned_aks_image(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
+    let spec = &view.get(AKS_CLASSES, "", name)?["spec"];
+    let field = ["versions", "imageVersion", "imageID"].into_iter().find(|field| !spec[*field].is_empty())?;
+
+    let reason =
+        format!("AKSNodeClass {name} pins it in spec.{field}, so the nodes may keep the old version");
+    let gap = Gap::new(GapKind::NotVerified, format!("the image of pool {}", pool.id()), reason);
+    Some(gap.remedy("remove the field, or accept this gap once you have an image for the new version"))
+}

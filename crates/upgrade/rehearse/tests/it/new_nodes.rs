@@ -1,0 +1,93 @@
+//! Tests that a pool can launch new nodes, and that the pods can start on them.
+
+use crate::pools::{AKS, AKS_AUTO, GKE, KARPENTER, changed, has_doubt, karpenter, map, with_nodes};
+use object::Value;
+
+fn pool(labels: &str, spec: &str) -> Vec<Value> {
+    [with_nodes(&[labels; 2]), vec![karpenter("NodePool", spec)]].concat()
+}
+
+#[test]
+#[ignore = "slow"]
+fn pods_must_fit_the_template_of_their_node_pool() {
+    for (template, expected) in [
+        ("metadata: {labels: {team: a}}", false),
+        ("metadata: {labels: {team: b}}", true),
+        ("", true),
+        ("spec: {requirements: [{key: team, operator: In, values: [b, a]}]}", false),
+        ("spec: {requirements: [{key: team, operator: NotIn, values: [a]}]}", true),
+        ("metadata: {labels: {team: a}}, spec: {taints: [{key: own, effect: NoSchedule}]}", true),
+    ] {
+        let objects = pool(&format!("{KARPENTER}, team: a"), &format!("template: {{{template}}}"));
+        let objects = changed(objects, "Pod", &["spec", "nodeSelector"], map("team: a"));
+        assert_eq!(has_doubt(objects, "fit no node"), expected, "{template}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn pods_must_not_select_the_old_image() {
+    let labels = format!("{AKS}, kubernetes.azure.com/node-image-version: old");
+
+    for (selector, expected) in [(AKS, false), (labels.as_str(), true)] {
+        let objects =
+            changed(with_nodes(&[labels.as_str(); 2]), "Pod", &["spec", "nodeSelector"], map(selector));
+        assert_eq!(has_doubt(objects, "fit no node"), expected, "{selector}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_limit_must_leave_room_for_a_replacement() {
+    assert!(has_doubt(pool(KARPENTER, "replicas: 2, limits: {nodes: '2'}"), "limits.nodes"));
+    assert!(!has_doubt(pool(KARPENTER, "replicas: 2, limits: {nodes: '3'}"), "limits.nodes"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn karpenter_needs_a_ready_replica() {
+    for replicas in [0, 1] {
+        let mut objects = pool(KARPENTER, "");
+        objects.push(map(&format!(
+            "apiVersion: apps/v1, kind: Deployment, metadata: {{name: karpenter, namespace: shop}},
+             status: {{readyReplicas: {replicas}}}, spec: {{replicas: {replicas}, selector: {{matchLabels: {{app: a}}}},
+             template: {{metadata: {{labels: {{app: a}}}}, spec: {{containers: [{{name: a, image: a}}]}}}}}}"
+        )));
+        assert_eq!(has_doubt(objects, "Karpenter has no ready replica"), replicas == 0);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_aks_node_class_must_not_pin_a_version() {
+    for (spec, expected) in [
+        ("imageFamily: Ubuntu", false),
+        ("versions: {kubernetesVersion: 1.35.1}", true),
+        ("imageVersion: old", true),
+    ] {
+        let mut objects = pool(AKS_AUTO, "template: {spec: {nodeClassRef: {kind: AKSNodeClass, name: a}}}");
+        objects.push(karpenter("AKSNodeClass", spec).with(&["apiVersion"], "karpenter.azure.com/v1beta1"));
+        assert_eq!(has_doubt(objects, "pins it"), expected, "{spec}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fail_closed_webhook_must_exclude_konnectivity() {
+    for (excluded, expected) in [("konnectivity-agent", false), ("other", true)] {
+        let mut objects = with_nodes(&[GKE; 2]);
+        for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
+            pod.set(&["metadata", "labels", "k8s-app"], "konnectivity-agent");
+        }
+
+        objects.push(map(&format!(
+            "apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {{name: a}},
+             webhooks: [{{name: a.example.com, admissionReviewVersions: [v1], sideEffects: None, failurePolicy: Fail,
+             clientConfig: {{service: {{namespace: shop, name: a}}}},
+             objectSelector: {{matchExpressions: [{{key: k8s-app, operator: In, values: [konnectivity-agent]}},
+             {{key: k8s-app, operator: NotIn, values: [{excluded}]}}]}},
+             rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]}}]"
+        )));
+        assert_eq!(has_doubt(objects, "reach it through"), expected, "{excluded}");
+    }
+}
