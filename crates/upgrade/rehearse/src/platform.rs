@@ -5,7 +5,7 @@ use crate::runbook::{Emulation, emulation_of};
 use crate::waves::drainable;
 use crate::{ClusterPart, Plan, PlanError, PlanStep, PoolSettings};
 use object::{ObjectExt, OrderBy};
-use report::{duration, plural};
+use report::{Gap, GapKind, duration, plural};
 use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Pauses, Pool};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,6 +16,8 @@ pub const PLATFORM_PARAMETER: &str = "upgrade-readiness.platform";
 
 /// The number of pools that a sentence names. The others are counted.
 const NAMED_MAX: usize = 5;
+
+const MANAGED_CONTROL_PLANES: [&str; 3] = ["aks", "eks", "gke"];
 
 impl Plan {
     /// Sets the parameters of a generated plan, and with them its platform and its drain timeout.
@@ -73,6 +75,27 @@ impl Plan {
         }
         Ok(plan)
     }
+}
+
+/// Returns a gap if the user has named a platform that does not fit the cluster's managed control plane.
+pub(crate) fn contradiction(view: &View, platforms: &NodePlatforms<'_>) -> Option<Gap> {
+    // Only the built-in rows count, because a user's own may refine a provider's.
+    let defaults = Parameters::default();
+    let mut with_name = Parameters::default();
+    with_name.set(PLATFORM_PARAMETER, platforms.common_platform()?).ok()?;
+
+    let detected = NodePlatforms::of_cluster(view, &defaults).ok()?.control_plane();
+    let named = NodePlatforms::of_cluster(view, &with_name).ok()?.control_plane();
+    if named.name == detected.name || !MANAGED_CONTROL_PLANES.contains(&detected.name.as_str()) {
+        return None;
+    }
+
+    let reason =
+        format!("the cluster runs on {}, but {} was rehearsed", detected.facts.title, named.facts.title);
+    Some(
+        Gap::new(GapKind::NotVerified, "the platform", reason)
+            .remedy("omit --platform and the plan's `platform`"),
+    )
 }
 
 /// Returns the keys of the labels that a new machine does not get from its predecessor.

@@ -1,9 +1,10 @@
 //! What a provider may refuse, delay or restart in a pool, although the simulated upgrade succeeds.
 
 use super::coverage::kubelet_version;
+use crate::simulated::fargate;
 use crate::{Plan, PlanStep};
-use object::{ObjectExt, Value, try_int_or_percent};
-use report::{Gap, GapKind, ObjectRef};
+use object::{ObjectExt, Value};
+use report::{Gap, GapKind};
 use rules::{ClusterVersion, Pool};
 use std::collections::BTreeSet;
 use view::View;
@@ -21,7 +22,7 @@ pub(super) fn of_pool(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
     let mut of_pods = BTreeSet::new();
     for pod in pods.filter(|pod| steps::is_evicted_by_drain(pod)) {
         if pool.is("fargate") {
-            of_pods.extend(restart(view, pod));
+            of_pods.extend(fargate::downtime(view, pod));
         }
         if pool.is("gke-autopilot") {
             of_pods.extend(extended_duration(view, pod));
@@ -60,46 +61,6 @@ fn old_kubelet(view: &View, plan: &Plan, pool: &Pool<'_>) -> Option<Gap> {
             "first bring them to {current}: update the node group, or restart the Fargate pods"
         )),
     )
-}
-
-/// A Fargate pod gets the new kubelet only when it is recreated, which the simulation does not do.
-fn restart(view: &View, pod: &Value) -> Option<Gap> {
-    let workload = rules::workload_of(view, pod);
-    let runs_to_completion = matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure");
-    if runs_to_completion || keeps_a_pod_in_rollout(view, &workload) == Some(true) {
-        return None;
-    }
-
-    let reason = "its Fargate pods must be recreated to get the new version, and may all be down at once";
-    let gap = Gap::new(GapKind::NotSimulated, format!("the restart of {workload}"), reason).remedy(
-        "use a rolling update that keeps a pod running, or plan for the downtime and accept this gap",
-    );
-
-    // Other kinds may have no claim of their own.
-    Some(if matches!(workload.kind.as_str(), "Deployment" | "StatefulSet") {
-        gap.about(workload)
-    } else {
-        gap
-    })
-}
-
-/// Returns `None` if the workload's strategy is unknown.
-fn keeps_a_pod_in_rollout(view: &View, workload: &ObjectRef) -> Option<bool> {
-    let (resource, field, default) = match workload.kind.as_str() {
-        "Deployment" => ("deployments.apps", "strategy", 0),
-        "StatefulSet" => ("statefulsets.apps", "updateStrategy", 1),
-        _ => return None,
-    };
-
-    let spec = &view.get(resource, &workload.namespace, &workload.name)?["spec"];
-    let replicas = spec["replicas"].as_i64().unwrap_or(1);
-    let rolling = &spec[field]["rollingUpdate"];
-    let unavailable = try_int_or_percent(&rolling["maxUnavailable"], replicas, false).unwrap_or(default);
-
-    // Without a surge, at least one pod stops first.
-    let has_no_surge = matches!(try_int_or_percent(&rolling["maxSurge"], replicas, true), Ok(0));
-    let least = if has_no_surge { 1 } else { default };
-    Some(spec[field]["type"] != "Recreate" && unavailable.max(least) < replicas)
 }
 
 /// See <https://cloud.google.com/kubernetes-engine/docs/how-to/extended-duration-pods>.

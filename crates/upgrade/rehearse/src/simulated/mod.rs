@@ -6,6 +6,7 @@
 mod claims;
 mod durations;
 mod estimate;
+pub(crate) mod fargate;
 mod minimize;
 mod minor_upgrade;
 mod placement;

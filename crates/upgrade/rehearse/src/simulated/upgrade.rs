@@ -4,15 +4,16 @@ use super::claims::{self, RolledBack, Upgraded, remark};
 use super::minor_upgrade::{ControlRun, MinorUpgrade};
 use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
-use super::{unknown_version, user_rules};
+use super::{fargate, unknown_version, user_rules};
 use crate::blocked_drains::crash_loops;
 use crate::codes;
 use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took};
 use crate::waves::canary_step;
-use crate::{ClusterPart, Forecast, Plan, PlanStep, Release, addons, findings, lossy, smoke_tests};
+use crate::{ClusterPart, Forecast, Plan, PlanStep, Release, addons, findings, lossy, platform, smoke_tests};
 use object::{ObjectExt, Value};
 use report::claims::Event;
 use report::{Chapter, Code, Examined, Figure, Finding, Gap, GapKind, Outcome, Table, duration};
+use rules::Pauses;
 use rules::harm::Outage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -98,6 +99,7 @@ impl<'a> Rehearsal<'a> {
                 self.preflight(&mut forward, &copy, to);
                 self.predicted.extend(forward.unranked_findings().cloned());
                 unknown_version::label(&mut forward, from, to);
+                forward.gaps.extend(platform::contradiction(self.view, self.runner.platforms));
             } else if !is_add_on_upgrade {
                 remark(&mut forward, "the version does not change");
             }
@@ -137,9 +139,13 @@ impl<'a> Rehearsal<'a> {
             }
 
             // The claims also need the findings that an earlier version has reported.
-            if let Ok((_, upgraded)) = &upgraded {
+            if let Ok((end, upgraded)) = &upgraded {
                 self.runner.settle_upgrade(&mut forward, upgraded, &self.predicted);
                 self.runner.settle_rollback(&mut back, &forward, upgraded);
+
+                if !is_idle && let Err(error) = self.runner.restart_on_fargate(&mut forward, end) {
+                    forward.errors.push(error.to_string());
+                }
             }
 
             let has_losses =
@@ -215,13 +221,30 @@ impl<'a> Rehearsal<'a> {
                 format!("on {} you cannot roll back the control plane", control_plane.title)
             });
         } else if self.runner.platforms.has_unknown_provider(self.view) {
-            // As above, the upgrade itself does not depend on it.
             let reason = "the provider is unknown, and may not roll back the control plane";
-            let gap = Gap::new(GapKind::NotVerified, "rollback of the control plane", reason);
-            back.gaps.push(gap.affecting_no_claim());
-            back.skipped.get_or_insert_with(|| reason.to_owned());
+            skip_rollback(back, "the control plane", reason);
+        } else if let Some(gap) = platform::contradiction(self.view, self.runner.platforms) {
+            skip_rollback(back, "the control plane", &gap.reason);
+        }
+
+        if !is_drain_blocked && self.is_replacement_blocked() {
+            skip_rollback(back, "nodes", "what blocks the replacement of nodes also blocks their rollback");
+        }
+        if fargate::stop_for_rollback(back, self.view) {
+            skip_rollback(
+                back,
+                "Fargate pods",
+                "EKS rolls back only after you remove the upgraded Fargate pods",
+            );
         }
         back.judge();
+    }
+
+    fn is_replacement_blocked(&self) -> bool {
+        let pools = self.runner.platforms.pools();
+
+        self.predicted.iter().any(|finding| finding.code == rules::codes::UPGRADE_REPLACEMENT_BLOCKED)
+            || pools.iter().any(|pool| matches!(pool.pauses, Pauses::Lasting | Pauses::Invalid))
     }
 
     /// Simulates the steps of one minor version, and returns the resulting copy and the evidence for the claims.
@@ -573,6 +596,13 @@ fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -
              rollback, or the objects become inaccessible."
         )
     })
+}
+
+/// Keeps a rollback from passing, and leaves the decision to the upgrade.
+fn skip_rollback(chapter: &mut Chapter, part: &str, reason: &str) {
+    let gap = Gap::new(GapKind::NotVerified, format!("rollback of {part}"), reason);
+    chapter.gaps.push(gap.affecting_no_claim());
+    chapter.skipped.get_or_insert_with(|| reason.to_owned());
 }
 
 /// Keeps a rollback from passing, because its nodes could not be drained.

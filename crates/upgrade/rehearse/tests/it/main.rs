@@ -7,4 +7,5 @@ mod live;
 mod new_nodes;
 mod platforms;
 mod pools;
+mod restarts_and_rollbacks;
 mod simulated;

@@ -10,9 +10,9 @@ use rules::{AfterTimeout, NodePlatforms, Parameters, Pauses};
 pub(crate) const AKS: &str = "kubernetes.azure.com/agentpool: a";
 const AKS_SPOT: &str = "kubernetes.azure.com/agentpool: a, kubernetes.azure.com/scalesetpriority: spot";
 pub(crate) const AKS_AUTO: &str = "karpenter.sh/nodepool: a, kubernetes.azure.com/cluster: c";
-const AUTO_MODE: &str = "karpenter.sh/nodepool: a, eks.amazonaws.com/compute-type: auto";
-const EKS: &str = "eks.amazonaws.com/nodegroup: a";
-const FARGATE: &str = "eks.amazonaws.com/compute-type: fargate";
+pub(crate) const AUTO_MODE: &str = "karpenter.sh/nodepool: a, eks.amazonaws.com/compute-type: auto";
+pub(crate) const EKS: &str = "eks.amazonaws.com/nodegroup: a";
+pub(crate) const FARGATE: &str = "eks.amazonaws.com/compute-type: fargate";
 pub(crate) const GKE: &str = "cloud.google.com/gke-nodepool: a";
 pub(crate) const KARPENTER: &str = "karpenter.sh/nodepool: a";
 const VIRTUAL: &str = "type: virtual-kubelet, kubernetes.azure.com/agentpool: v";
@@ -51,7 +51,7 @@ pub(crate) fn karpenter(kind: &str, spec: &str) -> Value {
 }
 
 /// Rehearses the generated plan with more fields.
-fn rehearsed(objects: Vec<Value>, fields: &str) -> Result<(Vec<Chapter>, Runbook), PlanError> {
+pub(crate) fn rehearsed(objects: Vec<Value>, fields: &str) -> Result<(Vec<Chapter>, Runbook), PlanError> {
     let view = view(objects);
     let text = Plan::new(&view, None, "1.36")?.to_yaml() + fields;
     let plan = Plan::parse("plan.yaml", &text).unwrap();
@@ -74,7 +74,7 @@ fn doubts(chapters: Vec<Chapter>, runbook: &Runbook) -> String {
 }
 
 #[track_caller]
-fn assert_doubt(objects: Vec<Value>, fields: &str, expected: Option<&str>) {
+pub(crate) fn assert_doubt(objects: Vec<Value>, fields: &str, expected: Option<&str>) {
     let (chapters, runbook) = rehearsed(objects, fields).unwrap();
     let doubts = doubts(chapters, &runbook);
 
