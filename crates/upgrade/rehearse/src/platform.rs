@@ -128,6 +128,12 @@ fn describe_pool(pool: &Pool<'_>, plan: &Plan) -> String {
         NodeUpgrade::InPlace => "nodes are upgraded in place",
         NodeUpgrade::Reimaged => "nodes are reimaged, and lose their disks",
         NodeUpgrade::Replaced => "nodes are replaced with new machines",
+        NodeUpgrade::PerPod if pool.is("fargate") => {
+            return format!(
+                "({}): the pods are restarted. A Fargate profile is assumed to select the new ones.",
+                platform.title
+            );
+        }
         NodeUpgrade::PerPod => return format!("({}): an upgrade leaves the pods running.", platform.title),
         NodeUpgrade::Unknown => {
             "nodes were simulated as upgraded in place, and the preflight checks warn of what replacing them would lose; \

@@ -9,6 +9,8 @@ mod provider_gaps;
 mod stages;
 mod values;
 
+pub(crate) use node_launch::is_launch_blocked;
+
 pub(crate) use commands::{Emulation, emulation_of};
 
 use crate::codes;

@@ -9,6 +9,7 @@ use view::node_autoscalers::{NODE_POOLS, NodeAutoscaler};
 
 const EC2_CLASSES: &str = "ec2nodeclasses.karpenter.k8s.aws";
 const AKS_CLASSES: &str = "aksnodeclasses.karpenter.azure.com";
+const TEMPLATE_HASH: &str = "karpenter.sh/nodepool-hash";
 
 pub(super) fn gaps(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
     let Some(node_pool) = view.get(NODE_POOLS, "", pool.name).filter(|_| pool.is_of_karpenter()) else {
@@ -16,8 +17,9 @@ pub(super) fn gaps(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
     };
 
     let mut gaps = Vec::new();
-    gaps.extend(stopped_controller(view, pool));
+    gaps.extend(stopped_controller(view, node_pool, pool));
     gaps.extend(node_limit(node_pool, pool));
+    gaps.extend(changed_template(view, node_pool, pool));
 
     if plan.target().minor != plan.from.minor {
         let class = &node_pool["spec"]["template"]["spec"]["nodeClassRef"];
@@ -30,9 +32,31 @@ pub(super) fn gaps(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
     gaps
 }
 
-fn stopped_controller(view: &View, pool: &Pool<'_>) -> Option<Gap> {
+/// Returns whether Karpenter may be unable to launch a node of any version.
+pub(crate) fn is_launch_blocked(view: &View, pool: &Pool<'_>) -> bool {
+    pool.is_of_karpenter()
+        && view.get(NODE_POOLS, "", pool.name).is_some_and(|node_pool| {
+            stopped_controller(view, node_pool, pool).is_some() || node_limit(node_pool, pool).is_some()
+        })
+}
+
+/// The simulated nodes are copies of the old ones, so they prove nothing about another template.
+fn changed_template(view: &View, node_pool: &Value, pool: &Pool<'_>) -> Option<Gap> {
+    let current = node_pool.annotation(TEMPLATE_HASH)?;
+    let mut nodes = pool.nodes.iter().filter_map(|name| view.get("nodes", "", name));
+    let old = nodes.find(|node| node.annotation(TEMPLATE_HASH).is_some_and(|hash| hash != current))?;
+
+    let reason = format!("its NodePool has changed since node {} was created", old.name());
+    let gap = Gap::new(GapKind::NotSimulated, format!("the new template of pool {}", pool.id()), reason);
+    Some(gap.remedy("let Karpenter replace the drifted nodes before the upgrade"))
+}
+
+fn stopped_controller(view: &View, node_pool: &Value, pool: &Pool<'_>) -> Option<Gap> {
     let controllers: Vec<&Value> = NodeAutoscaler::Karpenter.controllers(view).collect();
-    let may_run_outside = controllers.is_empty() || pool.is("eks-auto-mode");
+
+    // No provider runs the controller for this class.
+    let is_self_hosted = node_pool["spec"]["template"]["spec"]["nodeClassRef"]["kind"] == "EC2NodeClass";
+    let may_run_outside = controllers.is_empty() && !is_self_hosted || pool.is("eks-auto-mode");
     if may_run_outside
         || controllers.iter().any(|it| it.is_ready() || it["status"]["readyReplicas"].int() > 0)
     {
@@ -41,7 +65,7 @@ fn stopped_controller(view: &View, pool: &Pool<'_>) -> Option<Gap> {
 
     let subject = format!("the controller of pool {}", pool.id());
     let gap = Gap::new(GapKind::NotVerified, subject, "Karpenter has no ready replica to replace the nodes");
-    Some(gap.remedy("start Karpenter before the upgrade"))
+    Some(gap.remedy("start Karpenter before the upgrade, or add its Deployment to the input"))
 }
 
 /// Karpenter launches a replacement before it drains a node (<https://karpenter.sh/docs/concepts/disruption/>).
@@ -80,11 +104,19 @@ fn pinned_ami(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
 }
 
 fn pinned_aks_image(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
-    let spec = &view.get(AKS_CLASSES, "", name)?["spec"];
-    let field = ["versions", "imageVersion", "imageID"].into_iter().find(|field| !spec[*field].is_empty())?;
+    let subject = format!("the image of pool {}", pool.id());
+    let Some(class) = view.get(AKS_CLASSES, "", name) else {
+        let gap = Gap::new(GapKind::NotVerified, subject, "its AKSNodeClass was not read");
+        return Some(gap.remedy("add the output of `kubectl get aksnodeclasses -o yaml` to the input"));
+    };
+
+    // The name of the field differs between the releases of the provider.
+    let mut fields =
+        class["spec"].entries().filter(|(_, value)| !value.is_empty()).map(|(key, _)| key.as_str());
+    let field = fields.find(|key| *key == "imageID" || key.to_lowercase().contains("version"))?;
 
     let reason =
         format!("AKSNodeClass {name} pins it in spec.{field}, so the nodes may keep the old version");
-    let gap = Gap::new(GapKind::NotVerified, format!("the image of pool {}", pool.id()), reason);
+    let gap = Gap::new(GapKind::NotVerified, subject, reason);
     Some(gap.remedy("remove the field, or accept this gap once you have an image for the new version"))
 }

@@ -13,6 +13,7 @@ mod placement;
 mod preflight;
 pub(crate) mod progress;
 mod rollback;
+mod rollback_limits;
 pub(crate) mod runner;
 pub(crate) mod sample;
 mod surge;

@@ -4,6 +4,7 @@ use super::claims::{self, RolledBack, Upgraded, remark};
 use super::minor_upgrade::{ControlRun, MinorUpgrade};
 use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
+use super::rollback_limits::{is_replacement_blocked, skip_rollback};
 use super::{fargate, unknown_version, user_rules};
 use crate::blocked_drains::crash_loops;
 use crate::codes;
@@ -13,7 +14,6 @@ use crate::{ClusterPart, Forecast, Plan, PlanStep, Release, addons, findings, lo
 use object::{ObjectExt, Value};
 use report::claims::Event;
 use report::{Chapter, Code, Examined, Figure, Finding, Gap, GapKind, Outcome, Table, duration};
-use rules::Pauses;
 use rules::harm::Outage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -227,7 +227,7 @@ impl<'a> Rehearsal<'a> {
             skip_rollback(back, "the control plane", &gap.reason);
         }
 
-        if !is_drain_blocked && self.is_replacement_blocked() {
+        if !is_drain_blocked && is_replacement_blocked(self.view, self.runner.platforms, &self.predicted) {
             skip_rollback(back, "nodes", "what blocks the replacement of nodes also blocks their rollback");
         }
         if fargate::stop_for_rollback(back, self.view) {
@@ -238,13 +238,6 @@ impl<'a> Rehearsal<'a> {
             );
         }
         back.judge();
-    }
-
-    fn is_replacement_blocked(&self) -> bool {
-        let pools = self.runner.platforms.pools();
-
-        self.predicted.iter().any(|finding| finding.code == rules::codes::UPGRADE_REPLACEMENT_BLOCKED)
-            || pools.iter().any(|pool| matches!(pool.pauses, Pauses::Lasting | Pauses::Invalid))
     }
 
     /// Simulates the steps of one minor version, and returns the resulting copy and the evidence for the claims.
@@ -596,13 +589,6 @@ fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -
              rollback, or the objects become inaccessible."
         )
     })
-}
-
-/// Keeps a rollback from passing, and leaves the decision to the upgrade.
-fn skip_rollback(chapter: &mut Chapter, part: &str, reason: &str) {
-    let gap = Gap::new(GapKind::NotVerified, format!("rollback of {part}"), reason);
-    chapter.gaps.push(gap.affecting_no_claim());
-    chapter.skipped.get_or_insert_with(|| reason.to_owned());
 }
 
 /// Keeps a rollback from passing, because its nodes could not be drained.

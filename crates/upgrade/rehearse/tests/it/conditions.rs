@@ -5,6 +5,7 @@ use crate::simulated::{cluster, conclude, view};
 use object::{Value, yaml};
 use rehearse::{Plan, rehearse};
 use report::Report;
+use report::claims::ClaimResult;
 use scenario::simulation;
 use view::View;
 
@@ -108,14 +109,19 @@ webhooks:
         upgrade(&View::from_objects(objects, running.now()))
     };
     let is_assumed = |report: Report| report.assumptions.concat().contains("always reach the webhook");
-    let is_gap = |report: Report| {
-        report.chapters[0].gaps.iter().any(|gap| gap.reason.contains("admit their replacements"))
+    // The simulated drains may run into the deadlock themselves.
+    let is_deadlock = |report: Report| {
+        let chapter = &report.chapters[0];
+        let mut claims = chapter.claims.as_ref().unwrap().iter();
+
+        chapter.gaps.iter().any(|gap| gap.reason.contains("admit their replacements"))
+            || claims.any(|claim| claim.result().is_some_and(ClaimResult::is_lasting))
     };
 
     assert!(is_assumed(upgrade("Fail", "pods", BUDGET)));
     assert!(is_assumed(upgrade("Fail", "configmaps", BUDGET)));
     assert!(!is_assumed(upgrade("Fail", "limitranges", BUDGET)));
     assert!(!is_assumed(upgrade("Ignore", "pods", BUDGET)));
-    assert!(is_gap(upgrade("Fail", "pods", "")));
-    assert!(!is_gap(upgrade("Ignore", "pods", "")));
+    assert!(is_deadlock(upgrade("Fail", "pods", "")));
+    assert!(!is_deadlock(upgrade("Ignore", "pods", "")));
 }

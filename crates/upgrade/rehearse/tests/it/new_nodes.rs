@@ -62,7 +62,7 @@ fn karpenter_needs_a_ready_replica() {
 fn an_aks_node_class_must_not_pin_a_version() {
     for (spec, expected) in [
         ("imageFamily: Ubuntu", false),
-        ("versions: {kubernetesVersion: 1.35.1}", true),
+        ("versionSelection: {kubernetesVersion: 1.35.1}", true),
         ("imageVersion: old", true),
     ] {
         let mut objects = pool(AKS_AUTO, "template: {spec: {nodeClassRef: {kind: AKSNodeClass, name: a}}}");
@@ -89,5 +89,29 @@ fn a_fail_closed_webhook_must_exclude_konnectivity() {
              rules: [{{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}}]}}]"
         )));
         assert_eq!(has_doubt(objects, "reach it through"), expected, "{excluded}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_missing_controller_or_node_class_is_unknown() {
+    let with_class = |labels: &str, kind: &str| {
+        pool(labels, &format!("template: {{spec: {{nodeClassRef: {{kind: {kind}, name: a}}}}}}"))
+    };
+
+    assert!(has_doubt(with_class(KARPENTER, "EC2NodeClass"), "Karpenter has no ready replica"));
+    assert!(!has_doubt(with_class(AKS_AUTO, "AKSNodeClass"), "Karpenter has no ready replica"));
+    assert!(has_doubt(with_class(AKS_AUTO, "AKSNodeClass"), "AKSNodeClass was not read"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn nodes_of_an_older_template_prove_nothing_about_the_new_ones() {
+    let hash = ["metadata", "annotations", "karpenter.sh/nodepool-hash"];
+
+    for (of_pool, expected) in [("1", false), ("2", true)] {
+        let objects = changed(pool(KARPENTER, ""), "Node", &hash, Value::from("1"));
+        let objects = changed(objects, "NodePool", &hash, Value::from(of_pool));
+        assert_eq!(has_doubt(objects, "has changed since"), expected);
     }
 }

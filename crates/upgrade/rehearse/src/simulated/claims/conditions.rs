@@ -47,11 +47,26 @@ impl Runner<'_> {
             }
 
             let Some(claim) = claims.get_mut(&workload) else { continue };
-            if claim.result() != Some(ClaimResult::StaysUp) || of_provider.contains(&workload) {
+            if claim.result().is_none_or(ClaimResult::is_lasting) || of_provider.contains(&workload) {
                 continue;
             }
 
             let services = self.input.services_selecting(pod.namespace(), pod.labels());
+            let webhooks = fail_closed_webhooks(self.input, |target| {
+                services.iter().any(|it| {
+                    target["namespace"].str() == it.namespace() && target["name"].str() == it.name()
+                })
+            });
+            let admits_itself = webhooks.iter().any(|it| guards_pod(self.input, it, pod));
+
+            if admits_itself && may_go_down {
+                gaps.push(deadlock(workload));
+                continue;
+            }
+            if claim.result() != Some(ClaimResult::StaysUp) {
+                continue;
+            }
+
             let times = self.times.of(&workload, pod);
             let mut assume = |condition: &str| {
                 claim.assumptions.insert(Assumption::new(condition, workload.to_string()));
@@ -66,16 +81,7 @@ impl Runner<'_> {
                 assume(NO_BUDGET);
             }
 
-            let webhooks = fail_closed_webhooks(self.input, |target| {
-                services.iter().any(|it| {
-                    target["namespace"].str() == it.namespace() && target["name"].str() == it.name()
-                })
-            });
-            let admits_itself = webhooks.iter().any(|it| guards_pod(self.input, it, pod));
-
-            if admits_itself && may_go_down {
-                gaps.push(deadlock(workload));
-            } else if admits_itself || webhooks.iter().any(|it| guards_control_plane(self.input, it)) {
+            if admits_itself || webhooks.iter().any(|it| guards_control_plane(self.input, it)) {
                 assume(WEBHOOK);
             }
         }
