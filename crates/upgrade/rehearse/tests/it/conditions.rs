@@ -5,7 +5,6 @@ use crate::simulated::{cluster, conclude, view};
 use object::{Value, yaml};
 use rehearse::{Plan, rehearse};
 use report::Report;
-use report::claims::ClaimResult;
 use scenario::simulation;
 use view::View;
 
@@ -109,13 +108,8 @@ webhooks:
         upgrade(&View::from_objects(objects, running.now()))
     };
     let is_assumed = |report: Report| report.assumptions.concat().contains("always reach the webhook");
-    // The simulated drains may run into the deadlock themselves.
     let is_deadlock = |report: Report| {
-        let chapter = &report.chapters[0];
-        let mut claims = chapter.claims.as_ref().unwrap().iter();
-
-        chapter.gaps.iter().any(|gap| gap.reason.contains("admit their replacements"))
-            || claims.any(|claim| claim.result().is_some_and(ClaimResult::is_lasting))
+        report.coverage.unwrap().gaps.iter().any(|gap| gap.reason.contains("admit their replacements"))
     };
 
     assert!(is_assumed(upgrade("Fail", "pods", BUDGET)));

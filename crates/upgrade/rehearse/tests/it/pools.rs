@@ -53,7 +53,10 @@ pub(crate) fn karpenter(kind: &str, spec: &str) -> Value {
 /// Rehearses the generated plan with more fields.
 pub(crate) fn rehearsed(objects: Vec<Value>, fields: &str) -> Result<(Vec<Chapter>, Runbook), PlanError> {
     let view = view(objects);
-    let text = Plan::new(&view, None, "1.36")?.to_yaml() + fields;
+    let mut generated = Plan::new(&view, None, "1.36")?;
+    generated.platform.take_if(|_| fields.contains("platform:"));
+
+    let text = generated.to_yaml() + fields;
     let plan = Plan::parse("plan.yaml", &text).unwrap();
     assert_eq!(Plan::parse("plan.yaml", &plan.to_yaml()).as_ref(), Ok(&plan));
 

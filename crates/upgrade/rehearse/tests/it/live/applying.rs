@@ -102,7 +102,7 @@ fn a_failed_command_stops_the_upgrade_and_new_log_errors_are_reported() {
     assert_eq!(
         upgraded.chapter.errors,
         ["1. API servers to 1.36: connection refused"],
-        "the cause, and that the API server does not answer"
+        "the cause, and that the API server does not respond"
     );
     assert_eq!(
         commands.last().map(String::as_str),
