@@ -26,7 +26,10 @@ pub(super) fn gaps(view: &View, plan: &Plan, pool: &Pool<'_>) -> Vec<Gap> {
         gaps.extend(match class["kind"].str() {
             "EC2NodeClass" => pinned_ami(view, pool, class["name"].str()),
             "AKSNodeClass" => pinned_aks_image(view, pool, class["name"].str()),
-            _ => None,
+            // AWS chooses the images of Auto Mode.
+            _ if pool.is("eks-auto-mode") => None,
+            "" => None,
+            kind => Some(unknown_class(pool, kind)),
         });
     }
     gaps
@@ -101,6 +104,13 @@ fn pinned_ami(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
     );
     let gap = Gap::new(GapKind::NotVerified, subject, reason);
     Some(gap.remedy("accept this gap once you have an AMI for the new version"))
+}
+
+fn unknown_class(pool: &Pool<'_>, kind: &str) -> Gap {
+    let reason = format!("the kind {kind} is unknown, and may pin the old version");
+
+    Gap::new(GapKind::NotVerified, format!("the image of pool {}", pool.id()), reason)
+        .remedy("accept this gap once you have an image for the new version")
 }
 
 fn pinned_aks_image(view: &View, pool: &Pool<'_>, name: &str) -> Option<Gap> {
