@@ -1,6 +1,6 @@
 //! CEL expressions that users write about objects.
 
-use crate::{FieldError, KindName};
+use crate::{FieldError, ScenarioKinds};
 use cel::{COST_MAX, Environment, EvalError, Issues, Program, Shape, Type, Val};
 use object::{ObjectExt, Value};
 use view::View;
@@ -42,9 +42,9 @@ impl Formula {
             .ok_or(FormulaError::NotBoolean)
     }
 
-    /// Fails if it reads a field that the kind does not have, or compares one with a value of another type.
-    pub fn check_fields(&self, kind: KindName, crd: Option<&Value>) -> Result<(), FieldError> {
-        kind.check_expression(self.0.syntax(), crd)
+    /// Fails if it reads a field that `object`, of this kind, or `owned` cannot have, or compares one with a value of another type.
+    pub fn check_fields(&self, kind: &str, kinds: &ScenarioKinds<'_>) -> Result<(), FieldError> {
+        kinds.check_expression(kind, self.0.syntax())
     }
 
     /// Evaluates it as a boolean. A missing field is an error.

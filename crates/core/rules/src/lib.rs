@@ -109,7 +109,7 @@ pub use registry::{ALL, conclude, find, find_rule, observe, observe_recording, r
 pub use remedy::CommandTarget;
 pub use report::Rule;
 pub use rule_file::upgrade_data::{AfterTimeout, ControlPlane, NodeUpgrade, Platform, Regression, Row};
-pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
+pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, ScenarioKinds, TestResult, USER_RULES};
 pub use services::ports::{is_auxiliary_port, target_port};
 pub use settings::may_be_edited;
 pub use settings::old_logins::SecretReader;

@@ -3,7 +3,7 @@
 use object::Value;
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
-use super::field_uses::{FieldUse, JsonType, Origin, Step, Tracer};
+use super::field_uses::{FieldUse, JsonType, Step};
 use super::spelling::is_misspelling;
 use super::{KindName, path};
 
@@ -13,7 +13,15 @@ use super::{KindName, path};
 pub struct FieldError {
     /// The number of valid steps. Of several kinds and versions, the one that fits best is reported.
     depth: usize,
-    message: String,
+    /// Whether the name is close to a known one.
+    pub(super) is_typo: bool,
+    pub(super) message: String,
+}
+
+impl FieldError {
+    pub(super) fn typo(message: String) -> Self {
+        Self { depth: 0, is_typo: true, message }
+    }
 }
 
 /// A string that the schemas allow neither as a value of a field nor as a key.
@@ -130,6 +138,11 @@ impl<'a> Shape<'a> {
         Err(format!("has no field {name:?}; {}", document::suggestion(name, &names)))
     }
 
+    fn has_similar_field(self, step: &Step) -> bool {
+        let Step::Named(name) = step else { return false };
+        self.fields().iter().any(|(known, _)| is_misspelling(name, known))
+    }
+
     /// Returns the values of a field that is an enumeration, or a list of one.
     fn allowed_values(self, name: &str) -> Vec<&'a str> {
         match self {
@@ -165,10 +178,14 @@ impl<'a> Shape<'a> {
     fn check(mut self, kind: &KindName, steps: &[Step], field: &FieldUse) -> Result<(), FieldError> {
         let error = |depth: usize, problem: String| FieldError {
             depth,
+            is_typo: false,
             message: format!("{} {problem}", describe_place(kind, &steps[..depth])),
         };
         for (depth, step) in steps.iter().enumerate() {
-            self = self.child(step).map_err(|problem| error(depth, problem))?;
+            self = self.child(step).map_err(|problem| FieldError {
+                is_typo: self.has_similar_field(step),
+                ..error(depth, problem)
+            })?;
         }
 
         let Some((own, other)) =
@@ -246,7 +263,7 @@ impl FieldUse {
         crd_of: impl Fn(&KindName) -> Option<&'v Value>,
     ) -> Result<(), FieldError> {
         if let Some(UnknownConstant { message, is_typo: true }) = self.unknown_constant(&crd_of) {
-            return Err(FieldError { depth: 0, message });
+            return Err(FieldError::typo(message));
         }
 
         let mut errors = Vec::new();
@@ -262,7 +279,22 @@ impl FieldUse {
             }
         }
 
-        errors.into_iter().rev().max_by_key(|error| error.depth).map_or(Ok(()), Err)
+        errors.into_iter().rev().max_by_key(|error| (error.depth, error.is_typo)).map_or(Ok(()), Err)
+    }
+
+    /// If the use fits some built-in kinds in the newest release, drops the other built-in kinds. Each of those would load
+    /// the schemas of all releases.
+    pub(super) fn prefer_newest_release(&mut self) {
+        let mut fitting = self.sources.clone();
+        fitting.retain(|(kind, steps)| {
+            versions(kind, steps.first(), None)
+                .next()
+                .is_none_or(|newest| newest.check(kind, steps, self).is_ok())
+        });
+
+        if fitting.iter().any(|(kind, _)| kind.is_built_in()) {
+            self.sources = fitting;
+        }
     }
 
     /// Describes the constant if no version of any of the kinds allows it.
@@ -311,18 +343,5 @@ impl KindName {
 
         FieldUse { sources: [(self.clone(), steps)].into(), compared_with: None, constant: None }
             .check(|_| None)
-    }
-
-    /// Fails if the built-in schemas or the CRD show that an expression misreads a field of `object`, which is of this kind.
-    pub(crate) fn check_expression(
-        self,
-        expression: &cel::ast::Expr,
-        crd: Option<&Value>,
-    ) -> Result<(), FieldError> {
-        let mut tracer = Tracer::default();
-        tracer.variables.push(("object".to_owned(), Origin::object([self])));
-        tracer.trace(expression);
-
-        tracer.uses.iter().try_for_each(|(_, field)| field.check(|_| crd))
     }
 }

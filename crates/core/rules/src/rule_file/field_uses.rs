@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use cel::ast::{Call, Expr, Fold, Literal, Node};
 
 use super::cluster::EVENT;
+use super::kind_guards::{self, KindGuard};
 use super::{KindName, path};
 
 /// A value with more possible sources is not followed, because each variable could double their number.
@@ -76,7 +77,7 @@ impl Origin {
         Self::Field(kinds.into_iter().map(|kind| (kind, Vec::new())).collect(), None)
     }
 
-    fn list(self) -> Self {
+    pub(super) fn list(self) -> Self {
         Self::ListOf(Box::new(self))
     }
 
@@ -121,6 +122,8 @@ pub(super) struct Tracer {
     pub(super) uses: Vec<(usize, FieldUse)>,
     /// The comparisons of a string with the type or the status of a condition.
     pub(super) conditions: Vec<FieldUse>,
+    /// Whether `it.kind == 'Job'` restricts `it` to that kind in the operands that it guards.
+    pub(super) follows_kind_guards: bool,
 }
 
 impl Tracer {
@@ -170,10 +173,29 @@ impl Tracer {
         field
     }
 
+    fn argument(&mut self, call: &Call, index: usize) -> Origin {
+        let outer = self.variables.len();
+        let guards = if self.follows_kind_guards { kind_guards::guarding(call, index) } else { Vec::new() };
+
+        for KindGuard { variable, kind } in guards {
+            let known = self.variables.iter().rfind(|(name, _)| *name == variable);
+            let Some((_, Origin::Field(mut sources, None))) = known.cloned() else { continue };
+
+            // The `kind` of a nested value, such as an owner reference, is not that of the object.
+            sources.retain(|(name, steps)| !steps.is_empty() || name.kind == kind);
+            let origin = if sources.is_empty() { Origin::Unknown } else { Origin::Field(sources, None) };
+            self.variables.push((variable, origin));
+        }
+
+        let origin = self.trace(&call.args[index]);
+        self.variables.truncate(outer);
+        origin
+    }
+
     fn call(&mut self, expr: &Expr, call: &Call) -> Origin {
         use Origin::{Computed, Constant, Unknown};
 
-        let args: Vec<Origin> = call.args.iter().map(|arg| self.trace(arg)).collect();
+        let args: Vec<Origin> = (0..call.args.len()).map(|index| self.argument(call, index)).collect();
         let object = |kind: &str| KindName::parse(kind).map_or(Unknown, |kind| Origin::object([kind]));
 
         match (&*call.function, &args[..]) {

@@ -100,7 +100,7 @@ pub(crate) fn read_scenario(
     }
     references::check_measures(&root, &topology, &properties, &figures)?;
     references::check_kinds(&root, &context)?;
-    references::check_expressions(&root, &properties, &all_crds, &context)?;
+    references::check_expressions(&root, &topology, &properties, &figures, &all_crds, &context)?;
     references::check_accounts(&root, &topology, &objects, &steps)?;
 
     Ok(Scenario {

@@ -84,30 +84,30 @@ pub(super) fn check_measures(
 /// Rejects an expression that misreads a field. An absent field counts as false, so its result would never change.
 pub(super) fn check_expressions(
     root: &Node<'_>,
+    topology: &Topology,
     properties: &[PropertySpec],
+    figures: &[FigureSpec],
     crds: &[Value],
     context: &StepContext<'_>,
 ) -> Read<()> {
+    let may_have_others =
+        topology.components.values().any(|program| !program.contains(controlplane::KUBERNETES));
+    let kinds = rules::ScenarioKinds { schema: context.schema, crds, may_have_others };
+    let check = |kind: &str, expression: &str, pointer: &str| -> Read<()> {
+        let Ok(formula) = Formula::new(expression) else { return Ok(()) };
+        formula.check_fields(kind, &kinds).map_err(|error| root.document.error(pointer, error.to_string()))
+    };
+
     for (index, property) in properties.iter().enumerate() {
-        let kind = property.parameters["kind"].str();
-        if property.rule != "holds" {
-            continue;
-        }
-        let Ok(formula) = Formula::new(property.parameters["expression"].str()) else { continue };
-
-        let check = |group: &str, crd: Option<&Value>| {
-            formula.check_fields(rules::KindName { group: group.to_owned(), kind: kind.to_owned() }, crd)
-        };
-
-        // Several groups may have the kind, and a step may replace its CRD. The expression has to fit only one of them.
-        let built_in = context.schema.resources().iter().filter(|resource| *resource.kind == *kind);
-        let built_in = built_in.map(|resource| check(&resource.group, None));
-        let custom = crds.iter().filter(|crd| crd["spec"]["names"]["kind"] == kind);
-        let custom = custom.map(|crd| check(crd["spec"]["group"].str(), Some(crd)));
-
-        if let Some(Err(error)) = built_in.chain(custom).reduce(Result::or) {
+        if property.rule == "holds" {
             let pointer = format!("/properties/{index}/parameters/expression");
-            return Err(root.document.error(&pointer, error.to_string()));
+            check(property.parameters["kind"].str(), property.parameters["expression"].str(), &pointer)?;
+        }
+    }
+
+    for (index, figure) in figures.iter().enumerate() {
+        if let FigureKind::Value(of, expression) = &figure.of {
+            check(&of.kind, expression, &format!("/figures/{index}/value/expression"))?;
         }
     }
     Ok(())

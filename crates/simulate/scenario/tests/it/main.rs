@@ -10,6 +10,7 @@ mod corrections;
 mod custom;
 mod events;
 mod expected;
+mod expression_fields;
 mod fast_paths;
 mod faultless;
 mod faults;
