@@ -47,18 +47,8 @@ pub(super) struct OperatorCommands {
     settle: Option<Duration>,
 
     /// Leave a kind or one of its fields out of the comparison of states, as in Node:spec.taints. Can be repeated
-    #[arg(long, value_name = "KIND[:FIELD]", value_parser = parse_mask, help_heading = HEADING)]
+    #[arg(long, value_name = "KIND[:FIELD]", value_parser = explore::external::parse_mask, help_heading = HEADING)]
     mask: Vec<String>,
-}
-
-fn parse_mask(text: &str) -> Result<String, String> {
-    let kind = text.split(':').next().unwrap_or_default();
-    let is_kind = kind.starts_with(char::is_uppercase) && kind.chars().all(char::is_alphanumeric);
-
-    if !is_kind || text.ends_with([':', '.']) {
-        return Err("expected a kind such as ConfigMap, or a field such as Node:spec.taints".to_owned());
-    }
-    Ok(text.to_owned())
 }
 
 impl OperatorCommands {
