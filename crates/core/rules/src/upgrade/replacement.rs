@@ -167,7 +167,7 @@ pub fn is_label_set_with_kubectl(node: &Value, key: &str) -> bool {
 /// The key and the node of each label that was set by hand, and whether that is certain.
 type ManualLabels<'a> = BTreeMap<(&'a str, &'a str), bool>;
 
-/// `managedFields` show which labels kubectl has set. Whoever set a label, it is also in doubt if other nodes of the
+/// `managedFields` show which labels kubectl has set. A label of any field manager is also in doubt if other nodes of the
 /// same pool lack it, or have another value.
 fn manual_labels<'a>(nodes: &[&'a Value], platforms: &NodePlatforms<'_>) -> ManualLabels<'a> {
     let pool_of = |node: &'a Value| platforms.of(node.name()).map_or("", |pool| pool.name);

@@ -68,7 +68,7 @@ fn a_group_with_stale_discovery_is_not_requested() {
             ok(&groups)
         }
         "/api/v1/pods" => list("PodList", &["x/a"]),
-        _ => refuse(500, "nobody should ask for this"),
+        _ => refuse(500, "unexpected request"),
     });
     let loaded = read(&server);
     let stale = "*.metrics.k8s.io could not be read: the aggregated API server for metrics.k8s.io/v1beta1 is unavailable";

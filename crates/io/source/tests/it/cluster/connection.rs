@@ -16,7 +16,7 @@ fn rejected_credentials_abort_the_read() {
 #[test]
 fn an_unreachable_server_is_named_in_the_error() {
     let folder = TestDir::new();
-    // Port 9 of the loopback, "discard", is served by nobody.
+    // No server listens on the loopback port 9, "discard".
     let error = read_cluster(&access(&folder, "http://127.0.0.1:9"), &Options::default()).unwrap_err();
     let text = error.to_string();
     assert!(text.starts_with("cannot reach the API server http://127.0.0.1:9 (context play): "), "{text}");

@@ -33,7 +33,7 @@ fn every_page_is_read_and_forbidden_resources_are_reported() {
         "/api/v1/nodes" => list("NodeList", &["worker-1"]),
         "/api/v1/events" => list("EventList", &[]),
         "/apis/apps/v1/deployments" => list("DeploymentList", &["x/web"]),
-        _ => refuse(500, "nobody should ask for this"),
+        _ => refuse(500, "unexpected request"),
     });
 
     let loaded = read(&server);

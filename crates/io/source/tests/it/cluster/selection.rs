@@ -33,9 +33,9 @@ fn only_requested_resources_are_read_and_reported() {
     assert_eq!(reported.into_inner()[..3], [(1, 3), (2, 3), (3, 3)]);
     assert_eq!(loaded.view.count("buckets.x.io"), 1, "the Ingress names one, so it is read");
     assert!(loaded.view.readable("deployments.apps").is_ok());
-    assert!(loaded.view.readable("jobs.batch").is_ok(), "there are none, for nobody serves them");
+    assert!(loaded.view.readable("jobs.batch").is_ok(), "the API server does not serve Jobs, so none exist");
     for unwanted in ["secrets", "namespaces", "ships.x.io", "services"] {
-        assert!(loaded.view.readable(unwanted).is_err(), "nobody knows whether there are {unwanted}");
+        assert!(loaded.view.readable(unwanted).is_err(), "{unwanted} were not listed");
     }
     let is_reported = |unread: &&view::Unread| !unread.is_not_given;
     assert_eq!(loaded.view.unread().iter().find(is_reported), None);
