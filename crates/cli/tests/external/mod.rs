@@ -37,5 +37,6 @@ mod scheduler;
 mod servers;
 mod stages;
 mod tools;
+mod unanswered_requests;
 mod usage;
 mod workflow;

@@ -131,7 +131,7 @@ fn each_problem_is_reported_with_a_fix_that_works() {
     an_operator_that_changes_only_its_sample_passes_only_with_a_property(&cli);
     a_search_with_a_pod_that_never_rests_can_be_resumed(&cli);
     a_request_to_a_cluster_ip_reaches_the_service_or_is_refused(&cli);
-    an_unanswered_request_is_a_problem(&cli);
+    an_unanswered_request_stops_only_a_search(&cli);
     an_unknown_status_passes_only_with_a_condition_of_the_user(&cli);
 }
 
@@ -148,11 +148,11 @@ fn a_request_to_a_cluster_ip_reaches_the_service_or_is_refused(cli: &Cli) {
     assert!(output.contains("10.96.0.80:80: connect: connection refused"), "{output}");
 }
 
-fn an_unanswered_request_is_a_problem(cli: &Cli) {
-    let output = check(cli, "GET http://10.244.99.99/health", ("accepted", ""), 1);
-    assert!(output.contains("its request to 10.244.99.99:80 is still unanswered"), "{output}");
+fn an_unanswered_request_stops_only_a_search(cli: &Cli) {
+    check(cli, "GET http://10.244.99.99/health", ("accepted", ""), 0);
 
     let output = run(cli, "explore scenario.yaml --runs 1 -o unanswered", 2);
+    assert!(output.contains("its request to 10.244.99.99:80 is still unanswered"), "{output}");
     assert!(output.contains("Widget default/one ended with no status"), "{output}");
 }
 

@@ -108,7 +108,7 @@ pub use pod_programs::{
 pub use program::{
     Component, ComponentOptions, Hosting, KUBERNETES, Placeholder, Program, ProgramContext, Programs,
 };
-pub use program_errors::{ErrorCause, ProgramError, ProgramErrors, error_in};
+pub use program_errors::{ErrorCause, OpenRequest, ProgramError, ProgramErrors, RequestEvent, error_in};
 pub use provisioner::{Reach, StorageConfig};
 pub use receipt::{Receipt, ReceiptKind, ReceiptObserver};
 pub use rejected_writes::{RejectedWrite, RejectedWrites};

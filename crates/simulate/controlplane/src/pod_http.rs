@@ -5,7 +5,7 @@
 use crate::behaviour::HttpStub;
 use crate::dataplane::{Reachability, of_service};
 use crate::edition::Correction;
-use crate::program_errors::ErrorCause;
+use crate::program_errors::{ErrorCause, RequestEvent};
 use crate::world::World;
 use object::{ObjectExt, Value};
 use sim::{ConnectError, Ctx};
@@ -48,6 +48,7 @@ impl World {
 
         let open = self.open_request(ctx, id, host, port);
         let page = self.request_page(ctx, host, port, path, &connection).await;
+        self.record_request_event(ctx, id, RequestEvent::Ended);
         drop(open);
 
         let mut errors = self.program_errors.borrow_mut();

@@ -6,6 +6,7 @@ mod log;
 mod open_requests;
 
 pub use log::error_in;
+pub use open_requests::{OpenRequest, RequestEvent};
 
 use crate::world::World;
 use apiserver::{ContainerStream, HttpBody, HttpRequest, HttpResponse, Request, Verb};
@@ -36,6 +37,8 @@ pub enum ErrorCause {
     Http { port: i64, path: String },
     /// A connection failed. `host` is `None` for a pod or Service.
     Connection { host: Option<String>, port: i64 },
+    /// A pod or Service does not respond to an attempt to connect, or to the bytes that were written after it.
+    Unanswered { host: String, port: i64, is_connected: bool },
     /// A TCP connection went to a container that no program plays.
     NoProgram { container: Text, port: i64 },
     /// The program that plays a container crashed.
@@ -54,7 +57,7 @@ impl ErrorCause {
             Self::Rejected { code, .. } => *code == 403,
             Self::Connection { host, .. } => host.is_some(),
             // Programs also request a resource to find out whether it is served.
-            Self::NotServed { .. } | Self::Log(_) => false,
+            Self::NotServed { .. } | Self::Unanswered { .. } | Self::Log(_) => false,
         }
     }
 }
@@ -81,8 +84,8 @@ pub struct ProgramErrors {
     errors: BTreeMap<ErrorCause, ProgramError>,
     /// The time and the start of the last command that only the rule for any command answered.
     last_guess: Option<(Duration, String)>,
-    /// The HTTP requests for which a program is waiting, each as the error that it is if no response comes.
-    open: BTreeMap<open_requests::RequestKey, (ErrorCause, ProgramError)>,
+    /// The open HTTP requests and TCP connections to pods.
+    open: BTreeMap<open_requests::RequestKey, open_requests::RequestState>,
 }
 
 impl ProgramErrors {

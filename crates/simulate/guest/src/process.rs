@@ -13,8 +13,8 @@ use crate::recording::{GuestExecutor, Recordings, TerminationWithLog};
 use crate::sockets::{self, Sockets};
 use apiserver::{EventEncoder, HttpRequest, HttpResponse, User};
 use controlplane::{
-    ComponentOptions, ContainerReply, LogLine, Program, ProgramContext, ProgramFailure, SERVING,
-    WebhookRequest, WebhookResponse, World,
+    ComponentOptions, ContainerReply, LogLine, Program, ProgramContext, ProgramFailure, RequestEvent,
+    SERVING, WebhookRequest, WebhookResponse, World,
 };
 use object::{Text, Time};
 use schema::KubernetesVersion;
@@ -317,10 +317,15 @@ fn handle_message(ctx: &Ctx, message: GuestMessage, place: &ProgramContext, mail
     match message {
         GuestMessage::Cancel { id } => {
             place.client.cancel(u64::from(id));
-            place.world.program_errors.borrow_mut().cancelled(ctx, id);
+            place.world.record_request_event(ctx, id, RequestEvent::Abandoned);
             mailbox.sockets.close(id);
         }
-        GuestMessage::Data { id, bytes } => mailbox.sockets.send(id, bytes),
+        GuestMessage::Data { id, bytes } => {
+            let event =
+                if bytes.is_empty() { RequestEvent::FinishedWriting } else { RequestEvent::Sent(&bytes) };
+            place.world.record_request_event(ctx, id, event);
+            mailbox.sockets.send(id, bytes);
+        }
         // The caller of `ask` has already received it.
         GuestMessage::Answer(_) => {}
         GuestMessage::Served { id, code, body } if place.container.is_some() => {

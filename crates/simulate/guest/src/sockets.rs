@@ -6,7 +6,9 @@
 use crate::frames::HostMessage;
 use crate::process::Mailbox;
 use apiserver::HttpRequest;
-use controlplane::{ContainerReply, DialError, POD_PORT, PlayedContainer, ProgramContext, Segment, World};
+use controlplane::{
+    ContainerReply, DialError, POD_PORT, PlayedContainer, ProgramContext, RequestEvent, Segment, World,
+};
 use object::ObjectExt;
 use sim::sync::oneshot;
 use sim::{Closed, Connection, Ctx};
@@ -122,7 +124,7 @@ pub(crate) fn handle(
             mailbox.sockets.open.borrow_mut().insert(id, Socket::default());
 
             let _ = connection.send(Segment::Accepted, "accepted");
-            ctx.spawn("tcp", receive(id, connection, mailbox.clone()));
+            ctx.spawn("tcp", receive(ctx.clone(), place.world.clone(), id, connection, mailbox.clone()));
         }
         _ => respond(mailbox, id, REFUSED, ""),
     }
@@ -149,22 +151,26 @@ async fn connect(
     client: Option<Rc<PlayedContainer>>,
     mailbox: Rc<Mailbox>,
 ) {
+    // The guest may have cancelled the request before this task started.
+    let is_recorded = client.is_none() && mailbox.sockets.open.borrow().contains_key(&id);
+    let _open =
+        is_recorded.then(|| world.open_request(&ctx, id, &address.ip().to_string(), address.port().into()));
+
     match world.dial(&ctx, address, client.as_deref()).await {
-        Ok(connection) => receive(id, connection, mailbox).await,
+        Ok(connection) => receive(ctx.clone(), world.clone(), id, connection, mailbox).await,
         Err(error) => {
+            let is_timeout = matches!(error, DialError::TimedOut { .. });
+            let event = if is_timeout { RequestEvent::Abandoned } else { RequestEvent::Ended };
+            world.record_request_event(&ctx, id, event);
+
             mailbox.sockets.close(id);
-            respond(
-                &mailbox,
-                id,
-                if matches!(error, DialError::TimedOut { .. }) { TIMED_OUT } else { REFUSED },
-                "",
-            );
+            respond(&mailbox, id, if is_timeout { TIMED_OUT } else { REFUSED }, "");
         }
     }
 }
 
 /// Tells the guest that a connection is established, and passes on what arrives until it is closed.
-async fn receive(id: u32, connection: Connection, mailbox: Rc<Mailbox>) {
+async fn receive(ctx: Ctx, world: Rc<World>, id: u32, connection: Connection, mailbox: Rc<Mailbox>) {
     let sockets = &mailbox.sockets;
     let connection = Rc::new(connection);
     match sockets.open.borrow_mut().get_mut(&id) {
@@ -172,12 +178,17 @@ async fn receive(id: u32, connection: Connection, mailbox: Rc<Mailbox>) {
         // The guest has given up.
         None => return,
     }
+    world.record_request_event(&ctx, id, RequestEvent::Connected);
     mailbox.put(&HostMessage::Head { id, code: OK, headers: &[] });
 
     let closed = loop {
         match connection.recv().await.map(sim::Message::take) {
-            Ok(Segment::Data(bytes)) => mailbox.put(&HostMessage::Body { id, bytes: &bytes }),
+            Ok(Segment::Data(bytes)) => {
+                world.record_request_event(&ctx, id, RequestEvent::Received(&bytes));
+                mailbox.put(&HostMessage::Body { id, bytes: &bytes });
+            }
             Ok(Segment::End) => {
+                world.record_request_event(&ctx, id, RequestEvent::Ended);
                 mailbox.put(&HostMessage::End { id });
                 sockets.end_direction(id);
             }

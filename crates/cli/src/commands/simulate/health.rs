@@ -36,7 +36,8 @@ fn problems(campaign: &Campaign<'_>, path: Option<&str>) -> Result<Vec<Finding>,
     let aborted = run.result.findings_of(FindingKind::BrokenOff);
     let aborted =
         aborted.map(|it| Finding { message: format!("without faults, {}", it.message), ..it.clone() });
-    let mut findings: Vec<Finding> = run.problems.iter().map(Problem::finding).chain(aborted).collect();
+    let mut findings: Vec<Finding> =
+        run.problems.iter().filter(|it| it.is_failure()).map(Problem::finding).chain(aborted).collect();
     if let Some(last) = findings.last_mut() {
         last.message += &format!("\n  read the log: {} --trace", replay_command(&run.result, file, path));
     }

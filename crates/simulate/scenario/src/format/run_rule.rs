@@ -28,7 +28,7 @@ pub const RUN_RULES: [(&str, &str); 6] = [
     ),
     (
         CONTROLLER_HEALTHY,
-        "at the end of the run, your controller has none of the problems in the field `problems`, by default no problem at all",
+        "at the end of the run, your controller has none of the problems in the field `problems`, by default none except unanswered requests",
     ),
     (
         LEAVES_OVERLOAD,

@@ -1,6 +1,7 @@
 //! Evaluates the rules that need no faults to find a bug in a user's controller.
 
-use super::Problem;
+use super::health::UNANSWERED;
+use super::{Problem, ProblemKind};
 use crate::format::{Earlier, ObjectSelector, PropertySpec, Scenario};
 use controlplane::World;
 use object::{ObjectExt, Text};
@@ -91,7 +92,12 @@ pub(super) fn controller_healthy(
         return Verdict::of_run(&property.name, None);
     };
 
-    let mut found = problems.iter().filter(|problem| listed.is_empty() || is_listed(&problem.key, listed));
+    // An unanswered request may be a long poll, so it counts only if the list names that kind of problem.
+    let named: Vec<String> = listed.iter().filter(|key| key.starts_with(UNANSWERED)).cloned().collect();
+    let mut found = problems.iter().filter(|problem| match problem.kind {
+        ProblemKind::Unanswered => is_listed(&problem.key, &named),
+        _ => listed.is_empty() || is_listed(&problem.key, listed),
+    });
     let violation = found.next().map(|first| {
         let [kind, namespace, name, uid, part] = ["controller", "", process, "", ""].map(Text::from);
         Violation {

@@ -29,6 +29,9 @@ const REPEATS_MIN: u64 = 3;
 /// After this many failures, the backoff of a work queue (5 ms, doubled each time) can outlast a short run.
 const BACKED_OFF: u64 = 10;
 
+/// The first word in the key of an unanswered request.
+pub(super) const UNANSWERED: &str = "unanswered";
+
 /// The kinds of problems. Causes sort before their effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProblemKind {
@@ -48,6 +51,8 @@ pub enum ProblemKind {
     Log,
     /// A custom resource is not ready.
     NotReady,
+    /// A request to a pod has no response. A long poll looks the same, so this stops a search but fails no run by default.
+    Unanswered,
 }
 
 /// A sign that a user's program does not work.
@@ -67,6 +72,11 @@ pub struct Problem {
 }
 
 impl Problem {
+    /// Returns whether the problem shows that the program fails, instead of leaving that unknown.
+    pub fn is_failure(&self) -> bool {
+        self.kind != ProblemKind::Unanswered
+    }
+
     /// Returns the finding for a problem of a run without faults.
     pub fn finding(&self) -> Finding {
         let accept = advice::quoted(&self.key);
@@ -203,7 +213,15 @@ impl Health {
     pub(super) fn problems(&self, world: &World, now: sim::Instant) -> Vec<Problem> {
         let mut problems = self.assess(world, now.elapsed());
         problems.extend(self.at_deletions.values().cloned());
-        let is_accepted = |key: &str| is_listed(key, &self.scenario.accepted_problems);
+
+        // A port to which connections may fail need not answer either.
+        let accepted = &self.scenario.accepted_problems;
+        let is_accepted = |key: &str| {
+            is_listed(key, accepted)
+                || key
+                    .strip_prefix(UNANSWERED)
+                    .is_some_and(|port| is_listed(&format!("connect{port}"), accepted))
+        };
         let mut keys = BTreeSet::new();
         problems.retain(|problem| !is_accepted(&problem.key) && keys.insert(problem.key.clone()));
         problems.order_by(|one, other| (one.kind, &one.key).cmp(&(other.kind, &other.key)));
@@ -227,12 +245,22 @@ impl Health {
                 && self.aggregated.is_some_and(|at| error.last <= at + REACTION / 2);
             !was_too_soon && (cause.is_permanent() || !is_early && self.changes.is_ongoing(error, now))
         });
-        let unanswered = errors.unanswered().filter(|(_, error)| error.first + GRACE <= now);
+
+        let waiting: Vec<_> = errors.unanswered().filter(|(_, error)| error.first + GRACE <= now).collect();
+        // After a long wait has timed out, its retry may be too young to count.
+        let timed_out = errors.iter().filter(|(cause, error)| {
+            matches!(cause, ErrorCause::Unanswered { .. })
+                && error.first + GRACE <= error.last
+                && now <= error.last + 2 * GRACE
+        });
 
         let mut problems: Vec<Problem> = lasting
-            .chain(unanswered)
+            .chain(timed_out)
             .map(|(cause, error)| advice::of_error(&self.scenario, &self.state, cause, error))
             .collect();
+        for (cause, error) in &waiting {
+            problems.push(advice::of_error(&self.scenario, &self.state, cause, error));
+        }
         if !is_early && !self.written.is_empty() {
             problems.extend(self.not_ready(now, world.clock.skipped()));
         }

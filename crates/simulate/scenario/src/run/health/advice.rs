@@ -91,6 +91,12 @@ pub(super) fn of_error(
                 format!("make the program that plays the pod listen on port {port}")
             },
         ),
+        ErrorCause::Unanswered { host, port, is_connected } => (
+            ProblemKind::Unanswered,
+            format!("{} port {port}", super::UNANSWERED),
+            format!("{process} gets no response: its request to {host}:{port} {detail}"),
+            for_unanswered(*is_connected).to_owned(),
+        ),
         ErrorCause::NoProgram { container, port } => (
             ProblemKind::Connection,
             format!("connect port {port}"),
@@ -279,6 +285,14 @@ fn for_rejection(scenario: &Scenario, message: &str) -> &'static str {
         () => {
             "change the object under `steps` or `objects` that causes this request; if it is valid, the controller has a bug"
         }
+    }
+}
+
+fn for_unanswered(is_connected: bool) -> &'static str {
+    if is_connected {
+        "make the program that plays the pod respond, unless this is a long poll or needs no response"
+    } else {
+        "give the controller the address of a running pod or of a Service, because nothing accepts this connection"
     }
 }
 
