@@ -228,7 +228,7 @@ fn add_references<'a>(place: ReferencePlace, value: &'a Value, found: &mut Vec<R
     }
 }
 
-fn is_token_volume(volume: &Value) -> bool {
+pub(crate) fn is_token_volume(volume: &Value) -> bool {
     let name = volume["name"].str();
 
     // Before tokens were projected, the volume was named after the ServiceAccount's Secret.

@@ -6,6 +6,7 @@ use object::{ObjectExt, Value};
 
 use crate::managed_by::{deployer, is_stored};
 use crate::managers::writers;
+use crate::references::is_token_volume;
 use crate::{PodSpec, View};
 pub use images::repository_words;
 
@@ -120,6 +121,23 @@ pub fn is_balloon_pod(pod: &Value) -> bool {
         && pod.label("component") == Some("gke-system-balloon-pod")
         && pod.annotation("cluster-autoscaler.kubernetes.io/daemonset-pod") == Some("true")
         && ["gk3-", "gke-"].iter().any(|start| pod.node_name().starts_with(start))
+        && pod.controller_of().is_none()
+        && deployer(pod).is_none()
+        && !is_from_users_kubectl(pod)
+        && only_pauses(PodSpec::of_pod(pod))
+}
+
+/// Returns whether a pod runs nothing but `pause`, so that it serves no clients and has no data.
+fn only_pauses(spec: PodSpec<'_>) -> bool {
+    let [container] = spec.containers() else { return false };
+    let image = container["image"].str().rsplit('/').next().unwrap_or_default();
+
+    image.split([':', '@']).next() == Some("pause")
+        && container["command"].items().iter().all(|word| word.str() == "/pause")
+        && container["args"].items().is_empty()
+        && container["ports"].items().is_empty()
+        && spec.init_containers().is_empty()
+        && spec.volumes().iter().all(is_token_volume)
 }
 
 /// Returns whether a node shows that GKE creates pools for Pending pods, with Autopilot or node auto-provisioning.
@@ -150,6 +168,32 @@ pub fn suggests_eks(view: &View) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_users_pod_with_the_marks_of_a_balloon_pod_is_not_one() {
+        let check = |pod: &str| is_balloon_pod(&object::yaml::parse(pod).expect("YAML"));
+        let balloon = "{metadata: {uid: a, namespace: kube-system, labels: {component: gke-system-balloon-pod}, \
+            annotations: {cluster-autoscaler.kubernetes.io/daemonset-pod: 'true'}}, \
+            spec: {nodeName: gk3-a, volumes: [], containers: [{image: 'gke.gcr.io/pause:3.6', command: [/pause]}]}}";
+        assert!(check(balloon));
+
+        for (old, new) in [
+            ("pause:3.6", "redis:7"),
+            ("[/pause]", "[/server]"),
+            ("[/pause]", "[], args: [serve]"),
+            ("[/pause]", "[], ports: [{containerPort: 80}]"),
+            ("[/pause]}", "[]}, {image: redis}"),
+            ("volumes: []", "volumes: [{name: data, emptyDir: {}}]"),
+            ("volumes: []", "initContainers: [{image: redis}]"),
+            ("uid: a", "managedFields: [{manager: kubectl-create}]"),
+            (
+                "uid: a",
+                "ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: a, uid: b, controller: true}]",
+            ),
+        ] {
+            assert!(!check(&balloon.replace(old, new)), "{new}");
+        }
+    }
 
     #[test]
     fn a_mark_does_not_count_with_an_image_or_a_subject_of_the_user() {
