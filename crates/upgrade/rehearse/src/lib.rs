@@ -20,6 +20,7 @@ mod forecast;
 mod format;
 mod live;
 mod lossy;
+mod next_pods;
 mod outages;
 mod plan;
 mod plan_cluster;

@@ -1,12 +1,13 @@
 //! How the nodes that a pool creates differ from the simulated ones, which are copies of the old nodes.
 
+use crate::next_pods::NextPod;
 use crate::{Plan, PlanStep};
 use object::{ObjectExt, Value, value};
-use report::{Gap, GapKind};
+use report::{Gap, GapKind, ObjectRef};
 use std::collections::BTreeSet;
 use view::View;
 use view::node_autoscalers::{NODE_POOLS, karpenter_pool};
-use view::placement::{accepts, matches_term};
+use view::placement::{accepts, matches_node, matches_term};
 
 /// The labels whose value names the image or the version of a node.
 const VERSION_LABELS: [&str; 5] = [
@@ -26,20 +27,31 @@ pub(super) fn gaps(view: &View, plan: &Plan) -> BTreeSet<Gap> {
         after.push(if upgraded.contains(node.name()) { replacement(view, node) } else { node.clone() });
     }
 
+    let loses_all = |fits: &dyn Fn(&Value) -> bool| !after.iter().any(fits) && view.list("nodes").any(fits);
+
     let mut gaps = BTreeSet::new();
     let pods = upgraded.iter().flat_map(|node| view.pods_on_node(node));
     for pod in pods.filter(|pod| steps::is_evicted_by_drain(pod) && !pod.is_finished()) {
-        if after.iter().any(|node| accepts(node, pod)) || !view.list("nodes").any(|node| accepts(node, pod)) {
-            continue;
+        if loses_all(&|node| accepts(node, pod)) {
+            gaps.insert(fits_no_node(&rules::workload_of(view, pod)));
         }
+    }
 
-        let subject = format!("{} on the new nodes", rules::workload_of(view, pod));
-        let reason = "they get other labels or taints than the old nodes, and its pods then fit no node";
-        let remedy =
-            "select no node image or version, and match the taints, labels and requirements of any NodePool";
-        gaps.insert(Gap::new(GapKind::NotSimulated, subject, reason).remedy(remedy));
+    // A template may lack tolerations that admission adds, so its selectors also count by themselves.
+    for NextPod { workload, pod, .. } in NextPod::all(view) {
+        if loses_all(&|node| accepts(node, &pod)) || loses_all(&|node| matches_node(&pod, node)) {
+            gaps.insert(fits_no_node(&workload));
+        }
     }
     gaps
+}
+
+fn fits_no_node(workload: &ObjectRef) -> Gap {
+    let reason = "they get other labels or taints than the old nodes, and its pods then fit no node";
+
+    Gap::new(GapKind::NotSimulated, format!("{workload} on the new nodes"), reason).remedy(
+        "select no node image or version, and match the taints, labels and requirements of any NodePool",
+    )
 }
 
 fn replacement(view: &View, old: &Value) -> Value {

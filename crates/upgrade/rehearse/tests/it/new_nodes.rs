@@ -156,6 +156,106 @@ fn a_required_label_is_a_condition_unless_new_nodes_are_known_to_get_it() {
     }
 }
 
+const CRON_JOB: &str =
+    "apiVersion: batch/v1, kind: CronJob, spec: {schedule: '0 3 * * *', jobTemplate: {spec: {TEMPLATE}}}";
+const SCALED_TO_ZERO: &str =
+    "apiVersion: apps/v1, kind: Deployment, spec: {replicas: 0, selector: {matchLabels: {app: a}}, TEMPLATE}";
+const WORKLOADS: [&str; 4] = [
+    CRON_JOB,
+    SCALED_TO_ZERO,
+    "apiVersion: batch/v1, kind: Job, spec: {suspend: true, TEMPLATE}",
+    "apiVersion: apps/v1, kind: DaemonSet, spec: {selector: {matchLabels: {app: a}}, TEMPLATE}",
+];
+
+/// Returns two nodes with these labels, and a workload without pods whose template has the fields in `placement`.
+fn with_template(labels: &str, workload: &str, placement: &str) -> Vec<Value> {
+    let policy = if workload.contains("Job") { "Never" } else { "Always" };
+    let template = format!(
+        "template: {{metadata: {{labels: {{app: a}}}}, \
+         spec: {{restartPolicy: {policy}, containers: [{{name: a, image: 'a:1'}}], {placement}}}}}"
+    );
+
+    let mut objects = with_nodes(&[labels; 2]);
+    objects.push(
+        map(&workload.replace("TEMPLATE", &template)).with(&["metadata"], map("name: a, namespace: shop")),
+    );
+    objects
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_label_that_only_a_pod_template_requires_is_a_condition() {
+    for workload in WORKLOADS {
+        for (selector, expected) in [("team: a", true), (GKE, false)] {
+            let objects =
+                with_template(&format!("{GKE}, team: a"), workload, &format!("nodeSelector: {{{selector}}}"));
+            assert_eq!(assumes(objects, "get the label"), expected, "{workload} {selector}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_pod_template_must_not_select_the_old_image() {
+    let labels = format!("{AKS}, kubernetes.azure.com/node-image-version: old");
+
+    for workload in WORKLOADS {
+        for (selector, expected) in [(labels.as_str(), true), (AKS, false)] {
+            let objects = with_template(&labels, workload, &format!("nodeSelector: {{{selector}}}"));
+            assert_eq!(has_doubt(objects, "fit no node"), expected, "{workload} {selector}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_runtime_class_or_a_hard_spread_constraint_requires_its_label() {
+    for (placement, expected) in [
+        ("runtimeClassName: a", true),
+        (
+            "topologySpreadConstraints: [{maxSkew: 1, topologyKey: team, whenUnsatisfiable: DoNotSchedule}]",
+            true,
+        ),
+        (
+            "topologySpreadConstraints: [{maxSkew: 1, topologyKey: team, whenUnsatisfiable: ScheduleAnyway}]",
+            false,
+        ),
+    ] {
+        let mut objects = with_template(&format!("{GKE}, team: a"), CRON_JOB, placement);
+        objects.push(map(
+            "apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: a}, handler: a, scheduling: {nodeSelector: {team: a}}",
+        ));
+        assert_eq!(assumes(objects, "get the label"), expected, "{placement}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_pinned_workload_without_replicas_needs_the_name_of_its_node() {
+    assert!(assumes(with_template(GKE, SCALED_TO_ZERO, "nodeName: n1"), "keeps the name n1"));
+    assert!(!assumes(with_template(AKS, SCALED_TO_ZERO, "nodeName: n1"), "keeps the name"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_required_label_is_a_condition_on_an_unknown_platform() {
+    for (selector, plan, expected) in [
+        ("team: a", "", true),
+        ("kubernetes.io/os: linux", "", false),
+        ("team: a", "platform: kubeadm\n", false),
+    ] {
+        let objects = with_template(
+            "team: a, kubernetes.io/os: linux",
+            CRON_JOB,
+            &format!("nodeSelector: {{{selector}}}"),
+        );
+        let (chapters, _) = rehearsed(objects, plan).unwrap();
+
+        let is_assumed = conclude(chapters).assumptions.iter().any(|text| text.contains("the label"));
+        assert_eq!(is_assumed, expected, "{selector} {plan}");
+    }
+}
+
 #[test]
 #[ignore = "slow"]
 fn a_label_that_its_node_pool_does_not_set_is_a_condition() {

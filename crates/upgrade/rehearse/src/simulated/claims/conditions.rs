@@ -2,7 +2,6 @@
 //!
 //! A simulation lets the pods settle after each step, and has no load balancers. A provider's pool waits only for PDBs.
 
-use super::node_labels;
 use crate::blocked_drains::{budgets_of, desired_healthy};
 use crate::simulated::runner::Runner;
 use object::{ObjectExt, Value, value};
@@ -52,14 +51,6 @@ impl Runner<'_> {
             let Some(claim) = claims.get_mut(&workload) else { continue };
             if claim.result().is_none_or(ClaimResult::is_lasting) || of_provider.contains(&workload) {
                 continue;
-            }
-
-            for pod in pods.iter().filter(|pod| drained.contains(pod.node_name())) {
-                let pool = self.platforms.of_simulated(pod.node_name());
-                for label in node_labels::unproven(self.input, pool, pod) {
-                    let condition = format!("the new nodes get the label {label} for");
-                    claim.assumptions.insert(Assumption::new(condition.as_str(), workload.to_string()));
-                }
             }
 
             let services = self.input.services_selecting(pod.namespace(), pod.labels());

@@ -54,6 +54,7 @@ impl Runner<'_> {
         let whole = self.sample.map_or(&upgraded.before, |sample| sample.whole);
         harms::of_simulation(claims, &chapter.findings, &upgraded.forecasts, [whole, after]);
         chapter.gaps.extend(harms::of_preflight(claims, predicted, self.input, self.platforms));
+        self.assume_node_labels(claims, whole, &drained);
         chapter.gaps.extend(self.add_conditions(claims, whole, &drained));
         chapter.gaps.extend(self.slow_starts(claims, whole, &drained));
         chapter.gaps.extend(self.eviction_webhooks(whole, &drained));
