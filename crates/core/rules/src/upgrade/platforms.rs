@@ -121,6 +121,13 @@ struct Detector<'a> {
     chosen: Option<&'a Row<Platform>>,
     /// The platform of the nodes that have no sign.
     default: &'a Row<Platform>,
+    nodes: Vec<DetectedNode<'a>>,
+}
+
+struct DetectedNode<'a> {
+    object: &'a Value,
+    /// The first platform of which the node has a sign.
+    by_signs: Option<&'a Row<Platform>>,
 }
 
 impl<'a> Detector<'a> {
@@ -140,7 +147,12 @@ impl<'a> Detector<'a> {
 
         let chosen = (!chosen.is_empty()).then(|| named(&platforms, "platform", chosen)).transpose()?;
         let default = named(&platforms, "platform", UNKNOWN)?;
-        let detector = Self { view, platforms, control_planes, chosen, default };
+        let mut detector = Self { view, platforms, control_planes, chosen, default, nodes: Vec::new() };
+
+        for object in view.list("nodes") {
+            let by_signs = detector.bases().find(|row| row.facts.has_node(object));
+            detector.nodes.push(DetectedNode { object, by_signs });
+        }
 
         // A worker may lack the signs of its installer, which the control plane then shows.
         let of_cluster = || detector.bases().find(|row| row.facts.signs.match_cluster(view));
@@ -153,13 +165,9 @@ impl<'a> Detector<'a> {
         self.platforms.iter().copied().filter(|row| row.facts.variant_of.is_none())
     }
 
-    fn by_signs(&self, node: &Value) -> Option<&'a Row<Platform>> {
-        self.bases().find(|row| row.facts.has_node(node))
-    }
-
     fn of_control_plane_nodes(&self) -> Option<&'a Row<Platform>> {
-        let mut nodes = self.view.list("nodes");
-        nodes.find_map(|node| self.by_signs(node).filter(|_| NodePlatforms::is_control_plane(node)))
+        let mut nodes = self.nodes.iter().filter(|node| NodePlatforms::is_control_plane(node.object));
+        nodes.find_map(|node| node.by_signs)
     }
 
     /// Returns the variant of a platform that a node has. Only earlier rows count, so a user's row also replaces the variants.
@@ -178,10 +186,10 @@ impl<'a> Detector<'a> {
     fn pools(&self) -> Vec<Pool<'a>> {
         let mut pools: BTreeMap<(&str, &str), Pool<'a>> = BTreeMap::new();
 
-        for node in self.view.list("nodes") {
+        for &DetectedNode { object: node, by_signs } in &self.nodes {
             // No installer upgrades a virtual node.
             let chosen = self.chosen.filter(|_| !is_virtual_node(node));
-            let platform = self.refined(chosen.or_else(|| self.by_signs(node)).unwrap_or(self.default), node);
+            let platform = self.refined(chosen.or(by_signs).unwrap_or(self.default), node);
 
             let pool = Pool::new(platform, self.base_of(platform), Some(node));
             pools.entry((pool.name, &platform.name)).or_insert(pool).nodes.push(node.name());
@@ -219,8 +227,8 @@ impl<'a> Detector<'a> {
     fn control_planes(&self) -> Vec<&'a Row<ControlPlane>> {
         let view = self.view;
         let mut in_use = BTreeMap::new();
-        for node in view.list("nodes") {
-            let platform = self.refined(self.by_signs(node).unwrap_or(self.default), node);
+        for node in &self.nodes {
+            let platform = self.refined(node.by_signs.unwrap_or(self.default), node.object);
             in_use.insert(self.platforms.iter().position(|row| row.name == platform.name), platform);
         }
 

@@ -145,7 +145,7 @@ impl Values {
         let has_empty_dir =
             |pod: &Value| pod["spec"]["volumes"].items().iter().any(|volume| !volume["emptyDir"].is_null());
         // Earlier drains move pods with emptyDir volumes to these nodes, but no pods without a controller.
-        let deletes_data = view.list("pods").any(|pod| steps::is_evicted_by_drain(pod) && has_empty_dir(pod));
+        let deletes_data = view.list("pods").any(|pod| has_empty_dir(pod) && steps::is_evicted_by_drain(pod));
         let deletes_pods = pods().any(|pod| steps::is_evicted_by_drain(pod) && pod.controller_of().is_none());
         let timeout = duration_text(plan.drain_timeout);
         let mut options = vec!["--ignore-daemonsets", "--timeout", &timeout];

@@ -76,7 +76,8 @@ impl Signs {
         // A resource that was not read is no gap, because most clusters do not have it.
         let has_objects = |name: &str| view.unread_of(name.into()).next().is_none() && view.count(name) > 0;
 
-        kubelets.chain(view.kubernetes_version()).any(|version| self.match_version(version))
+        let mut versions = kubelets.chain(view.kubernetes_version());
+        !self.versions.is_empty() && versions.any(|version| self.match_version(version))
             || self.config_maps.iter().any(|name| view.get("configmaps", "kube-system", name).is_some())
             || self.pod_annotations.iter().any(is_on_pod)
             || self.resources.iter().any(|name| has_objects(name))
