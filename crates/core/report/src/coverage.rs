@@ -260,12 +260,15 @@ impl Coverage {
             );
         }
 
+        let is_inconclusive =
+            |error: &str| recorded.iter().any(|gap| gap.kind == GapKind::NotVerified && gap.reason == error);
         let checks = || chapters.iter().flat_map(|chapter| &chapter.checks);
         let read = checks().flat_map(|check| &check.looked_at).filter(|read| read.count > 0);
         let given: BTreeSet<&str> = read.map(|read| read.resource.as_str()).collect();
         for check in checks() {
             let subject = format!("part of {}", check.name);
-            gaps.extend(check.errors.first().map(|error| Gap::new(GapKind::Unreadable, subject, error)));
+            let error = check.errors.iter().find(|error| !is_inconclusive(error));
+            gaps.extend(error.map(|error| Gap::new(GapKind::Unreadable, subject, error)));
 
             for missing in &check.not_given {
                 let other = if given.contains(missing.resource.as_str()) { "other " } else { "" };

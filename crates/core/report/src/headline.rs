@@ -15,6 +15,7 @@ use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict, change, t
 pub struct Headline {
     passed: Option<String>,
     failed: Option<Failed>,
+    inconclusive: Option<String>,
     caveat: Option<String>,
     mentions_change: bool,
     pub(crate) is_about_change: bool,
@@ -41,6 +42,13 @@ impl Headline {
     #[must_use]
     pub fn failed(mut self, sentence: impl Into<String>) -> Self {
         self.failed = Some(Failed::Sentence(sentence.into()));
+        self
+    }
+
+    /// Sets the sentence for exit code 3, for a command that did its work but could not settle the result.
+    #[must_use]
+    pub fn inconclusive(mut self, sentence: impl Into<String>) -> Self {
+        self.inconclusive = Some(sentence.into());
         self
     }
 
@@ -123,7 +131,9 @@ impl LastLine<'_> {
                 format!("The change could not be verified, because of {}", plural(errors, "error"))
             }
             Verdict::Findings => self.failed(),
-            Verdict::CouldNotLook => self.incomplete(),
+            Verdict::CouldNotLook => {
+                self.terms.headline.inconclusive.clone().unwrap_or_else(|| self.incomplete())
+            }
             Verdict::Usage | Verdict::Internal => result.words().to_owned(),
         };
 

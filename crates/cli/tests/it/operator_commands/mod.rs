@@ -184,7 +184,11 @@ fn failures_with_different_symptoms_are_no_bug_and_can_be_masked() {
         let test = r#"sh test.sh; echo >>runs
             case $(($(wc -l <runs))) in 3) it=configmaps/shop ;; 4) it=configmaps/settings ;; 5) it=secrets/key ;; *) exit 0 ;; esac
             sh api.sh PATCH $it '{"data": {"mode": "slow"}}'"#;
-        check(&cli.run(arguments(OPERATOR, test, &["--runs", "1"])), 3, &["only in 1 of 3 runs"]);
+        check(
+            &cli.run(arguments(OPERATOR, test, &["--runs", "1"])),
+            3,
+            &["only in 1 of 3 runs", "The search is inconclusive: 1 failure"],
+        );
 
         cli.write("runs", "");
         std::fs::remove_dir_all(cli.directory().join("out")).unwrap();
@@ -193,6 +197,17 @@ fn failures_with_different_symptoms_are_no_bug_and_can_be_masked() {
             0,
             &["No bug found"],
         );
+    });
+}
+
+#[test]
+#[ignore = "needs curl"]
+fn a_misspelled_mask_causes_a_warning_and_hides_nothing() {
+    with_operator(|cli| {
+        let output =
+            cli.run(arguments(OPERATOR, TEST, &["--runs", "1", "--mask", "Configmap", "--mask", "Secret"]));
+        check(&output, 1, &["--mask Configmap matches no object"]);
+        assert!(!output.transcript().contains("--mask Secret matches"));
     });
 }
 

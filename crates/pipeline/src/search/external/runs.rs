@@ -2,10 +2,10 @@
 
 use super::directory::write_logs;
 use crate::Frontend;
-use crate::failure::Failure;
+use crate::failure::{Failure, did_you_mean};
 use explore::external::{self, Baseline, Observed, Plan, Progress, Recording, TestResult};
 use real_run::external::{Comparison, Run, Runner};
-use report::{Draft, Gap, GapKind};
+use report::{Draft, Gap, GapKind, plural};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -87,8 +87,22 @@ impl<'a> Runs<'a> {
         let mut baseline = Baseline::of([first.recording.clone(), second.recording]);
         for mask in &self.runner.options.masks {
             baseline.add_mask(mask);
+            self.warn_about_unknown_kind(mask, &baseline);
         }
         Ok(Reference { baseline, recording: first.recording, test_duration })
+    }
+
+    /// This is no error, because objects of the kind may appear only with a fault.
+    fn warn_about_unknown_kind(&self, mask: &str, baseline: &Baseline) {
+        let kind = mask.split(':').next().unwrap_or_default();
+        let kinds = Vec::from_iter(baseline.kinds());
+        if kinds.contains(&kind) {
+            return;
+        }
+
+        let hint = did_you_mean(kind, kinds.iter().copied())
+            .unwrap_or_else(|| format!("their kinds are {}", kinds.join(", ")));
+        self.frontend.warn(&format!("--mask {mask} matches no object of the runs without faults"), &hint);
     }
 
     async fn record(&mut self, label: &str) -> Result<Run, Failure> {
@@ -254,6 +268,12 @@ impl<'a> Runs<'a> {
         for (resource, error) in &runner.unreadable {
             let reason = format!("neither compared nor checked for leftovers: {error}");
             draft.gaps.push(Gap::new(GapKind::NotVerified, resource, reason));
+        }
+
+        if !runner.unreadable.is_empty() {
+            let mut omissions = Vec::from_iter(draft.omission.take());
+            omissions.push(format!("{} could not be listed", plural(runner.unreadable.len(), "resource")));
+            draft.omission = Some(omissions.join("; "));
             draft.is_partial = true;
         }
         progress

@@ -34,6 +34,11 @@ pub(super) async fn forward(accepted: &Accepted) -> io::Result<Response<Body>> {
     if is_touched && status == StatusCode::CONFLICT {
         accepted.note_fired();
     }
+    if let Some(position) =
+        accepted.position.filter(|_| status.is_client_error() && call.exchange.name.is_empty())
+    {
+        shared.state().record.exchanges[position].name = fetched.object["details"]["name"].str().to_owned();
+    }
     if !status.is_success() || call.exchange.is_dry_run {
         return Ok(fetched.response);
     }

@@ -9,7 +9,7 @@ use super::varying::Violation;
 use super::{Difference, Exchange, Moment, Recording};
 use crate::search::Severity;
 use crate::search::severity::rate_in_state;
-use object::Value;
+use object::{ObjectExt, Value};
 use rules::faultless::{Hides, Mask, VALUE};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -116,6 +116,18 @@ impl Baseline {
             compared.extend(written.filter(|it| expected.requires(it) && !expected.varying.contains(it)));
         }
         compared.len()
+    }
+
+    /// Returns the kinds of the objects in the runs without faults.
+    pub fn kinds(&self) -> BTreeSet<&str> {
+        self.runs.iter().flat_map(Recording::objects).map(ObjectExt::kind).collect()
+    }
+
+    /// Lists the objects for which a missed replacement or update cannot be told from correct behavior.
+    pub(super) fn optional_updates(&self) -> Vec<String> {
+        let identities: BTreeSet<&Identity> =
+            self.expected.values().flat_map(Expected::optional_updates).collect();
+        identities.iter().map(|identity| redact::text(&identity.to_string())).collect()
     }
 
     /// Lists what the comparison leaves out, because the runs without faults do not settle it.

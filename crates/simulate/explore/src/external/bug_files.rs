@@ -35,6 +35,9 @@ fn summary(Bug { plan, failure, repeats, .. }: &Bug, cluster: &str) -> String {
     {
         story.extend(writes.iter().take(LISTED_MAX).map(|write| format!("{label}: {write}")));
     }
+    story.extend(
+        failure.rejection.iter().map(|it| format!("Last write, rejected only with the fault: {}", it.write)),
+    );
 
     let mut lines = vec![format!("# {}", failure.title)];
     lines.extend(story.iter().enumerate().map(|(at, line)| format!("{}. {line}", at + 1)));
@@ -77,10 +80,12 @@ fn sections(progress: &Progress, bug: &Bug, replay: &str) -> String {
     }
 
     let other_plans: String = bug.other_plans.iter().map(|plan| format!("{plan}\n")).collect();
+    let other_effects: String = bug.other_effects.iter().map(|effects| format!("{effects}\n")).collect();
     for (heading, lines) in [
         ("Last status of the test's objects", &bug.failure.statuses.join("\n")),
         ("Writes", &bug.failure.timeline.join("\n")),
-        ("Other faults with the same effect", &other_plans),
+        ("Other faults with the same effect or cause", &other_plans),
+        ("Other effects after the same rejected write", &other_effects),
         ("Log of the operator", &bug.failure.operator_log),
         ("Output of the test", &bug.failure.test_log),
     ] {

@@ -3,6 +3,7 @@
 use super::clues::{statuses, tail};
 use super::names::Names;
 use super::plan::is_step;
+use super::rejection::Rejection;
 use super::state::Identity;
 use super::{Baseline, Difference, Exchange, Moment, Sender};
 use crate::search::Severity;
@@ -64,6 +65,7 @@ pub struct Failure {
     /// The operator's changes that only the runs without faults have, and those that only this run has.
     pub(super) missing_writes: Vec<String>,
     pub(super) extra_writes: Vec<String>,
+    pub(super) rejection: Option<Rejection>,
     /// What else may explain it.
     pub notes: Vec<String>,
     pub(super) statuses: Vec<String>,
@@ -78,6 +80,13 @@ impl Failure {
     pub(super) fn is_part_of(&self, other: &Self) -> bool {
         let known: BTreeSet<&str> = other.signature.split(EFFECT_SEPARATOR).collect();
         self.signature.split(EFFECT_SEPARATOR).all(|effect| known.contains(effect))
+    }
+
+    /// Returns whether the operator stops at the same rejected write in another failure. That explains work that is left
+    /// undone, but no critical damage.
+    pub(super) fn has_cause_of(&self, other: &Self) -> bool {
+        let rejections = self.rejection.as_ref().zip(other.rejection.as_ref());
+        self.severity != Severity::Critical && rejections.is_some_and(|(own, other)| own.is_same_cause(other))
     }
 
     /// Returns whether it counts as a repetition of another failure.
@@ -149,6 +158,7 @@ impl Baseline {
             differences,
             missing_writes,
             extra_writes,
+            rejection: self.rejection(exchanges, &names),
             notes: Vec::new(),
             statuses: statuses(exchanges),
             timeline: timeline(exchanges),

@@ -2,11 +2,12 @@
 //!
 //! Steps are counted from 1, and a request belongs to the last step before it.
 
+use super::expected::is_bookkeeping;
 use super::names::{Names, Vocabulary};
 use super::plan::is_step;
 use super::state::Identity;
 use super::{Exchange, Sender};
-use object::{ObjectExt, Value};
+use object::{FieldPath, ObjectExt, Value};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -22,6 +23,37 @@ struct Step {
     request: Exchange,
     revision: u64,
     time: String,
+    fields: Vec<FieldPath>,
+    /// Whether the operator changed something before the next step.
+    has_reaction: bool,
+}
+
+impl Step {
+    fn overwrites(&self, earlier: &Self) -> bool {
+        let overlaps = |own: &FieldPath| {
+            earlier.fields.iter().any(|it| it.0.starts_with(&own.0) || own.0.starts_with(&it.0))
+        };
+        self.request.has_same_object(&earlier.request) && self.fields.iter().any(overlaps)
+    }
+}
+
+/// Returns the fields that a write has changed. The empty path stands for the whole object.
+fn changed_fields(write: &Exchange, earlier: &[Exchange]) -> Vec<FieldPath> {
+    let Some(object) = write.written().filter(|_| !write.is_deletion()) else {
+        return vec![FieldPath::parse(if write.subresource == "scale" { "spec.replicas" } else { "" })];
+    };
+    let previous = earlier.iter().filter_map(Exchange::written).rfind(|it| it.uid() == object.uid());
+
+    let mut fields = FieldPath::default().differences(&previous.cloned().unwrap_or(Value::Null), object);
+    fields.retain(|field| match &field.0[..] {
+        [top, map, ..] if top == "metadata" => {
+            matches!(map.as_str(), "labels" | "annotations")
+                && !is_bookkeeping(field, &[Value::Null, Value::Null])
+        }
+        [top, ..] if top == "status" => write.subresource == "status",
+        _ => true,
+    });
+    fields
 }
 
 /// A deletion or an eviction by the operator.
@@ -55,7 +87,7 @@ impl History {
         let mut revision = 0;
         let mut time = "";
 
-        for exchange in exchanges {
+        for (at, exchange) in exchanges.iter().enumerate() {
             if is_step(exchange) {
                 if let Some(object) = exchange.written() {
                     revision = object.revision().max(revision);
@@ -63,7 +95,15 @@ impl History {
                         time = time.max(entry["time"].str());
                     }
                 }
-                history.steps.push(Step { request: exchange.clone(), revision, time: time.to_owned() });
+                history.steps.push(Step {
+                    request: exchange.clone(),
+                    revision,
+                    time: time.to_owned(),
+                    fields: changed_fields(exchange, &exchanges[..at]),
+                    has_reaction: false,
+                });
+            } else if let Some(step) = history.steps.last_mut() {
+                step.has_reaction |= exchange.is_change_by(Sender::Operator);
             }
 
             let step = history.steps.len();
@@ -102,17 +142,25 @@ impl History {
         self.creations.get(identity).into_iter().flatten().filter(|created| **created < step).count()
     }
 
-    fn deletions_of(&self, identity: &Identity) -> Vec<usize> {
+    pub(super) fn has_reached(&self, step: usize) -> bool {
+        step <= self.steps.len()
+    }
+
+    pub(super) fn deletions_of(&self, identity: &Identity) -> Vec<usize> {
         self.deletions.iter().filter(|it| it.may_concern(identity)).map(|it| it.step).collect()
     }
 
     /// Returns whether a correct operator may never see a step, because it reverts an earlier one or is overwritten.
     pub(super) fn may_be_missed(&self, step: usize) -> bool {
         let Some((until, later)) = self.steps.split_at_checked(step) else { return true };
-        let Some(last) = until.last() else { return false };
+        let Some((last, before)) = until.split_last() else { return false };
 
-        let is_overwritten =
-            later.iter().any(|next| until.iter().any(|it| it.request.has_same_object(&next.request)));
+        // The operator may have reacted to any of the steps since its previous change.
+        let causes = &until[before.iter().rposition(|it| it.has_reaction).map_or(0, |at| at + 1)..];
+        let is_overwritten = later.iter().any(|next| {
+            let affected = if next.request.is_deletion() { until } else { causes };
+            affected.iter().any(|it| next.overwrites(it))
+        });
 
         let writes = until.iter().filter(|it| it.request.has_same_object(&last.request));
         let mut contents: Vec<_> =
@@ -122,20 +170,19 @@ impl History {
         is_overwritten || contents.split_last().is_some_and(|(newest, earlier)| earlier.contains(newest))
     }
 
-    /// Given the steps in which the operator did something, returns the last one of the runs without faults if this run
-    /// did it less often. The number matters because a quick operator may react one step earlier.
-    pub(super) fn neglected_step(&self, own: &[usize], [one, other]: [&[usize]; 2]) -> Option<usize> {
-        let step = *one.last()?.min(other.last()?);
-        (own.len() < one.len().min(other.len()) && !self.may_be_missed(step)).then_some(step)
-    }
-
-    /// Returns whether an object has survived the step after which the operator deletes it without faults.
-    pub(super) fn has_survivor(&self, identity: &Identity, faultless: [&Self; 2]) -> bool {
+    /// Returns the step after which the operator deletes an object without faults, if the object has survived it.
+    pub(super) fn survived_step(&self, identity: &Identity, faultless: [&Self; 2]) -> Option<usize> {
         let [one, other] = faultless.map(|history| history.deletions_of(identity));
-        let Some(step) = self.neglected_step(&self.deletions_of(identity), [&one, &other]) else {
-            return false;
-        };
+        let step = neglected_step(&self.deletions_of(identity), [&one, &other])?;
 
-        faultless.iter().all(|history| history.older_than(identity, step) < self.older_than(identity, step))
+        let survivors = self.older_than(identity, step);
+        faultless.iter().all(|history| history.older_than(identity, step) < survivors).then_some(step)
     }
+}
+
+/// Given the steps in which the operator did something, returns the last one of the runs without faults if this run
+/// did it less often. The number matters because a quick operator may react one step earlier.
+pub(super) fn neglected_step(own: &[usize], [one, other]: [&[usize]; 2]) -> Option<usize> {
+    let step = *one.last()?.min(other.last()?);
+    (own.len() < one.len().min(other.len())).then_some(step)
 }

@@ -19,6 +19,7 @@ mod names;
 mod plan;
 mod planner;
 mod progress;
+mod rejection;
 mod reports;
 mod state;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::{Baseline, EndedObject, Failure, Plan, ending};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// How many runs with a fault must fail before it counts as their cause.
 const FAILURES_MIN: usize = 2;
@@ -50,8 +51,11 @@ pub struct Bug {
     pub plan: Plan,
     pub failure: Failure,
     pub repeats: Repeats,
-    /// The plans that had some or all of the same effects. They were not repeated.
+    /// The plans that had some or all of the same effects, or the same cause. They were not repeated.
     pub other_plans: Vec<Plan>,
+    /// The signatures of their failures that had further effects.
+    #[serde(default)]
+    pub other_effects: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -69,6 +73,8 @@ pub struct Progress {
     /// How many of the operator's objects are compared, and which parts of them are not.
     pub compared_objects: usize,
     pub ignored: Vec<String>,
+    /// The objects whose replacement or update the test does not make necessary.
+    pub optional_updates: Vec<String>,
     /// All runs, including repetitions and those without faults.
     pub runs: usize,
     pub seconds: f64,
@@ -83,6 +89,7 @@ impl Progress {
         self.ending = ending(&baseline.runs[1]);
         self.compared_objects = baseline.compared_objects();
         self.ignored = baseline.ignored();
+        self.optional_updates = baseline.optional_updates();
 
         if self.outcomes.is_empty() {
             self.plans = baseline.plans(kinds);
@@ -104,7 +111,8 @@ impl Progress {
     }
 
     fn bug_of(&self, failure: &Failure) -> Option<usize> {
-        self.bugs.iter().position(|bug| failure.is_part_of(&bug.failure))
+        let by_cause = self.bugs.iter().position(|bug| failure.has_cause_of(&bug.failure));
+        by_cause.or_else(|| self.bugs.iter().position(|bug| failure.is_part_of(&bug.failure)))
     }
 
     /// Records the outcome of the next plan.
@@ -121,6 +129,10 @@ impl Progress {
             if bug.plan != plan && !bug.other_plans.contains(&plan) {
                 bug.other_plans.push(plan);
             }
+            if !failure.is_part_of(&bug.failure) {
+                bug.other_effects.insert(failure.signature);
+            }
+
             self.record(PlanOutcome::Bug(at));
             return Some(at);
         }
@@ -131,7 +143,13 @@ impl Progress {
             "a run without faults then failed too, so the test or the operator is flaky".to_owned()
         } else {
             let at = self.bugs.len();
-            self.bugs.push(Bug { plan, failure, repeats, other_plans: Vec::new() });
+            self.bugs.push(Bug {
+                plan,
+                failure,
+                repeats,
+                other_plans: Vec::new(),
+                other_effects: BTreeSet::new(),
+            });
             self.record(PlanOutcome::Bug(at));
             return Some(at);
         };

@@ -38,6 +38,14 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &Progress, cluster_f
     draft.headline = Headline::default()
         .passed(format!("No bug found in {} with a fault", plural(fired, "run")))
         .failed(format!("Found {bugs} in {runs}"));
+
+    let unknown = progress.outcomes.iter().filter(|it| matches!(it, PlanOutcome::Unknown(_))).count();
+    if unknown > 0 && progress.stopped.is_none() {
+        let failures = plural(unknown, "failure");
+        draft.headline = draft
+            .headline
+            .inconclusive(format!("The search is inconclusive: {failures} could not be confirmed as a bug"));
+    }
     add_gaps(&mut draft, progress);
 
     let mut chapter = chapter("Bug search", progress, findings, errors(progress, fired));
@@ -134,13 +142,23 @@ fn errors(progress: &Progress, fired: usize) -> Vec<String> {
 
     for outcome in &progress.outcomes {
         if let PlanOutcome::Unknown(reason) = outcome {
-            errors.push(reason.clone());
+            errors.push(inconclusive(reason));
         }
     }
     errors
 }
 
+fn inconclusive(reason: &str) -> String {
+    format!("a run is inconclusive: {reason}")
+}
+
 fn add_gaps(draft: &mut Draft, progress: &Progress) {
+    for (plan, outcome) in progress.results() {
+        if let PlanOutcome::Unknown(reason) = outcome {
+            draft.gaps.push(Gap::new(GapKind::NotVerified, plan.to_string(), inconclusive(reason)));
+        }
+    }
+
     let unfired = progress.unfired();
     for plan in &unfired {
         draft.gaps.push(Gap::new(GapKind::NotVerified, plan.to_string(), "the fault had no effect"));
@@ -160,7 +178,21 @@ fn add_gaps(draft: &mut Draft, progress: &Progress) {
         ));
     }
 
-    let mut omissions = Vec::new();
+    for object in &progress.optional_updates {
+        let reason = "a correct operator may skip it, because the test reverts or overwrites the change that causes it";
+        draft.gaps.push(Gap::new(
+            GapKind::NotVerified,
+            format!("the replacement or update of {object}"),
+            reason,
+        ));
+    }
+
+    let mut omissions = Vec::from_iter(draft.omission.take());
+    if !progress.optional_updates.is_empty() {
+        omissions
+            .push(format!("updates of {} not verified", plural(progress.optional_updates.len(), "object")));
+    }
+
     let untested = untried + unfired.len();
     if untested > 0 {
         omissions.push(format!("{untested} of {} not tested", plural(progress.plans.len(), "planned fault")));

@@ -3,7 +3,8 @@
 
 use super::difference::{field_mask, redacted};
 use super::expected::{Expected, is_bookkeeping};
-use super::fields::{Field, Fields};
+use super::fields::{Field, Fields, ITEM};
+use super::history::{History, neglected_step};
 use super::state::{Identity, State, TIME};
 use crate::search::section;
 use object::{FieldPath, Value};
@@ -25,7 +26,7 @@ pub(super) struct Violation {
 struct Occurrence<'a> {
     identity: &'a Identity,
     path: &'a FieldPath,
-    text: &'a str,
+    texts: Vec<&'a String>,
 }
 
 impl Violation {
@@ -54,32 +55,26 @@ impl Expected {
         let mut originals = BTreeMap::new();
 
         for identity in state.present.iter().filter(|it| self.requires(it) && !self.hides(it)) {
-            if state.history.has_survivor(identity, self.states.each_ref().map(|it| &it.history)) {
+            let survived = state.history.survived_step(identity, self.histories());
+            if survived.is_some_and(|step| !self.may_miss(state, step)) {
                 violations.push(Violation::of_survivor(identity));
             }
 
             let fields = [state, &self.states[0], &self.states[1]].map(|it| it.fields.get(identity));
             let [Some(own), Some(one), Some(other)] = fields else { continue };
 
-            for (path, first) in one {
-                let Some(second) = other.get(path) else { continue };
-                let is_varying = first.text != second.text || TIME.is_match(&first.text);
-                if !is_varying || self.ignores(identity, path) {
-                    continue;
-                }
-
+            for (path, [first, second]) in self.varying_fields(identity) {
                 let problem = self.problem(state, identity, path, [first, second]);
                 violations.extend(problem.map(|problem| Violation::of_field(identity, path, problem)));
 
-                let Some(Field { text, .. }) = own.get(path).filter(|_| self.is_random(&first.text)) else {
-                    continue;
-                };
-                let original = originals.entry([&first.text, &second.text]).or_insert(Occurrence {
-                    identity,
-                    path,
-                    text,
-                });
-                if original.text != text.as_str() {
+                let Some(random) = self.random_values([first, second]) else { continue };
+                let Some(field) = own.filled.get(path).filter(|it| it.count == first.count) else { continue };
+
+                let is_constant = |text: &String| first.texts.contains(text) && second.texts.contains(text);
+                let texts: Vec<&String> = field.texts.iter().filter(|text| !is_constant(text)).collect();
+                let original =
+                    originals.entry(random).or_insert(Occurrence { identity, path, texts: texts.clone() });
+                if original.texts != texts {
                     let field = redacted(&original.path.0.join("."));
                     let problem = format!("only without faults it equals {field} of {}", original.identity);
                     violations.push(Violation::of_field(identity, path, &problem));
@@ -87,10 +82,59 @@ impl Expected {
             }
 
             for map in self.emptied_maps(identity, own, [one, other]) {
-                violations.push(Violation::of_field(identity, map, "it has entries only without faults"));
+                violations.push(Violation::of_field(identity, &map, "it has entries only without faults"));
             }
         }
         violations
+    }
+
+    /// Returns the objects that the operator replaces or updates after a step that it may rightly miss.
+    pub(super) fn optional_updates(&self) -> Vec<&Identity> {
+        let state = &self.states[0];
+
+        let mut identities = Vec::new();
+        for identity in state.present.iter().filter(|it| self.requires(it) && !self.hides(it)) {
+            let [one, other] = self.histories().map(|history| history.deletions_of(identity));
+            let mut steps = Vec::from_iter(neglected_step(&[], [&one, &other]));
+
+            for (path, [first, second]) in self.varying_fields(identity) {
+                let step = neglected_step(&[], [&first.changes, &second.changes]);
+                steps.extend(
+                    step.filter(|step| {
+                        path.0[0] != "status" && state.history.older_than(identity, *step) > 0
+                    }),
+                );
+            }
+
+            if steps.into_iter().any(|step| self.may_miss(state, step)) {
+                identities.push(identity);
+            }
+        }
+        identities
+    }
+
+    fn histories(&self) -> [&History; 2] {
+        self.states.each_ref().map(|state| &state.history)
+    }
+
+    fn may_miss(&self, state: &State, step: usize) -> bool {
+        !state.history.has_reached(step) || self.histories().iter().any(|it| it.may_be_missed(step))
+    }
+
+    /// Returns the varying fields of an object that both runs have.
+    fn varying_fields(&self, identity: &Identity) -> BTreeMap<&FieldPath, [&Field; 2]> {
+        let [one, other] = self.states.each_ref().map(|state| &state.fields[identity].filled);
+
+        let mut fields = BTreeMap::new();
+        for (path, first) in one {
+            let Some(second) = other.get(path) else { continue };
+            let is_varying =
+                first.texts != second.texts || first.texts.iter().any(|text| TIME.is_match(text));
+            if is_varying && !self.ignores(identity, path) {
+                fields.insert(path, [first, second]);
+            }
+        }
+        fields
     }
 
     /// Says what is wrong if the operator has set or updated a varying field only without faults.
@@ -104,35 +148,41 @@ impl Expected {
         let history = &state.history;
         let is_status = path.0[0] == "status";
 
-        if let Some(own) = state.fields[identity].get(path) {
-            let step = history.neglected_step(&own.changes, [&first.changes, &second.changes])?;
-            let is_outdated =
-                history.older_than(identity, step) > 0 && own.changes.iter().all(|it| *it < step);
+        let fields = &state.fields[identity];
+        if !fields.lacks(path, self.states.each_ref().map(|it| &it.fields[identity])) {
+            let own = fields.filled.get(path).filter(|it| [it.count; 2] == [first.count, second.count])?;
+            let step = neglected_step(&own.changes, [&first.changes, &second.changes])?;
+            let is_outdated = !self.may_miss(state, step)
+                && history.older_than(identity, step) > 0
+                && own.changes.iter().all(|it| *it < step);
             return (is_outdated && !is_status).then_some("it is updated only without faults");
         }
 
         // A time such as `restartedAt` records an update, which an operator that has missed a state may not need.
         let step = *first.changes.last()?.min(second.changes.last()?);
-        let records_update = may_be_time(&first.text)
+        let is_in_status_list = is_status && is_in_list(path);
+        let records_update = !is_in_status_list
+            && first.texts.iter().all(|text| may_be_time(text))
             && self.states.iter().all(|it| it.history.older_than(identity, step) > 0);
         let is_needless =
-            records_update && (history.may_be_missed(step) || history.older_than(identity, step) == 0);
+            records_update && (self.may_miss(state, step) || history.older_than(identity, step) == 0);
 
         let may_be_cleared = is_status && self.is_ahead(state);
         (!is_needless && !may_be_cleared).then_some("it has a value only without faults")
     }
 
-    /// Returns the maps with random keys that have entries only without faults.
-    fn emptied_maps(&self, identity: &Identity, own: &Fields, faultless: [&Fields; 2]) -> Vec<&FieldPath> {
+    /// Returns the maps with random keys, and the lists of varying length, that have entries only without faults.
+    fn emptied_maps(&self, identity: &Identity, own: &Fields, faultless: [&Fields; 2]) -> Vec<FieldPath> {
         let mut maps = Vec::new();
         for mask in self.masks.iter().filter(|it| Identity::of_mask(it) == *identity) {
-            let Hides::Field(map) = &mask.hides else { continue };
+            let Hides::Field(masked) = &mask.hides else { continue };
+            let map = FieldPath(masked.0.iter().filter(|part| *part != VALUE).cloned().collect());
 
-            let has_entries = |fields: &Fields| fields.keys().any(|path| path.0.starts_with(&map.0));
+            let has_entries = |fields: &Fields| fields.filled.keys().any(|path| covers(&mask.hides, path));
             let is_masked_by_user = self
                 .masks
                 .iter()
-                .any(|it| it.name.is_empty() && it.kind == identity.kind && covers(&it.hides, map));
+                .any(|it| it.name.is_empty() && it.kind == identity.kind && covers(&it.hides, &map));
             if !has_entries(own)
                 && faultless.into_iter().all(has_entries)
                 && !is_masked_by_user
@@ -145,18 +195,32 @@ impl Expected {
     }
 
     fn ignores(&self, identity: &Identity, path: &FieldPath) -> bool {
+        // A learned mask is about one position or the length of a list, so it says nothing about all items.
         let mut masks = self.masks.iter().filter(|mask| {
-            mask.kind == identity.kind && (mask.name.is_empty() || Identity::of_mask(mask) == *identity)
+            mask.kind == identity.kind
+                && (mask.name.is_empty() || !is_in_list(path) && Identity::of_mask(mask) == *identity)
         });
 
         // With a count as its value, only the name decides, which also excludes the times of attempts.
         masks.any(|mask| covers(&mask.hides, path)) || is_bookkeeping(path, &[Value::Null, "1".into()])
     }
 
+    /// Returns the value that a field has in only one run, for both runs, if it is a single random one.
+    fn random_values<'a>(&self, [first, second]: [&'a Field; 2]) -> Option<[&'a String; 2]> {
+        let one: Vec<&String> = first.texts.difference(&second.texts).collect();
+        let other: Vec<&String> = second.texts.difference(&first.texts).collect();
+
+        (one.len() == 1 && other.len() == 1 && self.is_random(one[0])).then(|| [one[0], other[0]])
+    }
+
     /// Returns whether two fields can have this varying value only if one is a copy.
     fn is_random(&self, text: &str) -> bool {
         text.len() >= RANDOM_LENGTH_MIN && !may_be_time(text) && !self.states[0].is_assigned(text)
     }
+}
+
+fn is_in_list(path: &FieldPath) -> bool {
+    path.0.iter().any(|part| part == ITEM)
 }
 
 /// Also accepts numbers and IPv4 addresses.
@@ -176,6 +240,7 @@ fn covers(hides: &Hides, path: &FieldPath) -> bool {
         masked == part
             || masked == "*"
             || masked == VALUE
+            || part == ITEM
             || part.contains('=') && masked.parse::<usize>().is_ok()
     };
     mask.0.len() <= path.0.len() && mask.0.iter().zip(&path.0).all(fits)

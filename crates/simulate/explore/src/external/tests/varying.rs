@@ -112,3 +112,64 @@ fn copies_of_a_password_must_be_equal_and_times_need_not() {
     };
     check(script, "Secret server differs in data");
 }
+
+/// Returns a random value. In run 3, the second one is empty.
+fn token(number: usize, at: usize) -> String {
+    if number == 3 && at == 1 { String::new() } else { format!("token-{number}{at}") }
+}
+
+#[test]
+fn each_list_item_must_have_its_random_value() {
+    for section in ["spec", "status"] {
+        let script: Script<'_> = &|run, number| {
+            let members: Value =
+                (0..2).map(|at| value!({"port": 80}).with(&["id"], token(number, at))).collect();
+            run.apply("Worker", "web", Value::map().with(&[section, "members"], members));
+        };
+        check(script, &format!("Worker web differs in {section}.members"));
+    }
+}
+
+#[test]
+fn a_list_of_varying_length_may_be_shorter_but_not_empty() {
+    let script: Script<'_> = &|run, number| {
+        let ids: Value = (0..[2, 3, 1, 0][number]).map(|at| Value::from(token(number, at))).collect();
+        run.apply("Shop", "shop", value!({"status": {"size": 1, "backups": ids}}));
+    };
+    check(script, "Shop shop differs in status.backups");
+}
+
+#[test]
+fn each_object_with_a_generated_name_must_have_its_random_value() {
+    let script: Script<'_> = &|run, number| {
+        for (at, name) in ["worker-bcdfg", "worker-hjklm"].into_iter().enumerate() {
+            let worker = value!({"metadata": {"generateName": "worker-"}});
+            run.apply("Worker", name, worker.with(&["spec", "id"], token(number, at)));
+        }
+    };
+    check(script, "Worker worker-* differs in spec.id");
+}
+
+/// After the change that replaces the pod, except in run 3, the test writes a size and another field.
+fn rewrite(run: &mut Run, number: usize, size: usize) {
+    start_pod(run);
+    resize(run, 2);
+    if number != 3 {
+        replace_pod(run, 2);
+    }
+    run.write(Sender::Test, "Shop", "shop", value!({"spec": {"size": size, "owner": "me"}}));
+}
+
+#[test]
+fn a_later_change_of_another_field_does_not_excuse_a_missed_replacement() {
+    let script: Script<'_> = &|run, number| rewrite(run, number, 2);
+    check(script, "Pod web is not replaced");
+    assert!(baseline(script).optional_updates().is_empty());
+}
+
+#[test]
+fn a_replacement_for_an_overwritten_change_is_not_verified() {
+    let script: Script<'_> = &|run, number| rewrite(run, number, 3);
+    assert_eq!(judge(script, 3, TestResult::Passed, ""), None);
+    assert_eq!(baseline(script).optional_updates(), ["Pod <namespace-1>/web"]);
+}

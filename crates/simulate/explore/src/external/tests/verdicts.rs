@@ -58,6 +58,37 @@ fn a_failure_with_only_some_effects_of_a_bug_belongs_to_it() {
 }
 
 #[test]
+fn different_effects_are_one_bug_only_if_the_operator_is_stuck_at_the_same_write() {
+    // Each letter is a Service whose creation is rejected in that run.
+    for (rejected, bugs) in [
+        (["", "", "aa", "a"], 1),
+        (["", "", "aa", "bb"], 2),
+        (["", "", "a", "a"], 2),
+        (["", "", "aab", "aab"], 2),
+        (["a", "", "aa", "aa"], 2),
+    ] {
+        let script: Script<'_> = &|run, number| {
+            children(run, number);
+            for name in rejected[number].chars() {
+                let request = run.read("create", "services");
+                request.name = name.to_string();
+                request.code = Some(409);
+            }
+            run.apply("Shop", "shop", Value::map());
+        };
+
+        let mut progress = begin(script);
+        for number in [2, 3] {
+            progress.record_failure(judge(script, number, TestResult::Passed, "").unwrap(), CONFIRMED);
+        }
+        assert_eq!(progress.bugs.len(), bugs, "{rejected:?}");
+
+        let (_, summary) = bug_files(&progress, bugs - 1, Path::new("out"), "").remove(1);
+        assert!(summary.contains("ConfigMap second is missing"), "{summary}");
+    }
+}
+
+#[test]
 fn a_bug_needs_a_second_failure_and_a_control_run() {
     for (repeats, expected) in [
         (Repeats { failed: 2, ..CONFIRMED }, Verdict::Findings),
