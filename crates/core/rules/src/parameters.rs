@@ -5,6 +5,7 @@ use crate::rule_file::RuleSet;
 use object::{GoDuration, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use view::View;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ParameterType {
@@ -279,6 +280,13 @@ impl Parameters {
 
     pub fn rules(&self) -> &RuleSet {
         &self.rules
+    }
+
+    /// Returns whether a simulation of drains or losses needs an object of `view` to find the new violations of the user's rules.
+    ///
+    /// It does if a rule can look the object up, or checks something in it that those events can change.
+    pub fn rules_could_read(&self, view: &View, object: &Value) -> bool {
+        self.rules.rules().any(|rule| rule.could_read(view, object))
     }
 
     #[must_use]

@@ -3,6 +3,7 @@
 //! `docs/reference/rule-files.md` describes the format. [`parse`] reads a file and compiles its expressions,
 //! [`evaluate`] runs a rule on a view with the CEL [`functions`], and [`examples`] runs the tests of a file.
 //! [`field_uses`], [`field_check`] and [`mistakes`] find the typos that would otherwise make a rule pass.
+//! [`inputs`] and [`needs`] find the objects that a simulation must keep for a rule.
 
 mod cluster;
 mod evaluate;
@@ -13,10 +14,12 @@ mod field_uses;
 mod formula_check;
 mod functions;
 mod grace;
+mod inputs;
 mod join;
 mod kind;
 mod kind_guards;
 mod mistakes;
+mod needs;
 mod parse;
 mod path;
 mod spelling;
@@ -45,6 +48,7 @@ pub use field_check::FieldError;
 use field_uses::FieldUse;
 pub use formula_check::ScenarioKinds;
 pub(crate) use grace::{DEFAULT_GRACE, GraceSettings};
+use inputs::Inputs;
 pub use kind::KindName;
 pub(crate) use states::{Meaning, States, state_text};
 use upgrade_data::DataFile;
@@ -108,6 +112,8 @@ pub struct FileRule {
     remedy: Vec<Template>,
     /// The other kinds that its expressions read, by the names that they use.
     related: BTreeMap<String, KindName>,
+    /// What decides whether an object violates it.
+    inputs: Inputs,
     /// The line that first names each kind.
     kind_lines: BTreeMap<KindName, usize>,
     /// The reads that the built-in schemas do not confirm, each with the line of its expression.

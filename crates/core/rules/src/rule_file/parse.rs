@@ -7,6 +7,7 @@ use report::{Code, Impact, Outcome};
 use super::Owners;
 use super::examples::Example;
 use super::expression::Compiler;
+use super::inputs::Inputs;
 use super::upgrade_data::DataFile;
 use super::{FileRule, Grace, KindName, RuleFile, States};
 use crate::check::{Check, Layer};
@@ -119,7 +120,7 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
     let kinds = kinds(&kinds_node)?;
 
     let mut compiler = Compiler::new(text, &kinds, line_of(&kinds_node));
-    let rule = FileRule {
+    let mut rule = FileRule {
         code,
         kinds,
         variables: in_file_order(variables.as_ref())?
@@ -132,6 +133,7 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         message: compiler.template(&message?)?,
         remedy: one_or_more(&remedy?)?.iter().map(|step| compiler.template(step)).collect::<Read<_>>()?,
         related: compiler.related,
+        inputs: Inputs::default(),
         kind_lines: compiler.kind_lines,
         field_uses: compiler.field_uses,
         condition_uses: compiler.condition_uses,
@@ -148,6 +150,13 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         selector,
         checks_terminating,
     };
+
+    let conditions = rule.when.iter().chain([&rule.require]).chain(&rule.since);
+    rule.inputs = Inputs::of(rule.variables.iter().chain(conditions));
+
+    // The texts do not decide the result, but their queries must find their objects too.
+    let parts = rule.remedy.iter().chain([&rule.message]).flat_map(|template| &template.parts);
+    rule.inputs.has_other_namespaces |= Inputs::of(parts.map(|(_, part)| part)).has_other_namespaces;
 
     let out_of_scope = rule.kinds_outside_namespaces(&[]);
     if out_of_scope.len() == rule.kinds.len() {

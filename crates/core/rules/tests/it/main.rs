@@ -26,6 +26,7 @@ mod reading_less;
 mod remedies;
 mod rule_files;
 mod rule_mistakes;
+mod rule_needs;
 mod shop;
 mod stages;
 mod traffic;
