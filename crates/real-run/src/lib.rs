@@ -29,6 +29,7 @@ mod output;
 mod plan;
 mod proxy;
 mod run;
+mod served;
 mod servers;
 mod storage;
 mod webhooks;

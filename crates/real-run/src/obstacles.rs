@@ -43,6 +43,10 @@ pub(crate) enum Obstacle {
     Argument { process: String, flag: String },
     #[error("{program} {version} does not have the feature gate {gate}")]
     Gate { gate: String, program: &'static str, version: String },
+    #[error(
+        "kube-apiserver does not serve {kind} in {api_version}; pass binaries of the scenario's kubernetesVersion"
+    )]
+    NotServed { kind: String, api_version: String },
 }
 
 /// Returns the first obstacle that does not depend on the binaries.

@@ -287,6 +287,7 @@ impl<'a> RealRun<'a> {
             },
             api_servers: &api_servers,
             needs_etcd_proxy: obstacles::needs_etcd_proxy(&self.scenario),
+            declared_objects: &self.scenario.objects,
             objects,
             hidden_objects: Box::new(background.chain([storage::client_binding()])),
             progress,

@@ -5,6 +5,7 @@ use crate::error::{RealError, Result};
 use crate::etcd::Etcd;
 use crate::etcd_proxy::EtcdProxy;
 use crate::native::Processes;
+use crate::served;
 use crate::storage::{Changes, Objects, Storage};
 use apiserver::HttpRequest;
 use controlplane::{Change, EtcdLink, RealConnection, RealResponse, RealServer, RealServers, World, etcd};
@@ -58,6 +59,8 @@ pub(crate) struct Setup<'a> {
     pub storage: Storage,
     pub api_servers: &'a [String],
     pub needs_etcd_proxy: bool,
+    /// The objects of the scenario's file, without those that the simulator adds to every cluster.
+    pub declared_objects: &'a [Value],
     /// The objects that the scenario sees.
     pub objects: Objects,
     pub hidden_objects: Box<dyn Iterator<Item = (GroupResource, Value)> + 'a>,
@@ -103,6 +106,10 @@ impl Servers {
                 etcd_proxies.insert(name.clone(), Arc::new(proxy));
             }
             started.insert(name.clone(), start_api_server(&plane, etcd_proxies.get(name)).await?);
+        }
+
+        if let Some((port, _)) = started.values().next() {
+            served::verify(&plane, *port, storage.schema, setup.declared_objects).await?;
         }
 
         changes.started = etcd.revision().await?;

@@ -83,3 +83,26 @@ fn a_failure_that_a_missing_controller_causes_is_not_confirmed() {
         Ok(())
     });
 }
+
+#[test]
+#[ignore = "needs Kubernetes binaries"]
+fn a_scenario_cannot_pass_without_an_object_that_the_api_server_does_not_serve() {
+    with_tools(|| {
+        let binaries = installed("1.34.3")?;
+        let cli = cli().with_timeout(Duration::from_secs(900));
+        let temporary = cli.directory();
+        let cli = cli.with_env("TMPDIR", temporary.to_str().unwrap());
+
+        let command = "simulate k8s-57167 --fixed --seeds 1 --format json --control-plane real --binaries";
+        let output = cli.run(command.split(' ').chain(binaries.to_str()));
+        let result: Value = serde_json::from_str(output.exits(3)).unwrap();
+        let real = &result["realControlPlane"];
+
+        assert_eq!(real["result"], "notPossible", "{real:#}");
+        assert!(
+            real["reason"].as_str().unwrap().contains("does not serve MutatingAdmissionPolicy"),
+            "{real:#}"
+        );
+        Ok(())
+    });
+}
