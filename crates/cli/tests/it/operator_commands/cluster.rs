@@ -66,3 +66,31 @@ fn after_a_kill_only_the_searchs_own_objects_are_deleted() {
         check(&cli.run(&command), 3, &["on another cluster"]);
     });
 }
+
+const LIMITED_ROLE: &str = "
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: tester}, rules: [
+  {apiGroups: [''], resources: ['*'], verbs: [get, watch, create, patch, delete]},
+  {apiGroups: [''], resources: [LISTED], verbs: [list]}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: tester},
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: tester}, subjects: [{kind: User, name: tester}]}
+";
+
+#[test]
+#[ignore = "needs curl"]
+fn a_forbidden_resource_is_reported_and_stops_the_search_if_it_is_written() {
+    for (listed, code, message) in [
+        ("configmaps, secrets", 0, "resources could not be listed"),
+        ("configmaps", 3, "secrets cannot be listed"),
+    ] {
+        with_operator(|cli| {
+            cli.write("fixed", "");
+            cli.write("role.yaml", LIMITED_ROLE.replace("LISTED", listed));
+            cli.write("tokens.csv", "admin-token,admin,1,system:masters\ntester-token,tester,2\n");
+            let _cluster = up(&cli, &["--token-auth-file", "tokens.csv", "-f", "role.yaml"]);
+            cli.write("ship.yaml", cli.read("ship.yaml").replace("admin-token", "tester-token"));
+
+            check(&cli.run(arguments(OPERATOR, TEST, &CONTEXT)), code, &[message]);
+        });
+    }
+}
