@@ -11,7 +11,7 @@ const USAGE: &str = "\
 usage: cargo xtask bench-scale [OPTION]... [CASE]...
 
 Runs the cases whose names begin with a CASE, or all cases. The names begin with trial-2k, trial-20k, trial-small,
-trial-150k, calls, lookups, repository, scanners, rolling-update, load, demo, overload and peer.
+trial-150k, calls, lookups, fleet, repository, scanners, rolling-update, load, demo, overload and peer.
 
   --binary FILE         the program to measure, instead of a release build of this directory
   --baseline FILE       another build, which runs the cases of check and trial too

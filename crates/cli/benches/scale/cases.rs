@@ -1,23 +1,29 @@
 //! The cases of the benchmark.
 
 use crate::child::{Run, Runner};
-use crate::inputs::{self, Shape};
-use crate::peers;
+use crate::shapes::{NAMESPACE_RULE, Shape};
 use crate::table::Table;
+use crate::{inputs, peers};
 use object::{Value, yaml};
 use std::path::PathBuf;
 
 type Case = fn(&mut Bench);
 
-pub(crate) const CASES: [(&str, Case); 21] = [
+pub(crate) const CASES: [(&str, Case); 27] = [
     ("trial-2k-plain", |bench| drop(bench.compare(TRIAL, Shape::Plain, 2_000, 200))),
     ("trial-2k-realistic", |bench| drop(bench.compare(TRIAL, Shape::Realistic, 2_000, 200))),
-    ("trial-20k-plain", |bench| bench.growth(TRIAL, Shape::Plain, 20_000)),
-    ("trial-20k-realistic", |bench| bench.growth(TRIAL, Shape::Realistic, 20_000)),
-    ("trial-small-plain", |bench| bench.growth(TRIAL, Shape::Small, 5_000)),
-    ("trial-small-realistic", |bench| bench.growth(TRIAL, Shape::SmallRealistic, 5_000)),
+    ("trial-20k-plain", |bench| bench.check_and_trial(Shape::Plain, &[])),
+    ("trial-20k-realistic", |bench| bench.check_and_trial(Shape::Realistic, &[])),
+    ("trial-20k-roomy", |bench| bench.check_and_trial(Shape::Roomy, &[])),
+    ("trial-20k-full", |bench| bench.check_and_trial(Shape::Full, &[])),
+    ("trial-20k-rule", |bench| bench.with_rule()),
+    ("trial-20k-varied", |bench| bench.check_and_trial(Shape::Varied, &[])),
+    ("trial-20k-broken", |bench| bench.check_and_trial(Shape::Broken, &[])),
+    ("trial-small-plain", |bench| drop(bench.growth(TRIAL, Shape::Small, 5_000))),
+    ("trial-small-realistic", |bench| drop(bench.growth(TRIAL, Shape::SmallRealistic, 5_000))),
     ("calls", |bench| bench.calls()),
     ("lookups", |bench| bench.lookups()),
+    ("fleet", crate::fleet::merges),
     ("repository", crate::repository::changes),
     ("rolling-update", |bench| bench.rollout(100)),
     ("load", |bench| bench.load(&inputs::load("update", 400, 1_000))),
@@ -38,6 +44,7 @@ pub(crate) const CASES: [(&str, Case); 21] = [
 pub(crate) const CLUSTER: &str = "cluster.json";
 const CHECK: &[&str] = &["check"];
 const TRIAL: &[&str] = &["trial"];
+const RULES: &str = "rules.yaml";
 const SCENARIO: &str = "scenario.yaml";
 
 pub(crate) struct Bench {
@@ -62,6 +69,10 @@ impl Bench {
     /// Runs a command on a new cluster, and also with the baseline.
     fn compare(&mut self, command: &[&str], shape: Shape, pods: usize, nodes: usize) -> Option<Run> {
         self.write_cluster(shape, pods, nodes);
+        self.beside_baseline(command, pods)
+    }
+
+    fn beside_baseline(&mut self, command: &[&str], pods: usize) -> Option<Run> {
         let run = self.on_cluster(command, pods);
 
         if let Some(baseline) = &self.baseline {
@@ -72,14 +83,35 @@ impl Bench {
         run
     }
 
-    /// Shows how the cost of a command grows with ten times the pods and nodes.
-    fn growth(&mut self, command: &[&str], shape: Shape, pods: usize) {
-        self.write_cluster(shape, pods / 10, pods / 100);
+    /// Shows how the cost of a command grows with ten times the pods and nodes, and returns the larger run.
+    fn growth(&mut self, command: &[&str], shape: Shape, pods: usize) -> Option<Run> {
+        self.write_cluster(shape, pods / 10, shape.nodes(pods / 10));
         let small = self.on_cluster(command, pods / 10);
-        let large = self.compare(command, shape, pods, pods / 10);
+        let large = self.compare(command, shape, pods, shape.nodes(pods));
 
-        self.table.figure("CPU time, times that of a tenth", ratio(&large, &small, |run| run.cpu_seconds));
-        self.table.figure("memory, times that of a tenth", ratio(&large, &small, |run| run.peak_mb));
+        self.print_growth(&small, &large);
+        large
+    }
+
+    pub(crate) fn print_growth(&self, small: &Option<Run>, large: &Option<Run>) {
+        self.table.figure("CPU time, times that of a tenth", ratio(large, small, |run| run.cpu_seconds));
+        self.table.figure("memory, times that of a tenth", ratio(large, small, |run| run.peak_mb));
+    }
+
+    /// Compares `trial` with `check` on 20,000 pods.
+    fn check_and_trial(&mut self, shape: Shape, options: &[&str]) {
+        self.runner.exit_code = i32::from(shape == Shape::Broken);
+
+        let trial = self.growth(&[TRIAL, options].concat(), shape, 20_000);
+        let check = self.beside_baseline(&[CHECK, options].concat(), 20_000);
+        self.table
+            .figure("CPU time of trial, times that of check", ratio(&trial, &check, |run| run.cpu_seconds));
+    }
+
+    fn with_rule(&mut self) {
+        std::fs::write(self.runner.directory.join(RULES), NAMESPACE_RULE)
+            .expect("the build directory is writable");
+        self.check_and_trial(Shape::Roomy, &["--rules", RULES]);
     }
 
     fn calls(&mut self) {

@@ -1,24 +1,12 @@
 //! The clusters and scenarios that are measured.
 
-use crate::{cluster, realistic, small};
+use crate::shapes::Shape;
 use object::{Value, json, value, yaml};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Shape {
-    /// Identical Deployments with short specs.
-    Plain,
-    Realistic,
-    /// Plain Deployments of one pod in one namespace, each with a Service and a PDB.
-    Small,
-    SmallRealistic,
-    /// Like `Small`, but each Deployment calls two others, and has a NetworkPolicy that admits its callers.
-    Calling,
-}
-
-/// Writes a healthy cluster as one List.
+/// Writes a cluster as one List.
 pub(crate) fn write_cluster(path: &Path, shape: Shape, pods: usize, nodes: usize) -> std::io::Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     let mut written = write!(file, r#"{{"apiVersion": "v1", "kind": "List", "items": ["#);
@@ -28,13 +16,7 @@ pub(crate) fn write_cluster(path: &Path, shape: Shape, pods: usize, nodes: usize
             written = writeln!(file, "{}{}", std::mem::replace(&mut separator, ","), json::to_string(object));
         }
     };
-    match shape {
-        Shape::Plain => cluster::cluster(pods, nodes).for_each(|object| write(&object)),
-        Shape::Realistic => realistic::generate(pods, nodes, &mut write),
-        Shape::SmallRealistic => realistic::generate_small(pods, nodes, &mut write),
-        Shape::Small => small::cluster(pods, nodes).for_each(|object| write(&object)),
-        Shape::Calling => small::calling_cluster(pods, nodes).for_each(|object| write(&object)),
-    }
+    shape.generate(pods, nodes, &mut write);
     written?;
     writeln!(file, "]}}")?;
     file.flush()

@@ -6,14 +6,12 @@
 
 mod cases;
 mod child;
-#[path = "../cluster/mod.rs"]
-mod cluster;
+mod fleet;
 mod inputs;
 mod peers;
-#[path = "../cluster/realistic/mod.rs"]
-mod realistic;
 mod repository;
-mod small;
+#[path = "../shapes/mod.rs"]
+mod shapes;
 mod table;
 
 use cases::{Bench, CASES};
@@ -37,6 +35,7 @@ fn main() -> ExitCode {
     for (name, case) in CASES {
         if selected.is_empty() || selected.iter().any(|prefix| name.starts_with(prefix)) {
             println!("{name}");
+            bench.runner.exit_code = 0;
             case(&mut bench);
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::cases::{Bench, CLUSTER};
 use crate::child::Runner;
-use crate::inputs::Shape;
+use crate::shapes::Shape;
 use std::time::Duration;
 use testkit::Cli;
 

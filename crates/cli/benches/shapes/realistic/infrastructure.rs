@@ -58,11 +58,12 @@ impl Cluster<'_> {
     }
 
     pub(super) fn namespace(&mut self, name: &str) {
-        self.add(value!({
-            "apiVersion": "v1", "kind": "Namespace",
-            "metadata": {"name": name, "labels": {"kubernetes.io/metadata.name": name}},
-            "spec": {"finalizers": ["kubernetes"]}, "status": {"phase": "Active"},
-        }));
+        self.add(namespace(name));
+        self.namespace_defaults(name);
+    }
+
+    /// Adds what the controllers create in every namespace.
+    pub(super) fn namespace_defaults(&mut self, name: &str) {
         self.add(value!({
             "apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default", "namespace": name},
         }));
@@ -148,6 +149,14 @@ impl Cluster<'_> {
     }
 }
 
+pub(super) fn namespace(name: &str) -> Value {
+    value!({
+        "apiVersion": "v1", "kind": "Namespace",
+        "metadata": {"name": name, "labels": {"kubernetes.io/metadata.name": name}},
+        "spec": {"finalizers": ["kubernetes"]}, "status": {"phase": "Active"},
+    })
+}
+
 pub(super) fn claim_spec() -> Value {
     value!({
         "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "20Gi"}},
@@ -178,7 +187,7 @@ fn definition(group: &str, kind: &str) -> Value {
     })
 }
 
-fn node(number: usize) -> Value {
+pub(super) fn node(number: usize) -> Value {
     let name = node_name(number);
     let labels = value!({
         "kubernetes.io/arch": "amd64", "kubernetes.io/os": "linux", "node.kubernetes.io/instance-type": "standard-32",

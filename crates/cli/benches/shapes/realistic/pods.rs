@@ -49,7 +49,7 @@ fn container(name: &str, repository: &str, [cpu, memory]: [&str; 2]) -> Value {
     })
 }
 
-fn probe(path: &str, period_seconds: i64) -> Value {
+pub(super) fn probe(path: &str, period_seconds: i64) -> Value {
     value!({
         "httpGet": {"path": path, "port": "http", "scheme": "HTTP"}, "periodSeconds": period_seconds,
         "timeoutSeconds": 2, "successThreshold": 1, "failureThreshold": 3,
@@ -121,7 +121,7 @@ fn admitted(mut spec: Value, token: &str) -> Value {
         "volumes",
         [value!({"name": token, "projected": {"defaultMode": 420, "sources": sources}})],
     );
-    if spec["tolerations"].is_null() {
+    if spec["tolerations"].items().iter().all(|toleration| !toleration["key"].is_null()) {
         let toleration = |key: &str| value!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 300});
         let keys = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
         spec = appended(spec, "tolerations", keys.map(toleration));

@@ -14,23 +14,7 @@ const REVISION: &str = "deployment.kubernetes.io/revision";
 impl Cluster<'_> {
     pub(super) fn deployment(&mut self, app: &App<'_>) {
         let template = spread(app, template(app));
-        let replicas = integer(app.replicas);
-        let condition = |kind: &str, reason: &str| value!({"type": kind, "status": "True", "reason": reason, "lastUpdateTime": CREATED, "lastTransitionTime": CREATED});
-        let conditions = value!([
-            condition("Available", "MinimumReplicasAvailable"),
-            condition("Progressing", "NewReplicaSetAvailable")
-        ]);
-        let strategy =
-            value!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
-        let deployment = self.add(
-            replicated(app, "Deployment", app.name, &template, replicas)
-                .with(&["metadata", "annotations", REVISION], "2")
-                .with(&["spec", "strategy"], strategy)
-                .with(&["spec", "progressDeadlineSeconds"], 600)
-                .with(&["spec", "revisionHistoryLimit"], 10)
-                .with(&["status", "updatedReplicas"], replicas)
-                .with(&["status", "conditions"], conditions),
-        );
+        let deployment = self.rolled_out_deployment(app, &template, "2");
         let previous = template.clone().with(&["metadata", "annotations", "checksum/config"], "previous");
         self.replica_set(app, &deployment, previous, "1", 0);
         let set = self.replica_set(app, &deployment, template, "2", app.replicas);
@@ -43,7 +27,28 @@ impl Cluster<'_> {
         self.surroundings(app, &pods);
     }
 
-    fn replica_set(
+    pub(super) fn rolled_out_deployment(&mut self, app: &App<'_>, template: &Value, revision: &str) -> Value {
+        let replicas = integer(app.replicas);
+        let condition = |kind: &str, reason: &str| value!({"type": kind, "status": "True", "reason": reason, "lastUpdateTime": CREATED, "lastTransitionTime": CREATED});
+        let conditions = value!([
+            condition("Available", "MinimumReplicasAvailable"),
+            condition("Progressing", "NewReplicaSetAvailable")
+        ]);
+        let strategy =
+            value!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
+
+        self.add(
+            replicated(app, "Deployment", app.name, template, replicas)
+                .with(&["metadata", "annotations", REVISION], revision)
+                .with(&["spec", "strategy"], strategy)
+                .with(&["spec", "progressDeadlineSeconds"], 600)
+                .with(&["spec", "revisionHistoryLimit"], 10)
+                .with(&["status", "updatedReplicas"], replicas)
+                .with(&["status", "conditions"], conditions),
+        )
+    }
+
+    pub(super) fn replica_set(
         &mut self,
         app: &App<'_>,
         owner: &Value,
@@ -186,7 +191,7 @@ impl Cluster<'_> {
         );
     }
 
-    fn service(&mut self, app: &App<'_>, pods: &[(Value, usize)]) {
+    pub(super) fn service(&mut self, app: &App<'_>, pods: &[(Value, usize)]) {
         let address = format!("10.96.{}.{}", app.number / 250 + 1, app.number % 250 + 1);
         let spec = value!({
             "type": "ClusterIP", "clusterIP": address.as_str(), "clusterIPs": [address], "selector": app.selector(),

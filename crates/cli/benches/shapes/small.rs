@@ -1,6 +1,6 @@
 //! Generates many Deployments of one pod in one namespace, where every selector could match every pod.
 
-use crate::cluster;
+use super::cluster;
 use object::{ObjectExt, Value, value};
 
 /// Returns nodes, and Deployments that each have a Service and a PDB.

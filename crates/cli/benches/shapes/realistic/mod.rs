@@ -3,7 +3,9 @@
 //! The same size always gives the same objects.
 
 mod infrastructure;
+pub(super) mod neighbors;
 mod pods;
+mod variety;
 mod workloads;
 
 use object::{ObjectExt, Value, value};
@@ -80,11 +82,15 @@ struct App<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Writes what every cluster has before its workloads.
-    fn begin(nodes: usize, output: &'a mut dyn FnMut(&Value)) -> Self {
+    fn empty(nodes: usize, output: &'a mut dyn FnMut(&Value)) -> Self {
         let pods_on = vec![0; nodes];
         let volumes_on = vec![Vec::new(); nodes];
-        let mut cluster = Self { output, objects: 0, pods_on, volumes_on, placed_in: [0; ZONES] };
+        Self { output, objects: 0, pods_on, volumes_on, placed_in: [0; ZONES] }
+    }
+
+    /// Writes what every cluster has before its workloads.
+    fn begin(nodes: usize, output: &'a mut dyn FnMut(&Value)) -> Self {
+        let mut cluster = Self::empty(nodes, output);
 
         cluster.infrastructure();
         cluster.daemon_set("log-agent");
