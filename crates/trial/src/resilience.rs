@@ -55,7 +55,9 @@ pub fn test_resilience(
     }
     report_left_out(&mut chapter, state.skipped());
 
-    let bystanders = &if simulates_every_pod { Bystanders::default() } else { Bystanders::of(&state) };
+    let whole = state.view();
+    let bystanders =
+        &if simulates_every_pod { Bystanders::default() } else { Bystanders::of(&state, &whole, parameters) };
     stalled_watch::test(&mut chapter, &state, bystanders, seed, managers);
     test_losses(&mut chapter, &state, bystanders, parameters, LossSelection::WithinBudget, seed);
     simulation::describe_stand_ins(&mut chapter, &state);

@@ -27,6 +27,8 @@ const BOUNDED: &str = "replicaset-pods-bounded";
 /// The start and end of the stall in `withstand.yaml`, in minutes.
 const STALL_FROM_MIN: f64 = 1.0;
 const STALL_TO_MIN: f64 = 13.0;
+/// How often the controller can create the missing pods during the stall, at one round in 5 minutes.
+const ROUNDS_MAX: usize = 3;
 
 /// The object that is scaled, and its ReplicaSet.
 struct ScaleTarget<'a> {
@@ -87,7 +89,7 @@ impl Stall<'_> {
 pub(crate) fn test(
     chapter: &mut Chapter,
     state: &InitialState,
-    bystanders: &Bystanders,
+    bystanders: &Bystanders<'_>,
     seed: u64,
     managers: ControllerManagerLookup<'_>,
 ) {
@@ -169,7 +171,7 @@ pub(crate) fn reproduce(
 fn stall_watch<'a>(
     chapter: &mut Chapter,
     state: &'a InitialState,
-    bystanders: &Bystanders,
+    bystanders: &Bystanders<'_>,
     seed: u64,
     managers: ControllerManagerLookup<'_>,
 ) -> Result<Stall<'a>, NotRun> {
@@ -182,7 +184,7 @@ fn stall_watch<'a>(
 
     let version = state.version();
     let manager = managers(version.into());
-    let state = &bystanders.leave_out(state, |deployment| *deployment == subject.scaled);
+    let state = &bystanders.for_scaling(state, &subject.scaled, ROUNDS_MAX * subject.replicas as usize);
     let runs = play(state, &subject, seed, manager.as_ref()).map_err(NotRun::Failed)?;
     let wanted = 2 * subject.replicas;
     if peak(&runs[1].result) < wanted as f64 {

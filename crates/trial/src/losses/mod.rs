@@ -16,6 +16,7 @@ mod screening;
 mod search;
 mod simulation;
 mod summary;
+mod without_room;
 mod workloads;
 
 pub use search::LossSelection;
@@ -39,7 +40,7 @@ struct Cluster<'a> {
     state: &'a InitialState,
     view: &'a View,
     /// The Deployments that the simulation of a loss may leave out.
-    bystanders: &'a Bystanders,
+    bystanders: &'a Bystanders<'a>,
     workloads: Workloads<'a>,
     control_plane: ControlPlane<'a>,
 }
@@ -51,7 +52,7 @@ type Losses<'a> = Result<Vec<Loss<'a>>, &'static str>;
 pub fn test_losses(
     chapter: &mut Chapter,
     state: &InitialState,
-    bystanders: &Bystanders,
+    bystanders: &Bystanders<'_>,
     parameters: &Parameters,
     selection: LossSelection,
     seed: u64,
@@ -61,9 +62,7 @@ pub fn test_losses(
     let state = &state.clone().with_start_times(start_times.iter().copied());
     let workloads = Workloads::of(view, &start_times);
 
-    // The user's rules can be about any object.
     let has_rules = !parameters.rules().is_empty();
-    let bystanders = if has_rules { &Bystanders::default() } else { bystanders };
     let cluster = &Cluster { state, view, bystanders, workloads, control_plane: ControlPlane::of(view) };
 
     let kinds = [

@@ -4,6 +4,7 @@ use super::Cluster;
 use super::effect::{Effect, Obstacle};
 use super::loss::{Kind, Loss, NODE_DELETED, is_in_cloud, taint_delay};
 use super::roles;
+use super::without_room::WithoutRoom;
 use super::workloads::WorkloadId;
 use controlplane::constants::{FORCE_DETACH, NODE_MONITOR_GRACE, POD_GC_QUARANTINE};
 use controlplane::scheduler::{DryRun, cannot_judge, tolerates};
@@ -25,6 +26,8 @@ pub(super) struct Prediction {
     pub(super) control_plane: Option<String>,
     /// Whether the other nodes are so full that the result may depend on the order in which pods are scheduled.
     pub(super) is_tight: bool,
+    /// Whether a pod that did get a node took the last room for one like it.
+    pub(super) is_contended: bool,
 }
 
 pub(super) struct Screening<'a> {
@@ -32,6 +35,7 @@ pub(super) struct Screening<'a> {
     scheduler: DryRun,
     /// Whether the current loss leaves a node that satisfies the node affinity of a PV, by that affinity as JSON.
     reachable: BTreeMap<String, bool>,
+    without_room: WithoutRoom<'a>,
 }
 
 impl<'a> Screening<'a> {
@@ -42,18 +46,28 @@ impl<'a> Screening<'a> {
         for pod in cluster.view.list("pods").filter(|pod| pod.is_deleting()) {
             scheduler.remove_pod(pod);
         }
-        Self { cluster, scheduler, reachable: BTreeMap::new() }
+        Self { cluster, scheduler, reachable: BTreeMap::new(), without_room: WithoutRoom::new(cluster.view) }
     }
 
     pub(super) fn predict(&mut self, loss: &Loss<'_>) -> Prediction {
         if let Some(reason) = self.cluster.control_plane.stops_without(&loss.nodes) {
             let effects =
                 loss.pods.keys().map(|id| self.effect(loss, *id, &[], Some(Obstacle::ControlPlane)));
-            return Prediction { effects: effects.collect(), control_plane: Some(reason), is_tight: false };
+            return Prediction {
+                effects: effects.collect(),
+                control_plane: Some(reason),
+                is_tight: false,
+                is_contended: false,
+            };
         }
         if loss.kind == Kind::Webhook {
             let effects = loss.pods.keys().map(|id| self.restart(loss, *id));
-            return Prediction { effects: effects.collect(), control_plane: None, is_tight: false };
+            return Prediction {
+                effects: effects.collect(),
+                control_plane: None,
+                is_tight: false,
+                is_contended: false,
+            };
         }
 
         // Removing a Node is costly, and matters only if it would hold back a spread constraint as an empty domain.
@@ -84,6 +98,7 @@ impl<'a> Screening<'a> {
         let Cluster { view, workloads, .. } = self.cluster;
         self.cut_power(loss, removes_nodes);
         self.reachable.clear();
+        self.without_room.clear();
 
         // The node controller taints the nodes of a zone one after the other.
         let turns: BTreeMap<&str, usize> =
@@ -117,6 +132,7 @@ impl<'a> Screening<'a> {
 
         let lacks_room = effects.iter().any(|effect| effect.obstacle == Some(Obstacle::Capacity));
         let is_tight = lacks_room || !self.has_margin(&placed);
+        let is_contended = is_tight && placed.iter().any(|pod| self.scheduler.lacks_room(pod));
 
         for pod in &placed {
             self.scheduler.remove_pod(pod);
@@ -129,7 +145,7 @@ impl<'a> Screening<'a> {
         }
 
         effects.order_by_key(|effect| effect.workload);
-        Prediction { effects, control_plane: None, is_tight }
+        Prediction { effects, control_plane: None, is_tight, is_contended }
     }
 
     fn cut_power(&mut self, loss: &Loss<'_>, removes_nodes: bool) {
@@ -180,7 +196,7 @@ impl<'a> Screening<'a> {
             return Err(self.without_volumes(replacement));
         }
 
-        let Ok(target) = self.scheduler.place(&replacement) else {
+        let Some(target) = self.find_node(&replacement) else {
             // Releasing the old pod would not help if its replacement could run nowhere else.
             return Err(match (self.diagnose(&replacement), delay) {
                 (Obstacle::Capacity | Obstacle::Spread, Err(held)) => held,
@@ -194,6 +210,18 @@ impl<'a> Screening<'a> {
         Ok((replacement, delay))
     }
 
+    fn find_node(&mut self, pod: &Value) -> Option<String> {
+        if self.without_room.covers(pod) {
+            return None;
+        }
+
+        let node = self.scheduler.find_node(pod);
+        if node.is_none() && self.scheduler.lacks_room(pod) {
+            self.without_room.add(pod);
+        }
+        node
+    }
+
     /// Finds what keeps a pod from every node, by dropping its demands one after the other.
     fn diagnose(&mut self, pod: &Value) -> Obstacle {
         let mut pod = pod.clone();
@@ -203,18 +231,18 @@ impl<'a> Screening<'a> {
 
         // A node can still be at its limit of pods or volumes. The lost nodes are rejected earlier, for their taint.
         let limits = [Rejection::Resources, Rejection::VolumeCount];
-        if self.scheduler.place(&pod).is_ok() || self.scheduler.is_rejected_for(&pod, &limits) {
+        if self.scheduler.find_node(&pod).is_some() || self.scheduler.is_rejected_for(&pod, &limits) {
             return Obstacle::Capacity;
         }
 
         remove_spread(&mut pod);
-        if self.scheduler.place(&pod).is_ok() { Obstacle::Spread } else { self.without_volumes(pod) }
+        if self.scheduler.find_node(&pod).is_some() { Obstacle::Spread } else { self.without_volumes(pod) }
     }
 
     /// Tells whether its volumes or its own choice of nodes keep a pod from every node, if nothing else does.
     fn without_volumes(&mut self, mut pod: Value) -> Obstacle {
         pod.remove(&["spec", "volumes"]);
-        if self.scheduler.place(&pod).is_ok() { Obstacle::Volume } else { Obstacle::NoOtherNode }
+        if self.scheduler.find_node(&pod).is_some() { Obstacle::Volume } else { Obstacle::NoOtherNode }
     }
 
     /// Returns whether a pod has a PV that only the `lost` nodes can use.
@@ -243,7 +271,7 @@ impl<'a> Screening<'a> {
             largest.is_none_or(|(pod, _)| {
                 let mut another = pod.clone();
                 another.remove(&["spec", "nodeName"]);
-                self.scheduler.place(&another).is_ok() || self.diagnose(&another) != Obstacle::Capacity
+                self.scheduler.find_node(&another).is_some() || self.diagnose(&another) != Obstacle::Capacity
             })
         })
     }

@@ -8,6 +8,7 @@ use super::screening::Screening;
 use super::{Cluster, simulation};
 use controlplane::RejectedWrites;
 use object::OrderBy;
+use report::ObjectRef;
 use scenario::InitialState;
 use scenario::simulation::{SimulationError, run_idle};
 use std::cmp::Reverse;
@@ -85,6 +86,8 @@ pub(super) struct Search<'a> {
     rejected_writes: BTreeMap<usize, RejectedWrites>,
     /// The copy after a run without a loss. It is only made when it is needed.
     control: Option<View>,
+    /// The bystanders that this run had.
+    in_control: BTreeSet<&'a ObjectRef>,
 }
 
 impl<'a> Search<'a> {
@@ -117,6 +120,7 @@ impl<'a> Search<'a> {
             simulated: BTreeMap::new(),
             rejected_writes: BTreeMap::new(),
             control: None,
+            in_control: BTreeSet::new(),
         }
     }
 
@@ -286,9 +290,20 @@ impl<'a> Search<'a> {
             return Ok(());
         }
 
+        let Cluster { state, bystanders, workloads, .. } = self.cluster;
+        for effect in effects.iter().filter(|effect| is_unexpected(effect)) {
+            let name = &workloads.all[effect.workload].name;
+            if bystanders.contains(name) && self.in_control.insert(name) {
+                self.control = None;
+            }
+        }
+
         let control = match &mut self.control {
             Some(control) => control,
-            none => none.insert(run_idle(self.cluster.state, length, self.seed)?.view()),
+            none => {
+                let state = bystanders.leave_out(state, |name| self.in_control.contains(name));
+                none.insert(run_idle(&state, length, self.seed)?.view())
+            }
         };
         let ready = simulation::count_ready(self.cluster, control);
 

@@ -60,11 +60,12 @@ pub(super) fn run(
 ) -> Result<InitialState, SimulationError> {
     let stays =
         |name: &ObjectRef| cluster.workloads.find(name).is_none_or(|id| !sample.left_out.contains(&id));
+    let state = cluster.bystanders.leave_out(cluster.state, stays);
     let state = match loss.kind {
-        Kind::Node => cluster.bystanders.leave_out(cluster.state, stays),
-        Kind::Zone => cluster.bystanders.leave_out(cluster.state, stays).without_zone(loss.name),
+        Kind::Node => state,
+        Kind::Zone => state.without_zone(loss.name),
         // Deleting the pods one by one would let the last of them approve the replacement of the first.
-        Kind::Webhook => cluster.state.only(|object| {
+        Kind::Webhook => state.only(|object| {
             let is_lost =
                 || workload_id(cluster, cluster.view, object).is_some_and(|id| loss.pods.contains_key(&id));
             object.kind() != "Pod" || !is_lost()

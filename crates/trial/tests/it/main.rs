@@ -6,5 +6,6 @@ mod harm;
 mod losses;
 mod new_manifests;
 mod references;
+mod room;
 mod sampling;
 mod stand_ins;

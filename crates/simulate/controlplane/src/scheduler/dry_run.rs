@@ -8,7 +8,7 @@ use object::{ObjectExt, Value};
 use schema::KubernetesVersion;
 use store::{Indexes, Snapshot};
 use view::placement::{
-    ObjectLookup, PreFilter, Profile, Reasons, Rejection, SchedulerCache, VolumeView, scores,
+    ObjectLookup, PreFilter, Profile, Reasons, Rejection, SchedulerCache, VolumeView, accepts, scores,
 };
 
 /// How many feasible nodes are scored for one pod.
@@ -75,21 +75,32 @@ impl DryRun {
     /// Returns the best of a few feasible nodes for a pod without `nodeName`, or else the scheduler's reasons, such as
     /// `2 Insufficient cpu`. The pod is not added.
     pub fn place(&mut self, pod: &Value) -> Result<String, String> {
+        self.find_node(pod).ok_or_else(|| self.rejections(pod))
+    }
+
+    /// Like [`Self::place`], without the cost of the reasons.
+    pub fn find_node(&mut self, pod: &Value) -> Option<String> {
         let mut start = self.next_start;
         let best = self.with_filter(pod, |filter| {
             let feasible = order::search(&self.cache, &mut start, SCORED_MAX, |node| {
                 filter.matches(node) && filter.check(node).is_ok()
             });
             if feasible.is_empty() {
-                return Err(self.explain(filter));
+                return None;
             }
 
             let scores = scores(filter, &feasible, || None);
-            Ok(feasible[order::top(&scores)].name().to_owned())
+            Some(feasible[order::top(&scores)].name().to_owned())
         });
 
         self.next_start = start;
-        best?
+        best.ok()?
+    }
+
+    /// Returns whether every node whose labels and taints suit a pod lacks the resources for it.
+    pub fn lacks_room(&self, pod: &Value) -> bool {
+        let requests = self.cache.requests(pod);
+        !self.cache.entries().iter().any(|info| info.has_room_for(&requests) && accepts(&info.node, pod))
     }
 
     /// Returns whether a pod passes all filters on a node.

@@ -339,6 +339,12 @@ impl InitialState {
         some
     }
 
+    /// Replaces some stored objects, without validating them.
+    #[must_use]
+    pub fn with_changed(self, objects: &[Value]) -> Self {
+        Self { stored: with_objects(self.stored, self.version, objects), ..self }
+    }
+
     /// Sets the kubelet version of some nodes.
     #[must_use]
     pub(crate) fn with_kubelets<'a>(
@@ -355,7 +361,7 @@ impl InitialState {
             )
         });
         let upgraded: Vec<Value> = upgraded.collect();
-        Self { stored: with_objects(self.stored, self.version, &upgraded), ..self }
+        self.with_changed(&upgraded)
     }
 
     /// Returns how many nodes were generated because the input had none.

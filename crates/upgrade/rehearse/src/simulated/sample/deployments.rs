@@ -1,6 +1,6 @@
-//! Finds the Deployments whose pods can go to many nodes, and on which nothing else in the copy depends.
+//! Finds the Deployments whose pods are not tied to their nodes, and on which nothing else in the copy depends.
 
-use super::room::{HOSTNAME, Room, hard_constraints};
+use super::room::hard_constraints;
 use crate::smoke_tests::choice;
 use object::{CollectMap, ObjectExt, Selector, Value};
 use scenario::InitialState;
@@ -23,8 +23,8 @@ pub(super) struct Deployment<'a> {
     pub(super) autoscaler: Option<&'a Value>,
 }
 
-/// Returns the Deployments whose absence from the copy changes nothing for the others, whichever wave of `room` is down.
-pub(super) fn unconstrained<'a>(copy: &InitialState, whole: &'a View, room: &Room) -> Vec<Deployment<'a>> {
+/// Returns the Deployments whose absence from the copy changes nothing for the others, apart from the room that they take.
+pub(super) fn unconstrained<'a>(copy: &InitialState, whole: &'a View) -> Vec<Deployment<'a>> {
     let shared = shared_owners(whole);
     let extensions = choice::api_extensions(whole);
 
@@ -51,7 +51,7 @@ pub(super) fn unconstrained<'a>(copy: &InitialState, whole: &'a View, room: &Roo
         };
         if shared.contains(set.uid())
             || is_tied_to_stand_ins(copy, pods[0])
-            || !can_move(whole, set, &pods, room)
+            || !can_move(whole, set, &pods)
             || !autoscaler.is_none_or(keeps_size)
         {
             return None;
@@ -133,8 +133,8 @@ fn settled_pods<'a>(whole: &'a View, deployment: &'a Value) -> Option<(&'a Value
         .then_some((set, pods))
 }
 
-/// Returns whether the pods of a ReplicaSet and their replacements can go to many nodes, all of which have room.
-fn can_move(whole: &View, set: &Value, pods: &[&Value], room: &Room) -> bool {
+/// Returns whether the pods of a ReplicaSet and their replacements are free to go to the same nodes.
+fn can_move(whole: &View, set: &Value, pods: &[&Value]) -> bool {
     let template = &set["spec"]["template"];
     let is_on_ready_node = |pod: &&Value| {
         whole.get("nodes", "", pod.node_name()).is_some_and(|node| node.is_ready() && !is_virtual_node(node))
@@ -143,10 +143,6 @@ fn can_move(whole: &View, set: &Value, pods: &[&Value], room: &Room) -> bool {
     if !template["spec"]["nodeName"].is_empty() || !pods.iter().chain([&template]).all(is_free) {
         return false;
     }
-
-    // A pod that avoids the nodes of the others needs more nodes to choose from.
-    let avoids_nodes = hard_constraints(&template["spec"]).any(|term| term["topologyKey"] == HOSTNAME);
-    let needed = if avoids_nodes { 2 * pods.len() } else { 1 };
 
     // A webhook may have let the running pod go where a pod of the template cannot.
     let has_same = |path: &[&str]| template["spec"].at(path) == pods[0]["spec"].at(path);
@@ -159,7 +155,6 @@ fn can_move(whole: &View, set: &Value, pods: &[&Value], room: &Room) -> bool {
         && has_same(&["affinity", "nodeAffinity"])
         && tolerates_same
         && pods.iter().all(is_on_ready_node)
-        && room.nodes_for(pods[0]).is_some_and(|nodes| nodes >= needed)
 }
 
 fn is_tied(spec: &Value) -> bool {
