@@ -119,7 +119,7 @@ pub use relay::{
 pub use reorder::{Ordering, Reorder};
 pub use server::EVENTS_UNREAD_MAX;
 pub use stand_ins::{
-    Duty, LimitedPolicy, NodeImages, Operator, PolicyNeed, Presence, StandIn, StandIns,
+    Duty, LimitedPolicy, NodeImages, Operator, PolicyNeed, Presence, Preview, StandIn, StandIns,
     WEBHOOK_CONFIGURATIONS,
 };
 pub use traffic::{LOAD_AGENT, Traffic, TrafficGenerator};

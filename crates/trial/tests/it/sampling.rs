@@ -1,9 +1,12 @@
 //! Compares the trial of a sample with that of every pod, on generated clusters with planted problems.
 
-use crate::losses::{HOST, ZONE, deployment, node, one_per_node, service, start, with_volume};
+use crate::losses::{
+    HOST, ZONE, deployment, node, one_per_node, preferring, service, start, with_volume, workload,
+};
 use object::{ObjectExt, Value, value};
 use rehearse::Plan;
-use report::{Chapter, Finding};
+use report::claims::ClaimResult;
+use report::{Basis, Chapter, Finding};
 use std::collections::BTreeSet;
 use testkit::Random;
 use view::View;
@@ -68,19 +71,30 @@ fn findings(chapters: &[Chapter]) -> BTreeSet<String> {
     chapters.iter().flat_map(Chapter::all_findings).flat_map(describe).collect()
 }
 
-/// Asserts that both simulations have the same findings, among them the `planted` ones. Returns what the report says
-/// about the sample.
+/// Returns the chapters of an upgrade.
+fn upgrade(view: &View, simulates_every_pod: bool) -> Vec<Chapter> {
+    let plan = Plan { simulates_every_pod, ..Plan::new(view, Some("1.36"), "1.37").unwrap() };
+    rehearse::rehearse(view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters
+}
+
+/// Returns the names of the Services and workloads that can be down by chance.
+fn possibly_down(chapters: &[Chapter]) -> BTreeSet<String> {
+    let possible = chapters[0].findings.iter().filter(|finding| finding.subject.starts_with("possible"));
+    possible.flat_map(|finding| &finding.affected).map(ToString::to_string).collect()
+}
+
+/// Asserts that a sample has the findings of the full simulation, among them the `planted` ones, and adds only what can happen
+/// by chance. Returns what the report says about the sample.
 #[track_caller]
 fn check(view: &View, planted: &[&str]) -> String {
     let [by_default, in_full] = [false, true].map(|simulates_every_pod| {
-        let plan = Plan { simulates_every_pod, ..Plan::new(view, Some("1.36"), "1.37").unwrap() };
-        let mut chapters = rehearse::rehearse(view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
+        let mut chapters = upgrade(view, simulates_every_pod);
 
         let copy = scenario::simulation::import(view);
         chapters.push(trial::test_resilience(
             view,
             &copy,
-            &plan.parameters,
+            &rules::Parameters::default(),
             1,
             &|_| None,
             simulates_every_pod,
@@ -89,7 +103,15 @@ fn check(view: &View, planted: &[&str]) -> String {
     });
 
     let found = findings(&by_default);
-    assert_eq!(found, findings(&in_full));
+    let expected = findings(&in_full);
+    assert_eq!(&expected - &found, BTreeSet::new(), "missed");
+
+    let possible = possibly_down(&by_default);
+    for added in found.difference(&expected) {
+        let is_chance =
+            added.starts_with("warn UPGRADE_") && possible.iter().any(|object| added.ends_with(object));
+        assert!(is_chance, "only the sample has {added}");
+    }
     for finding in planted {
         assert!(found.contains(*finding), "{finding} is not among {found:#?}");
     }
@@ -102,7 +124,7 @@ fn check(view: &View, planted: &[&str]) -> String {
 
     let settled = |chapters: &[Chapter]| {
         let claims = chapters[..2].iter().flat_map(|chapter| chapter.claims.as_ref().unwrap().iter());
-        claims.map(|claim| claim.result().map(report::claims::ClaimResult::is_lasting)).collect::<Vec<_>>()
+        claims.map(|claim| claim.result().map(ClaimResult::is_lasting)).collect::<Vec<_>>()
     };
     assert_eq!(settled(&by_default), settled(&in_full));
 
@@ -148,35 +170,147 @@ fn a_sample_finds_the_blocked_drains_and_outages_of_the_full_simulation() {
             "warn UPGRADE_WORKLOAD_DOWN Deployment shop/worker-3",
         ];
         let note = check(&view, &expected);
-        assert!(note.contains("It left out"), "seed {seed}: {note}");
+        assert!(note.contains("It left out") && !note.contains("repeated"), "seed {seed}: {note}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_pod_is_simulated_if_the_pods_of_a_representative_are_rejected() {
+fn deployments_whose_new_pods_are_rejected_or_never_start_stay_in_the_sample() {
     let account = value!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "gone", "namespace": "shop"}});
     let users = triplets("orphan", &value!({"serviceAccountName": "gone"}), |name| {
         vec![service(name), budget(name, name, 1)]
     });
 
-    let objects = [generate(2, 64), users, vec![account]].concat();
-    let view = running(objects, |object| (object.name() != "gone").then(|| object.clone()));
+    let protect = |name: &str| vec![service(name), budget(name, name, 1)];
+    let init = value!([{"name": "init", "image": "init", "command": ["sh", "-c", "exit 1"]}]);
+    let others = ["denied", "pinned", "stuck"].map(|name| triplets(name, &Value::map(), protect));
 
-    let expected =
-        [0, 1, 2].map(|number| format!("fail UPGRADE_DRAIN_BLOCKED Deployment shop/orphan-{number}"));
-    let note = check(&view, &expected.each_ref().map(String::as_str));
-    assert!(note.contains("repeated with every pod, because Deployment shop/orphan-"), "{note}");
+    let view = running([generate(2, 64), users, others.concat(), vec![account]].concat(), |object| {
+        if object.name().starts_with("stuck-") && matches!(object.kind(), "Deployment" | "ReplicaSet") {
+            return Some(object.clone().with(&["spec", "template", "spec", "initContainers"], &init));
+        }
+        (object.name() != "gone").then(|| object.clone())
+    });
+
+    // A dry run shows the first policy, but not the second.
+    let pinned =
+        value!({"matchExpressions": [{"key": "app", "operator": "In", "values": ["pinned-0", "pinned-1"]}]});
+    let policies = [
+        policy("images", "CREATE", "!object.spec.containers[0].image.startsWith('denied')", &Value::map()),
+        policy("deletions", "DELETE", "false", &pinned),
+    ];
+    let view = extended(&view, policies.concat());
+
+    let mut expected = Vec::new();
+    for name in ["denied", "orphan", "stuck"] {
+        expected.extend(
+            (0..3).map(|number| format!("fail UPGRADE_DRAIN_BLOCKED Deployment shop/{name}-{number}")),
+        );
+    }
+    let note = check(&view, &expected.iter().map(String::as_str).collect::<Vec<_>>());
+    assert!(note.contains("It left out") && !note.contains("repeated"), "{note}");
+}
+
+fn extended(view: &View, more: Vec<Value>) -> View {
+    View::from_objects(view.snapshot().iter().map(|(_, object)| object.clone()).chain(more), view.now())
+}
+
+fn rules_for_pods(operation: &str) -> Value {
+    value!([{"apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": [operation]}])
+}
+
+/// Returns a ValidatingAdmissionPolicy for some pods, with its binding.
+fn policy(name: &str, operation: &str, expression: &str, selector: &Value) -> [Value; 2] {
+    let object = |kind: &str, spec: Value| value!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": name}, "spec": spec});
+    let constraints = value!({"resourceRules": rules_for_pods(operation), "objectSelector": selector});
+
+    [
+        object(
+            "ValidatingAdmissionPolicy",
+            value!({"matchConstraints": constraints, "validations": [{"expression": expression}]}),
+        ),
+        object(
+            "ValidatingAdmissionPolicyBinding",
+            value!({"policyName": name, "validationActions": ["Deny"]}),
+        ),
+    ]
 }
 
 #[test]
 #[ignore = "slow"]
-fn every_pod_is_simulated_if_there_is_little_room() {
-    let view = running(generate(3, 22), |object| Some(object.clone()));
-    let plan = Plan::new(&view, Some("1.36"), "1.37").unwrap();
+fn a_webhook_that_stays_down_puts_back_only_the_deployments_that_it_selects() {
+    let selected = value!(["hook", "guarded-0", "guarded-1", "guarded-2"]);
+    let configuration = value!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "hook"},
+        "webhooks": [{
+            "name": "hook.example.com", "failurePolicy": "Fail", "sideEffects": "None", "admissionReviewVersions": ["v1"],
+            "clientConfig": {"service": {"namespace": "shop", "name": "hook"}}, "rules": rules_for_pods("CREATE"),
+            "objectSelector": {"matchExpressions": [{"key": "app", "operator": "In", "values": selected}]},
+        }],
+    });
 
-    let chapters = rehearse::rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
-    assert!(about_sample(&chapters).contains("little room"), "{}", about_sample(&chapters));
+    // The webhook must admit its own replacement, and its zone is drained first.
+    let hook = vec![deployment("hook", 1, preferring(ZONE, "a")), service("hook")];
+    let guarded = triplets("guarded", &preferring(ZONE, "c"), |name| vec![service(name)]);
+    let view = running([generate(4, 64), hook, guarded].concat(), |object| Some(object.clone()));
+    let chapters = upgrade(&extended(&view, vec![configuration]), false);
+
+    let found = findings(&chapters);
+    for number in 0..3 {
+        assert!(
+            found.contains(&format!("fail UPGRADE_SERVICE_SILENT Service shop/guarded-{number}")),
+            "{found:#?}"
+        );
+    }
+    let note = about_sample(&chapters);
+    assert!(note.contains("It left out") && note.contains("more Deployment"), "{note}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn unlike_deployments_are_left_out_and_the_unprotected_ones_can_be_down() {
+    let mut objects: Vec<Value> = (0..24).map(|at| node(&format!("a{at}"), 64)).collect();
+    for number in 0..45_i64 {
+        let name = format!("app-{number}");
+        let spec =
+            value!({"securityContext": {"runAsUser": number}, "terminationGracePeriodSeconds": number});
+        objects.extend([deployment(&name, 8, spec), service(&name)]);
+    }
+    objects.extend([
+        budget("app-0", "app-0", 1),
+        budget("app-1", "app-1", 8),
+        deployment("apart", 8, one_per_node("apart")),
+        deployment("worker", 8, Value::map()),
+        workload("StatefulSet", "voters", 5, Value::map()),
+    ]);
+
+    let chapters = upgrade(&running(objects, |object| Some(object.clone())), false);
+    assert!(about_sample(&chapters).contains("It left out"), "{}", about_sample(&chapters));
+
+    let mut expected: BTreeSet<String> = (1..45).map(|number| format!("Service shop/app-{number}")).collect();
+    expected.extend(["Deployment shop/worker", "StatefulSet shop/voters"].map(String::from));
+    assert_eq!(possibly_down(&chapters), expected);
+
+    let finding = chapters[0].findings.iter().find(|finding| finding.subject == "possible warn").unwrap();
+    assert!(finding.title.starts_with("can be down") && finding.remedy[0].contains("PDB"), "{finding:?}");
+    assert_eq!(finding.basis, Some(Basis::LookedUp));
+
+    let has_condition = |name: &str| {
+        let mut claims = chapters[0].claims.as_ref().unwrap().iter();
+        !claims.find(|claim| claim.object.name == name).unwrap().assumptions.is_empty()
+    };
+    assert!(has_condition("app-2") && !has_condition("app-0"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cluster_with_little_room_has_the_findings_of_the_full_simulation() {
+    let view = running(generate(3, 22), |object| Some(object.clone()));
+    let [by_default, in_full] = [false, true].map(|simulates_every_pod| upgrade(&view, simulates_every_pod));
+
+    assert_eq!(&findings(&in_full) - &findings(&by_default), BTreeSet::new());
+    assert_eq!(by_default[0].outcome, in_full[0].outcome);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::{Downtime, DurationRange, codes};
 use object::OrderBy;
-use report::{Code, Finding, Impact, ObjectRef, Outcome};
+use report::{Basis, Code, Finding, Impact, ObjectRef, Outcome};
 use rules::ProviderObjects;
 use rules::calls::CallGraph;
 use rules::harm::{Availability, Harm, Outage, Recovery, Subject};
@@ -73,6 +73,16 @@ pub(crate) fn lasting(subjects: impl Iterator<Item = Subject>, now: &View) -> Ve
 
 /// Returns the findings for some downtimes. A workload that stays down is left out if a failure among `others` says why.
 pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View) -> Vec<Finding> {
+    findings_of_sample(downtimes, others, view, view)
+}
+
+/// Like [`findings`], if `view` may lack some workloads of the `whole` cluster.
+pub(crate) fn findings_of_sample(
+    downtimes: Vec<Downtime>,
+    others: &[Finding],
+    view: &View,
+    whole: &View,
+) -> Vec<Finding> {
     // A blocked drain says nothing about the pods that were evicted.
     let failures =
         others.iter().filter(|it| it.outcome == Outcome::Fail && it.code != codes::UPGRADE_DRAIN_BLOCKED);
@@ -86,21 +96,16 @@ pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View
         explained.extend(pods.into_iter().map(|pod| rules::workload_of(view, pod)));
     }
 
-    let provider = LazyCell::new(|| ProviderObjects::of(view));
+    let provider = LazyCell::new(|| ProviderObjects::of(whole));
     let mut groups: BTreeMap<Group, Vec<Downtime>> = BTreeMap::new();
     for downtime in downtimes {
-        let group = Group {
-            is_workload: !downtime.subject.is_service(),
-            is_lasting: !downtime.recovers,
-            harm: downtime.harm,
-            is_of_provider: downtime.recovers && provider.may_be_down(&downtime.subject.object),
-        };
+        let group = Group::of(&downtime, &provider);
         if !(group.is_workload && group.is_lasting && explained.contains(&downtime.subject.object)) {
             groups.entry(group).or_default().push(downtime);
         }
     }
 
-    let graph = LazyCell::new(|| CallGraph::of(view));
+    let graph = LazyCell::new(|| CallGraph::of(whole));
     let mut findings = Vec::new();
     for (group, downtimes) in groups {
         let mut finding = group.finding(&downtimes);
@@ -114,7 +119,46 @@ pub(crate) fn findings(downtimes: Vec<Downtime>, others: &[Finding], view: &View
     findings
 }
 
+/// Returns the findings for downtimes that can happen, but that no simulation has shown.
+pub(crate) fn possible_findings(downtimes: Vec<Downtime>, provider: &ProviderObjects) -> Vec<Finding> {
+    let mut groups: BTreeMap<Group, Vec<Downtime>> = BTreeMap::new();
+    for downtime in downtimes {
+        groups.entry(Group::of(&downtime, provider)).or_default().push(downtime);
+    }
+
+    groups.into_iter().map(|(group, downtimes)| group.possible_finding(&downtimes)).collect()
+}
+
 impl Group {
+    fn of(downtime: &Downtime, provider: &ProviderObjects) -> Self {
+        Self {
+            is_workload: !downtime.subject.is_service(),
+            is_lasting: !downtime.recovers,
+            harm: downtime.harm,
+            is_of_provider: downtime.recovers && provider.may_be_down(&downtime.subject.object),
+        }
+    }
+
+    fn possible_finding(self, downtimes: &[Downtime]) -> Finding {
+        let mut finding = self.finding(downtimes);
+
+        let state = if self.harm == Harm::Down { "be down" } else { "lose its majority" };
+        let names = downtimes.iter().map(|downtime| downtime.subject.object.full_name());
+        finding.title = format!(
+            "can {state} during the upgrade, if its pods are evicted together: {}",
+            report::first_items(names, NAMED_MAX).join(", ")
+        );
+        finding.remedy = vec!["add a PDB with maxUnavailable: 1, and run at least 2 replicas".to_owned()];
+        finding.impact = finding.impact.and(Some(Impact::AtRisk));
+        finding.basis = Some(Basis::LookedUp);
+
+        let subject = finding.subject.clone();
+        finding.about(["possible", subject.as_str()]).because(
+            "no PDB keeps enough pods running, and new pods may land on nodes that are drained together later; \
+             this depends on the scheduler and was not simulated",
+        )
+    }
+
     fn finding(self, downtimes: &[Downtime]) -> Finding {
         let outcome = if self.is_lasting { Outcome::Fail } else { Outcome::Warn };
         let new = |code, state| {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// How long the pull of an image that the node does not have takes.
 const PULL_MIN: Duration = Duration::from_millis(800);
-const PULL_MAX: Duration = Duration::from_secs(4);
+pub(crate) const PULL_MAX: Duration = Duration::from_secs(4);
 /// First and longest delay of ImagePullBackOff.
 const PULL_PAUSE_MIN: Duration = Duration::from_secs(10);
 const PULL_PAUSE_MAX: Duration = Duration::from_secs(300);
@@ -102,7 +102,7 @@ impl PodWorker {
 }
 
 /// Validates an image name and returns the kubelet's error message, if any.
-fn name_error(image: &str) -> Option<String> {
+pub(crate) fn name_error(image: &str) -> Option<String> {
     let error = reference_error(image)?;
     Some(format!("Failed to apply default image tag {image:?}: couldn't parse image name {image:?}: {error}"))
 }

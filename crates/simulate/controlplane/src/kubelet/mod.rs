@@ -20,6 +20,7 @@ mod worker;
 
 pub(crate) use addresses::PodAddresses;
 pub(crate) use dormant::InitialPods;
+pub(crate) use image::{PULL_MAX, name_error};
 pub(crate) use steady::socket_of;
 pub use worker::pre_stop_duration;
 

@@ -14,6 +14,7 @@ mod leases;
 mod node_images;
 mod owners;
 mod policies;
+mod preview;
 mod readiness;
 mod roles;
 mod start;
@@ -22,6 +23,7 @@ pub use duties::Duty;
 pub(crate) use images::ObservedImages;
 pub use node_images::NodeImages;
 pub use policies::{LimitedPolicy, PolicyNeed};
+pub use preview::Preview;
 pub(crate) use readiness::{OPERATOR_POLL, can_act};
 pub use view::operators::{Operator, Presence, WEBHOOK_CONFIGURATIONS};
 

@@ -8,6 +8,7 @@ use crate::machinery::Transport;
 use crate::observed_behaviour::infer_behaviours_after_init;
 use object::{ObjectExt, Value};
 use std::sync::Arc;
+use store::Snapshot;
 
 impl StandIns {
     /// Starts the stand-in that creates the PVCs of generic ephemeral volumes, if one of the `new` objects will need it.
@@ -21,6 +22,19 @@ impl StandIns {
                 self.namespaces.entry(object.namespace().into()).or_default();
             }
         }
+    }
+
+    /// Returns how the containers of a copy behave.
+    pub(super) fn behaviours(&self, state: &Snapshot) -> Behaviours {
+        let running = self.running.iter().map(|target| (target.clone(), Behaviour::default()));
+        let mut behaviours = Behaviours::for_copy(self.images.clone());
+
+        // Observed behaviour is matched by image. A completed init container must not make a container with
+        // the same image exit, too.
+        for (target, behaviour) in running.chain(infer_behaviours_after_init(state.list("pods", None))) {
+            behaviours.add(target, behaviour);
+        }
+        behaviours
     }
 
     /// Adapts the configuration of the cluster that the stand-ins will run in.
@@ -45,15 +59,7 @@ impl Cluster {
     /// If the cluster already has stand-ins.
     pub fn start_stand_ins(&self, stand_ins: Arc<StandIns>) {
         self.world.stand_ins.set(stand_ins.clone()).expect("a cluster has one set of stand-ins");
-        // Observed behaviour is matched by image. A completed init container must not make a container with
-        // the same image exit, too.
-        let state = self.world.snapshot();
-        let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
-        let mut behaviours = Behaviours::for_copy(stand_ins.images.clone());
-        for (target, behaviour) in running.chain(infer_behaviours_after_init(state.list("pods", None))) {
-            behaviours.add(target, behaviour);
-        }
-        self.world.behaviours.replace(behaviours);
+        self.world.behaviours.replace(stand_ins.behaviours(&self.world.snapshot()));
         let servers: std::rc::Rc<[String]> = self.servers().into();
         if stand_ins.is_served() && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
             let servers = servers.clone();

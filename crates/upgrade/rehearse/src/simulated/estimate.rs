@@ -5,7 +5,7 @@
 
 use super::durations::StepTime;
 use super::minor_upgrade::SimulatedStep;
-use super::runner::{Runner, drain_of};
+use super::runner::{Runner, drain_of, took};
 use super::sample::OmittedOutage;
 use crate::pod_times::{PodTimes, UNMEASURED_START};
 use crate::{Downtime, DurationRange, StepForecast};
@@ -43,7 +43,7 @@ impl Runner<'_> {
         };
 
         let backlog = self.backlog(nodes);
-        let omitted = self.omitted_downtimes(nodes).into_iter();
+        let omitted = self.omitted_downtimes(done, cordoned.longest).into_iter();
         let mut downtimes: BTreeMap<ObjectRef, Downtime> =
             omitted.map(|downtime| (downtime.subject.object.clone(), downtime)).collect_map();
 
@@ -85,14 +85,24 @@ impl Runner<'_> {
         }
     }
 
-    /// Returns the downtimes that the drain of some nodes causes in what is left out of the copy.
-    pub(super) fn omitted_downtimes(&self, nodes: &[String]) -> Vec<Downtime> {
+    /// Returns the downtimes of a step in what is left out of the copy. Its nodes may stay `cordoned` after their drains.
+    pub(super) fn omitted_downtimes(&self, done: &SimulatedStep<'_>, cordoned: Duration) -> Vec<Downtime> {
         let Some(sample) = self.sample else { return Vec::new() };
-        let backlog = self.backlog(nodes);
+        let nodes = done.step.nodes();
 
-        let downtime = |OmittedOutage { subject, pod, times }| {
+        let mut backlog = self.backlog(nodes);
+        backlog.longest += sample.webhook_delay(&done.run.outages);
+        let until_uncordon = took(&done.run).max(sample.drain_time(nodes)) + cordoned;
+
+        let downtime = |OmittedOutage { subject, pod, times, may_wait }| {
             let pods = self.replaced(sample.whole, std::iter::once(pod)).into_values().next()?;
-            let start = DurationRange::exactly(pods.times.start.shortest.max(Duration::from_secs(1)));
+            let mut start = DurationRange::exactly(pods.times.start.shortest.max(Duration::from_secs(1)));
+
+            // The old pod serves during its preStop hook.
+            start.shortest = start.shortest.saturating_sub(pods.times.stop.shortest);
+            if may_wait {
+                start.longest += until_uncordon;
+            }
 
             let mut duration = start + pods.extra_downtime() + backlog;
             duration.longest *= times;

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// The progress of the upgrade to one minor version.
 pub(super) struct MinorUpgrade<'a> {
-    runner: &'a Runner<'a>,
+    pub(super) runner: &'a Runner<'a>,
     /// The copy before the first step.
     pub(super) before: ClusterCopy,
     /// The copy after the latest step.
@@ -88,8 +88,13 @@ impl<'a> MinorUpgrade<'a> {
     /// Returns the failures of a copy that neither the control run nor the copy before the upgrade has.
     pub(super) fn new_failures(&self, control: &ControlRun, after: &ClusterCopy) -> Vec<Finding> {
         let unchanged = [&self.before.state.view(), &control.copy.state.view()];
-        let mut failures =
-            simulation::new_failures(&unchanged, &after.state.view(), &self.runner.plan.parameters);
+        let changed = &after.state.view();
+        let parameters = &self.runner.plan.parameters;
+
+        let mut failures = match self.runner.sample {
+            Some(sample) => sample.new_failures(&unchanged, changed, parameters),
+            None => simulation::new_failures(&unchanged, changed, parameters),
+        };
         failures.retain(|finding| !simulation::is_about_assumed(&after.state, finding));
         failures
     }
@@ -176,11 +181,12 @@ impl<'a> MinorUpgrade<'a> {
 
         let outages = baseline.new_outages(&run.outages);
         if let Some(sample) = self.runner.sample {
-            sample.check_step(run, step.nodes());
+            sample.check_drains(run, step.nodes(), &began_on.state.view());
+            sample.check_outages(&run.outages, step.nodes());
         }
         self.forecasts.push(self.runner.estimate(done, &outages));
 
-        let mut downtimes = self.runner.omitted_downtimes(step.nodes());
+        let mut downtimes = self.runner.omitted_downtimes(done, Duration::ZERO);
         downtimes.extend(outages.iter().map(Downtime::measured));
         match format::outage(&downtimes) {
             Some(outage) => format!("{seen}; {outage}"),
@@ -258,8 +264,12 @@ impl<'a> MinorUpgrade<'a> {
         }
 
         let totals = forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total);
-        let mut harmed =
-            outages::findings(totals.collect(), &new, sample.map_or(&end, |sample| sample.whole));
+        let mut harmed = outages::findings_of_sample(
+            totals.collect(),
+            &new,
+            &end,
+            sample.map_or(&end, |sample| sample.whole),
+        );
         self.explain_deletions(&mut harmed);
 
         let findings = self

@@ -31,7 +31,7 @@ use report::claims::Event;
 use report::runbook::Runbook;
 use report::{Chapter, Evidence, Figure, Gap, GapKind, Outcome, plural};
 use runner::{ClusterCopy, Runner};
-use sample::Sample;
+use sample::{Sample, Sampler};
 use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
 use scenario::{InitialState, SkippedObjects, simulation};
 use schema::Schema;
@@ -165,19 +165,15 @@ pub fn rehearse_copy(
     };
 
     let whole = copy.view();
-    let is_wanted = !plan.simulates_every_pod && Sample::suits(&whole);
-    let (runs, note) = match is_wanted.then(|| Sample::of(&copy, &whole, view, plan, platforms, times)) {
-        None => (rehearse_all(None), None),
-        Some(Err(reason)) => {
-            (rehearse_all(None), Some(format!("The simulation had every pod, because {reason}.")))
-        }
-        Some(Ok(sample)) => {
-            let runs = rehearse_all(Some(&sample));
-            match sample.refutation() {
-                None => (runs, Some(sample.describe())),
-                refutation => (rehearse_all(None), refutation),
-            }
-        }
+    let (runs, note) = if plan.simulates_every_pod || !Sample::suits(&whole) {
+        (rehearse_all(None), None)
+    } else {
+        let has_real_controllers = !managers.is_empty();
+        let sampler =
+            Sampler { copy: &copy, whole: &whole, input: view, plan, platforms, times, has_real_controllers };
+
+        let (runs, note) = sampler.rehearse(&rehearse_all);
+        (runs, Some(note))
     };
 
     let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();

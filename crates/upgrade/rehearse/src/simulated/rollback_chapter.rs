@@ -83,12 +83,17 @@ pub(super) fn report_restore(
             duration::rounded_up(outage.duration)
         )
     });
+    let no_outage = match minor.runner.sample {
+        Some(_) => "every Service in the sample kept its ready endpoints",
+        None => "every Service kept its ready endpoints",
+    };
+
     back.prose.push(format!(
         "A second rollback method was also simulated: after the upgrade of {}, etcd was restored from an earlier snapshot. \
          Pods returned to their previous nodes, and {}. Use this method only as a last resort, because it discards \
          everything that was written after the snapshot.",
         minor.waves[0].0.join(", "),
-        longest.as_deref().unwrap_or("every Service kept its ready endpoints"),
+        longest.as_deref().unwrap_or(no_outage),
     ));
     let broken = minor.new_failures(control, after);
     back.findings.extend(broken.into_iter().map(|finding| {

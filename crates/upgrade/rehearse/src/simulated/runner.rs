@@ -185,9 +185,8 @@ impl Simulation<'_> {
         if upgrade == NodeUpgrade::Replaced {
             let mut nodes = self.running.state().stored().list("nodes", None).enumerate();
             let (number, node) = nodes.find(|(_, node)| node.name() == name)?;
-            let host = node.label("kubernetes.io/hostname").unwrap_or(name);
-            for (key, _) in node.labels().entries().filter(|(_, value)| **value == name || **value == host) {
-                labels.set(&[key.as_str()], format!("new-machine-{number}"));
+            for key in machine_labels(node) {
+                labels.set(&[key], format!("new-machine-{number}"));
             }
         }
         (!labels.is_empty())
@@ -287,6 +286,15 @@ impl Simulation<'_> {
         }
         self.running.run(scenario, (!steps.is_empty()).then_some(self.runner.settle))
     }
+}
+
+/// Returns the keys of the labels that name the machine of a node.
+pub(super) fn machine_labels(node: &Value) -> impl Iterator<Item = &str> {
+    let name = node.name();
+    let host = node.label("kubernetes.io/hostname").unwrap_or(name);
+
+    let naming = node.labels().entries().filter(move |(_, value)| **value == name || **value == host);
+    naming.map(|(key, _)| key.as_str())
 }
 
 pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {

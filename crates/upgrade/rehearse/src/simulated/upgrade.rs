@@ -121,9 +121,15 @@ impl<'a> Rehearsal<'a> {
                 remark(&mut forward, format!("with a sample of {pods} pods"));
 
                 match &upgraded {
-                    Ok((end, _)) if forward.errors.is_empty() && back.errors.is_empty() => {
+                    Ok((end, upgraded)) if forward.errors.is_empty() && back.errors.is_empty() => {
                         let found = forward.findings[predicted..].iter().chain(&back.findings);
                         sample.check_result(&end.state.view(), found);
+                        sample.check_state(&end.state);
+
+                        for rollback in &upgraded.rollbacks {
+                            sample.check_outages(&rollback.outages, &rollback.drained);
+                            sample.check_state(&rollback.after);
+                        }
                     }
                     _ => sample.refute("the simulation could not be completed".to_owned()),
                 }

@@ -80,7 +80,7 @@ pub fn record_assumptions(chapter: &mut Chapter, before: &InitialState, after: &
     let [old, new] = [before, after].map(InitialState::view);
     let mut pods = pods_by_claim(claims, &old, &new);
     let admission = Admission::of(before, &new);
-    let rejections = rejections::Rejections::of([before, after], [&old, &new], &admission);
+    let rejections = rejections::Rejections::of([before, after], &new, &admission);
     let differences = import::Differences::of(before);
     let endpoints = services::Endpoints::of(&new);
     let extension_servers = extension_servers::ExtensionServers::of(before.input(), &new);

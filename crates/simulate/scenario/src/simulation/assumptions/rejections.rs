@@ -7,7 +7,6 @@ use controlplane::RejectedWrite;
 use object::{ObjectExt, Value};
 use report::claims::Event;
 use report::{Gap, GapKind, ObjectRef};
-use rules::harm::object_of;
 use std::collections::BTreeMap;
 use view::View;
 use view::placement::claim_names;
@@ -16,7 +15,6 @@ const REMEDY: &str =
     "let the controllers of Kubernetes write this resource, or start the webhook if it is down";
 
 pub(super) struct Rejections<'a> {
-    before: &'a View,
     after: &'a View,
     /// The gaps, by the objects that the writes were for.
     gaps: BTreeMap<ObjectRef, Vec<Gap>>,
@@ -25,12 +23,8 @@ pub(super) struct Rejections<'a> {
 }
 
 impl<'a> Rejections<'a> {
-    pub(super) fn of(
-        [old, new]: [&InitialState; 2],
-        [before, after]: [&'a View; 2],
-        admission: &Admission<'_>,
-    ) -> Self {
-        let mut found = Self { before, after, gaps: BTreeMap::new(), by_resource: BTreeMap::new() };
+    pub(super) fn of([old, new]: [&InitialState; 2], after: &'a View, admission: &Admission<'_>) -> Self {
+        let mut found = Self { after, gaps: BTreeMap::new(), by_resource: BTreeMap::new() };
 
         for write in new.rejected_writes().since(old.rejected_writes()) {
             // A write that failed while a webhook restarted is not retried if it is no longer needed.
@@ -59,12 +53,6 @@ impl<'a> Rejections<'a> {
             return;
         }
         let object = subject.object;
-
-        // A workload that the sample leaves out has only the evidence of others.
-        let is_left_out = object_of(self.before, object).is_some() && object_of(self.after, object).is_none();
-        if is_left_out && subject.is_drained() {
-            return found.gaps.extend(self.by_resource.values().cloned());
-        }
 
         let mut needed = vec![key(&object.kind, &object.namespace, &object.name)];
         // A workload that keeps enough pods in a loss still needs the others to leave its endpoints.

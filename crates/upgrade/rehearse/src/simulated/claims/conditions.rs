@@ -20,7 +20,7 @@ const HEALTH_CHECK: Duration = Duration::from_secs(30);
 const WRITTEN_AT_START: [&str; 4] = ["*", "*/*", "configmaps", "leases"];
 
 // A short downtime does not prevent a "Go", so the chance of one is no gap.
-const NO_BUDGET: &str = "you accept possible downtime, because no PDB protects";
+pub(super) const NO_BUDGET: &str = "you accept possible downtime, because no PDB protects";
 const NOT_EVICTED: &str =
     "you accept possible downtime, because tolerating karpenter.sh/disrupted bypasses any PDB of";
 const LOAD_BALANCER: &str = "clients retry what the load balancer sends to the drained nodes of";

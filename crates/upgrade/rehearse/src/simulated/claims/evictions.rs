@@ -26,6 +26,10 @@ struct Protected<'a> {
 impl Runner<'_> {
     /// Returns a gap for each workload whose pods start so slowly that its PDB may hold a drain beyond the pool's timeout.
     pub(super) fn slow_starts(&self, claims: &Claims, before: &View, drained: &BTreeSet<&str>) -> Vec<Gap> {
+        if self.platforms.pools().iter().all(|pool| pool.at_once.value.is_none()) {
+            return Vec::new();
+        }
+
         let of_provider = rules::ProviderObjects::of(self.input);
         let mut budgets: BTreeMap<[&str; 2], Protected<'_>> = BTreeMap::new();
 
@@ -37,13 +41,13 @@ impl Runner<'_> {
             let times = self.times.of(&name, pods[0]);
             let start = if times.is_measured { times.start.longest } else { times.start.shortest };
 
-            for pod in pods {
-                let Some(budget) = budgets_of(self.input, pod).next() else { continue };
+            for alike in pods.chunk_by(|one, next| one.labels() == next.labels()) {
+                let Some(budget) = budgets_of(self.input, alike[0]).next() else { continue };
                 let empty = || Protected { budget, pods: Vec::new(), starts: BTreeMap::new() };
                 let protected = budgets.entry([budget.namespace(), budget.name()]).or_insert_with(empty);
 
-                protected.pods.push(pod);
-                if !is_exempt && self.is_evicted(pod, drained) {
+                protected.pods.extend(alike);
+                if !is_exempt && alike.iter().any(|pod| self.is_evicted(pod, drained)) {
                     protected.starts.insert(name.clone(), start);
                 }
             }
@@ -121,7 +125,7 @@ impl Runner<'_> {
         gaps
     }
 
-    fn is_evicted(&self, pod: &Value, drained: &BTreeSet<&str>) -> bool {
+    pub(super) fn is_evicted(&self, pod: &Value, drained: &BTreeSet<&str>) -> bool {
         is_moved(pod, drained) && self.platforms.of_simulated(pod.node_name()).deletes_after(pod).is_none()
     }
 }

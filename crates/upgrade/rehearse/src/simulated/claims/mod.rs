@@ -1,5 +1,6 @@
 //! Settles the claims of a simulated upgrade and of its rollback.
 
+mod chance;
 mod conditions;
 mod evictions;
 mod harms;
@@ -58,6 +59,9 @@ impl Runner<'_> {
         chapter.gaps.extend(self.add_conditions(claims, whole, &drained));
         chapter.gaps.extend(self.slow_starts(claims, whole, &drained));
         chapter.gaps.extend(self.eviction_webhooks(whole, &drained));
+        if self.sample.is_some() {
+            chapter.findings.extend(self.possible_outages(claims, upgraded, whole, &drained));
+        }
 
         unproven.retain(|workload, _| !claims.get(workload).is_some_and(needs_no_replacement));
         chapter.gaps.extend(unproven.into_iter().map(|(workload, why)| gap("upgrade", workload, why)));
@@ -88,17 +92,20 @@ impl Runner<'_> {
             }
         }
 
-        for (omitted, kept) in self.sample.iter().flat_map(|sample| &sample.equivalents) {
+        for (kept, others) in self.sample.iter().flat_map(|sample| sample.equivalents()) {
             let Some(equivalent) = claims.get(kept).cloned() else { continue };
-            let Some(claim) = claims.get_mut(omitted) else { continue };
 
-            // The drains reach either all members of a class, or none.
-            match equivalent.result() {
-                Some(ClaimResult::Untouched) => claim.prove(Proof::Untouched(untouched)),
-                _ => claim.prove_by(&equivalent),
-            }
-            if !unproven.contains_key(kept) {
-                unproven.remove(omitted);
+            for omitted in others {
+                let Some(claim) = claims.get_mut(&omitted) else { continue };
+
+                // The drains reach either all members of a class, or none.
+                match equivalent.result() {
+                    Some(ClaimResult::Untouched) => claim.prove(Proof::Untouched(untouched)),
+                    _ => claim.prove_by(&equivalent),
+                }
+                if !unproven.contains_key(kept) {
+                    unproven.remove(&omitted);
+                }
             }
         }
         unproven

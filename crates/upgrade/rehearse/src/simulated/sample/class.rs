@@ -1,13 +1,12 @@
-//! Describes a Deployment without its names and numbers, so that equal descriptions mean equal treatment by an upgrade.
+//! Describes a Deployment by what decides how its pods are replaced, so that one can be simulated for all with that description.
 //!
-//! A field counts with its value unless it is listed here. A field that Kubernetes adds later therefore separates Deployments.
+//! Admission, conversion, the start of containers, room and times are not part of it, because they are tested for each Deployment.
 
 use super::deployments::Deployment;
-use super::room::placement;
-use object::{ObjectExt, Value, json, value};
+use super::room::hard_constraints;
+use object::{Value, json, value};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
-use view::View;
 
 /// The fields that only record what has happened.
 const RECORDS: [&str; 6] =
@@ -22,43 +21,45 @@ const FREE: &str = "args averageUtilization averageValue clusterIP clusterIPs co
 /// A linear search is fastest, because most names differ in length.
 static FREE_FIELDS: LazyLock<Vec<&str>> = LazyLock::new(|| FREE.split(' ').collect());
 
-/// Returns the class of a Deployment, as text.
-pub(super) fn of(whole: &View, deployment: &Deployment<'_>) -> String {
-    let Deployment { object, pods, services, budgets, autoscaler } = deployment;
+/// The fields of a Service that decide how its endpoints are written.
+const SERVICE_FIELDS: [&str; 4] = ["ipFamilies", "publishNotReadyAddresses", "trafficDistribution", "type"];
+
+/// Returns the class of a Deployment for the simulated controllers and kubelets, as text.
+pub(super) fn of(deployment: &Deployment<'_>) -> String {
+    let Deployment { object, services, budgets, autoscaler, .. } = deployment;
     let spec = &object["spec"]["template"]["spec"];
 
-    let account = spec["serviceAccountName"].as_str().unwrap_or("default");
-    let has_account = whole.get("serviceaccounts", object.namespace(), account).is_some();
+    let of_service = |service: &&Value| {
+        let fields: Value = SERVICE_FIELDS.into_iter().map(|field| service["spec"][field].clone()).collect();
+        let is_headless = service["spec"]["clusterIP"] == "None";
+        json::to_string(&value!([fields, is_headless]))
+    };
+    let services: BTreeSet<String> = services.iter().map(of_service).collect();
 
-    // The simulated kubelet reads from its command how long an init container takes, and whether it ends.
-    let init_commands =
-        spec["initContainers"].items().iter().map(|init| value!([&init["command"], &init["args"]]));
-    let facts = value!([has_account, init_commands.collect::<Value>(), admission(whole, object)]);
+    let domains: Value = hard_constraints(spec).map(|term| term["topologyKey"].clone()).collect();
+    let facts = value!([
+        object["spec"]["paused"].bool(),
+        &spec["nodeSelector"],
+        &spec["os"],
+        &spec["readinessGates"],
+        domains,
+        budgets.len(),
+        autoscaler.is_some()
+    ]);
+    json::to_string(&facts) + &String::from_iter(services)
+}
 
-    let mut class = json::to_string(&facts) + &placement(pods[0]);
+/// Returns what must also be equal for real controllers, which may read any field: all but the names and numbers.
+///
+/// A field that Kubernetes adds later is not among those, and therefore separates Deployments.
+pub(super) fn for_real_controllers(deployment: &Deployment<'_>) -> String {
+    let Deployment { object, pods, services, budgets, autoscaler } = deployment;
+
+    let mut class = String::new();
     for object in [object, &pods[0]].into_iter().chain(services).chain(budgets).chain(autoscaler) {
         outline(object, &mut class);
     }
     class
-}
-
-/// Returns the settings of a Deployment's namespace that can reject its pods, with the values to which they apply.
-fn admission(whole: &View, deployment: &Value) -> Value {
-    let name = deployment.namespace();
-    let namespace = whole.get("namespaces", "", name).unwrap_or(&Value::Null);
-
-    let labels = namespace.labels().entries().filter(|(key, _)| key.as_str().starts_with("pod-security."));
-    let labels: Value = labels.map(|(key, value)| (key.clone(), value.clone())).collect();
-
-    let limits = whole.list_in("limitranges", name).chain(whole.list_in("resourcequotas", name));
-    let limits: Value = limits.map(|limit| limit["spec"].clone()).collect();
-
-    let spec = &deployment["spec"]["template"]["spec"];
-    let containers = spec["containers"].items().iter().chain(spec["initContainers"].items());
-    let resources = containers.map(|container| &container["resources"]).chain([&spec["resources"]]);
-    let resources: Value = resources.filter(|_| !limits.is_empty()).cloned().collect();
-
-    value!([namespace.is_deleting(), labels, limits, resources])
 }
 
 /// Appends the fields of a value to a text. The items of a list count once each, in any order.
@@ -78,8 +79,6 @@ fn outline(value: &Value, text: &mut String) {
                 text.extend([key.as_str(), "("]);
                 match key.as_str() {
                     "annotations" => text.push_str(&settings_among(child)),
-                    // Pod Security admission reads the names of sysctls, and a hook decides how long a pod takes to stop.
-                    "lifecycle" | "securityContext" => text.push_str(&json::to_string(child)),
                     key if FREE_FIELDS.contains(&key) => {}
                     _ => outline(child, text),
                 }

@@ -1,6 +1,7 @@
 //! Works out what the drains of a plan do to an unconstrained Deployment, where that needs no simulation.
 
 use super::deployments::Deployment;
+use super::replacement::Replacement;
 use super::waves::Waves;
 use crate::blocked_drains::desired_healthy;
 use crate::pod_times::WorkloadTimes;
@@ -10,28 +11,43 @@ use rules::harm::Subject;
 use std::time::Duration;
 use view::externally_managed::on_cordon;
 
-/// What the controllers, the kubelets and the retry of a refused eviction add to the replacement of a pod.
-const OVERHEAD: Duration = Duration::from_secs(10);
-/// Without a PDB, pods in fewer waves than this can end up in one wave by chance, and then all be evicted at once.
-const SAFE_WAVES_MIN: usize = 4;
+/// What the controllers, the readiness probe and the retry of a refused eviction add to the replacement of a pod.
+const OVERHEAD: Duration = Duration::from_secs(6);
 /// The most evictions of one pod that a downtime allows for. Its replacement may land on a node that is drained later.
 const EVICTIONS_MAX: usize = 3;
+
+/// What the drains do to the availability of a Deployment.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Effect {
+    /// No wave evicts a pod of it.
+    Untouched,
+    /// A PDB, or a node that is not drained, keeps a pod running.
+    StaysUp,
+    /// It depends on where the new pods land, or on whether a preStop hook outlasts their start.
+    MayGoDown,
+    /// One wave evicts all its pods at once.
+    GoesDown,
+}
 
 /// A Deployment that blocks no drain.
 pub(super) struct Drained<'a> {
     pub(super) deployment: Deployment<'a>,
-    /// Whether one wave evicts all its pods at once.
-    pub(super) goes_down: bool,
+    pub(super) effect: Effect,
+    /// Whether it has a pod in the wave that the rollbacks drain again.
+    pub(super) is_on_canary: bool,
     /// How often a pod of it may be evicted in one upgrade.
     pub(super) evictions: u32,
     /// How long its pods can hold up a drain while the controllers have nothing else to do.
     pub(super) time: Duration,
+    /// How much longer its replacements may take before a drain times out.
+    pub(super) slack: Duration,
 }
 
 impl<'a> Drained<'a> {
-    /// Returns `None` if only a simulation shows whether its drains finish, or whether it stays up.
+    /// Returns `None` if only a simulation shows whether its drains finish.
     pub(super) fn of(
         deployment: Deployment<'a>,
+        replacement: &Replacement,
         waves: &Waves<'_>,
         times: &WorkloadTimes<'_>,
         timeout: Duration,
@@ -48,37 +64,42 @@ impl<'a> Drained<'a> {
         let times = times.of(&ObjectRef::of(deployment.object), pods[0]);
         let counts = waves.count(pods);
 
+        let stop = times.stop.shortest;
+        let cycle = replacement.preparation + times.start.shortest + stop + OVERHEAD;
+
         let mut time = Duration::ZERO;
+        let mut slack = timeout;
+        let mut moved: u32 = 0;
         for (wave, count) in counts.iter().filter_map(|(wave, count)| Some(((*wave)?, *count))) {
-            // An earlier wave may have moved one more pod here.
-            let waits = if protected > 0 { (count + 1).div_ceil(at_once) - 1 } else { 0 };
-            let own = times.stop.shortest + (times.start.shortest + times.stop.shortest + OVERHEAD) * waits;
+            // The pods of an earlier wave may have moved here. After that, the scheduler prefers the emptied nodes.
+            let waits = if protected > 0 { (count + moved.max(1)).div_ceil(at_once) - 1 } else { 0 };
+            let own = stop + cycle * waits;
+            moved = count.max(moved);
 
             // Only an eviction that waits for a replacement also waits for the controllers.
             let backlog = if protected > 0 { waves.backlog(wave) } else { Duration::ZERO };
-            if own + backlog + OVERHEAD > timeout {
-                return None;
-            }
+            slack = slack.min(timeout.checked_sub(own + backlog + 2 * OVERHEAD)?);
             time = time.max(own);
         }
 
-        let is_exposed = protected == 0 && !counts.contains_key(&None);
-        let goes_down = is_exposed && counts.len() == 1;
-
         let has_hook = |container: &Value| !container["lifecycle"]["preStop"].is_null();
-        let is_uncertain = if goes_down {
-            // A preStop hook may bridge the outage. The restore of etcd is simulated with the canary, and names its outages.
-            pods[0]["spec"]["containers"].items().iter().any(has_hook) || counts.contains_key(&waves.canary)
-        } else if deployment.services.is_empty() {
-            // Many pods rarely meet in one wave, and without a Service that chance is not worth simulating them all.
-            is_exposed && pods.len() < SAFE_WAVES_MIN
-        } else {
-            is_exposed && counts.len() < SAFE_WAVES_MIN
-        };
+        let may_be_bridged = pods[0]["spec"]["containers"].items().iter().any(has_hook)
+            && stop + OVERHEAD > times.start.shortest;
 
         let first_wave = counts.keys().find_map(|wave| *wave);
+        let effect = if first_wave.is_none() {
+            Effect::Untouched
+        } else if protected > 0 || counts.contains_key(&None) {
+            Effect::StaysUp
+        } else if counts.len() > 1 || may_be_bridged {
+            Effect::MayGoDown
+        } else {
+            Effect::GoesDown
+        };
+
         let evictions = first_wave.map_or(0, |wave| waves.left_from(wave).min(EVICTIONS_MAX)) as u32;
-        (!is_uncertain).then_some(Self { deployment, goes_down, evictions, time })
+        let is_on_canary = counts.contains_key(&waves.canary);
+        Some(Self { deployment, effect, is_on_canary, evictions, time, slack })
     }
 
     /// Returns what is reported if it goes down: its Services, or else the Deployment itself.

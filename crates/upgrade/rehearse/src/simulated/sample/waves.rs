@@ -48,12 +48,6 @@ impl<'p> Waves<'p> {
         Some(Self { by_node, backlogs, canary })
     }
 
-    /// Makes each node a wave of its own.
-    pub(super) fn of_single_nodes(whole: &'p View) -> Self {
-        let by_node: BTreeMap<&str, usize> = whole.list("nodes").map(ObjectExt::name).zip(0..).collect_map();
-        Self { backlogs: vec![Duration::ZERO; by_node.len()], by_node, canary: None }
-    }
-
     /// Returns the wave of a node, unless the plan does not drain it.
     pub(super) fn of_node(&self, name: &str) -> Option<usize> {
         self.by_node.get(name).copied()
