@@ -39,7 +39,7 @@ if [[ -n ${INPUT_BASE-} ]]; then
 fi
 
 # Without a source, trial would run the demo, and the job would pass without reading a cluster.
-source_option=' (-f|--(manifests|filename|context|kubeconfig|current-cluster|base[ =]))'
+source_option=' (-f|--(manifests|filename|context|kubeconfig|current-cluster|merge|base[ =]))'
 if [[ " ${args[*]-} " == *" trial "* && ! " ${args[*]}" =~ $source_option ]]; then
   args+=(--current-cluster)
 fi

@@ -62,10 +62,12 @@ impl Command {
     }
 
     fn run(&self, matches: &ArgMatches, console: &Console) -> Result<CommandOutput, Failure> {
+        let given = || given_options(&args::command(), matches);
+
         match self {
-            Self::Trial(args) => trial::run(args, crate::matches::leaf(matches), console),
+            Self::Trial(args) => trial::run(args, crate::matches::leaf(matches), &given, console),
             Self::Demo(args) => trial::demo(args, console),
-            Self::Check(args) => check::run(args, console),
+            Self::Check(args) => check::run(args, &given, console),
             Self::Rules(args) => rules::run(args),
             Self::Drift(args) => drift::run(args, console),
             Self::Probe(args) => probe::run(args, console),
@@ -73,8 +75,8 @@ impl Command {
             Self::Copy(args) => copy::run(args, console),
             Self::Simulate(args) => simulate::run(args, console),
             Self::Calibrate(args) => calibrate::run(args, console),
-            Self::Replay(args) => replay::run(args, &given_options(&args::command(), matches), console),
-            Self::Explore(args) => explore::run(args, &given_options(&args::command(), matches), console),
+            Self::Replay(args) => replay::run(args, &given(), console),
+            Self::Explore(args) => explore::run(args, &given(), console),
             Self::Corpus(args) => corpus::run(args, console),
             Self::Up(args) => up::run(args, console),
             Self::Workflow(args) => workflow::run(args, console),
@@ -174,6 +176,7 @@ fn check_task(matches: &ArgMatches) -> Result<bool, Failure> {
 
     match (&cli.command, cli.command.pipeline()) {
         (Command::Check(args), _) => args.validate().map(|()| false),
+        (Command::Trial(args), _) if args.merges() => Ok(false),
         (Command::Explore(args), _) if args.runs_commands() => {
             Err(Failure::usage("explore --operator runs shell commands, so it cannot be a task"))
         }

@@ -85,6 +85,7 @@ impl PipelineArgs {
             baseline: self.baseline.clone(),
             strict: self.strict,
             require_go: false,
+            parallel: None,
             destinations: self.destinations(),
         }
     }

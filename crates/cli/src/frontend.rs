@@ -6,6 +6,7 @@ use indicatif::ProgressBar;
 use pipeline::Frontend;
 use scenario::simulation::{RealControllerManager, Release};
 use std::io::IsTerminal;
+use std::sync::{Mutex, PoisonError};
 
 impl Frontend for Console {
     fn runtime(&self) -> &tokio::runtime::Handle {
@@ -56,6 +57,10 @@ impl Frontend for Console {
     }
 
     fn build_controllers(&self, release: Release, notes: &mut Vec<String>) -> Option<RealControllerManager> {
+        // The clusters of a fleet must not build the same controllers at once.
+        static BUILDING: Mutex<()> = Mutex::new(());
+
+        let _building = BUILDING.lock().unwrap_or_else(PoisonError::into_inner);
         programs::manager(release, self, notes)
     }
 }

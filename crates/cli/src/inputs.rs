@@ -28,7 +28,8 @@ pub(crate) fn protect(matches: &ArgMatches, report_folder: Option<&Path>) -> Res
     };
     // A baseline is an earlier report, and is meant to be replaced.
     let inputs = matches.ids().map(clap::Id::as_str).filter(|id| !OUTPUTS.contains(id) && *id != "baseline");
-    let inputs: Vec<PathBuf> = inputs.flat_map(paths).collect();
+    let mut inputs: Vec<PathBuf> = inputs.flat_map(paths).collect();
+    inputs.extend(paths("merge").iter().flat_map(|path| pipeline::clusters::find_reports(path)));
     let files = |output: PathBuf| FILES.map(|(name, _)| output.join(name)).into_iter().chain([output]);
     // A command that writes a copy may replace the archive that it reads.
     let replaces_archive =

@@ -11,7 +11,7 @@ const DURATION_MAX: Duration = Duration::from_nanos(i64::MAX as u64);
 
 /// The options that say where objects come from.
 ///
-/// `--context` and `--namespace` take one value. `check` redefines them so that they can be repeated.
+/// `--context` and `--namespace` take one value. `check` lets both be repeated, and `trial` the first.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Source")]
 pub(crate) struct SourceArgs {

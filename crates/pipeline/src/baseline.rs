@@ -28,6 +28,11 @@ pub(crate) fn read(path: &Path, command: &str) -> Result<Baseline, Failure> {
         let message = format!("the baseline {shown} is the report of a failed run and has no results");
         return Err(Failure::usage(message).hint(create_hint));
     }
+    if report.source.kind == report::fleet::SOURCE_KIND {
+        let message =
+            format!("the baseline {shown} is a merged report, which lacks the findings of each cluster");
+        return Err(Failure::usage(message).hint(create_hint));
+    }
     let source = report.now.as_ref().map_or_else(|| shown.to_string(), |now| format!("{shown} ({now})"));
     Ok(Baseline::of(&report, source))
 }

@@ -364,6 +364,10 @@ fn describe(loaded: &Loaded, input: &Input) -> report::Source {
     source.narrowed = !selected.is_empty();
 
     if matches!(loaded.origin, Origin::Cluster { .. }) {
+        let system = loaded.view.list("namespaces").find(|namespace| namespace.name() == "kube-system");
+        source.cluster_uid =
+            system.and_then(|namespace| namespace["metadata"]["uid"].as_str()).map(str::to_owned);
+
         let read = namespaces_of(&loaded.view).into_iter();
         source.namespaces =
             read.filter(|name| selected.is_empty() || selected.contains(name)).map(str::to_owned).collect();

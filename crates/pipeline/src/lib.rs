@@ -16,7 +16,7 @@ mod accepted_gaps;
 mod baseline;
 pub mod change;
 pub mod check;
-mod clusters;
+pub mod clusters;
 pub mod config;
 mod confirm;
 pub mod copies;

@@ -122,9 +122,8 @@ fn for_installed(
     source: &Input,
     frontend: &dyn Frontend,
 ) -> Result<Role, Failure> {
-    if source.contexts().len() > 1 {
-        return Err(Failure::usage("--operators cannot be used with more than one --context")
-            .hint("run the command once for each context"));
+    if source.is_fleet() {
+        return Err(crate::clusters::needs_one_cluster("--operators"));
     }
 
     let loaded = source.in_namespace(None).load(frontend, Some(&[CRDS]))?;

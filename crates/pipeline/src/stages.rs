@@ -1,6 +1,6 @@
 //! The order of the stages.
 
-use crate::clusters::Part;
+use crate::clusters::{FleetSettings, Part};
 use crate::config::{Config, ConfigSources};
 use crate::failure::Failure;
 use crate::frontend::Frontend;
@@ -16,12 +16,13 @@ use report::{Chapter, CheckResult, Code, Draft, Finding, Report};
 use rules::baseline::{Baseline, FindingChange};
 use source::Loaded;
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Instant;
 use view::View;
 
 /// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
-const COLLECTIVE: [Code; 5] = [
+pub(crate) static COLLECTIVE: [Code; 5] = [
     rehearse::codes::UPGRADE_SERVICE_SILENT,
     rehearse::codes::UPGRADE_WORKLOAD_DOWN,
     rehearse::codes::UPGRADE_DATA_LOST,
@@ -41,6 +42,8 @@ pub struct Options {
     pub strict: bool,
     /// Whether the decision Undecided makes the run incomplete.
     pub require_go: bool,
+    /// How many contexts are examined at once.
+    pub parallel: Option<NonZeroUsize>,
     pub destinations: Destinations,
 }
 
@@ -152,6 +155,11 @@ pub trait Job: Sync {
     /// Returns whether it runs once for each environment of a repository. Otherwise the user must select one.
     fn takes_several_environments(&self) -> bool {
         false
+    }
+
+    /// Returns how it runs on several contexts, if it can.
+    fn fleet_settings(&self) -> Option<FleetSettings> {
+        None
     }
 
     /// Adds the chapters.
@@ -341,6 +349,20 @@ impl Pipeline {
         let waivers = self.options.waivers.read(&self.config.waivers, &|code| self.config.has_code(code))?;
         job.prepare()?;
 
+        if let Some(settings) = job.fleet_settings()
+            && let Some(contexts) = input.fleet()?
+        {
+            let quiet = frontend.without_progress();
+            let examine = |context: &str| -> Result<Draft, Failure> {
+                let part = settings.keeps_chapters.then_some(Part::Context(context));
+                Ok(self.examine(job, &input.in_context(context), part, &waivers, baseline, &*quiet)?.0)
+            };
+
+            let report =
+                clusters::examine_all(job.command(), &contexts, settings, &self.options, &examine, frontend);
+            return Ok((report, Vec::new()));
+        }
+
         let (mut draft, changes) = match &input.contexts()[..] {
             [] if job.takes_several_environments() && !input.manifests.is_empty() && !input.has_pipe() => {
                 let examine = |input: &Input, part: Option<Part<'_>>| {
@@ -349,14 +371,7 @@ impl Pipeline {
                 environments::examine_all(self, &waivers, &examine)?
             }
             [] | [_] => self.examine(job, input, None, &waivers, baseline, frontend)?,
-            contexts => {
-                let quiet = frontend.without_progress();
-                let examine = |context: &str| {
-                    let part = Some(Part::Context(context));
-                    Ok(self.examine(job, &input.in_context(context), part, &waivers, baseline, &*quiet)?.0)
-                };
-                (clusters::examine_all(contexts, examine, frontend), Vec::new())
-            }
+            _ => return Err(clusters::needs_one_cluster(job.command())),
         };
 
         // The earlier stages conclude copies of the draft, which must not fail for lack of a Go.

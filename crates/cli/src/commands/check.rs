@@ -5,6 +5,7 @@ mod list;
 mod watch;
 
 use super::canary;
+use super::fleet_args::{FleetArgs, GivenOptions, several_contexts};
 use super::health_args::HealthArgs;
 use crate::console::Console;
 use crate::flags::PipelineArgs;
@@ -15,6 +16,7 @@ use crate::sources::parse_duration;
 use clap::{ArgAction, Args};
 use pipeline::check::wait::Wait;
 use pipeline::check::{CheckOptions, Checks};
+use pipeline::clusters::needs_one_cluster;
 use pipeline::failure::Failure;
 use pipeline::{Options, Pipeline};
 use std::time::Duration;
@@ -54,9 +56,7 @@ Examples:
 /// To find out what a lost node, an upgrade or a change would break, use `seaworthy trial`.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
-#[command(mut_arg("context", |context| {
-    context.action(ArgAction::Append).help("The kubeconfig context to use. Repeat it to check several clusters in parallel")
-}))]
+#[command(mut_arg("context", several_contexts))]
 #[command(mut_arg("namespace", |namespace| {
     namespace.action(ArgAction::Append).value_delimiter(',').help(
         "Check only this namespace and the cluster-scoped objects that it uses. Can be repeated, or separated by commas \
@@ -69,6 +69,9 @@ pub(crate) struct CheckArgs {
 
     #[command(flatten)]
     health: HealthArgs,
+
+    #[command(flatten)]
+    fleet: FleetArgs,
 
     /// Repeat the checks at this interval, and print what changed [default: 30s]
     #[arg(
@@ -114,7 +117,7 @@ impl CheckArgs {
     }
 
     fn options(&self) -> Result<(Options, CheckOptions), Failure> {
-        let options = self.health.options(&self.shared);
+        let options = Options { parallel: self.fleet.parallel, ..self.health.options(&self.shared) };
         let checks = CheckOptions {
             active: self.active.wanted()?,
             probe: self.active.probe,
@@ -138,16 +141,23 @@ impl CheckArgs {
             checks.probe.map(|_| "--probe"),
             options.destinations.flag(),
         ];
-        match for_one_cluster.into_iter().flatten().next().filter(|_| options.input.contexts().len() > 1) {
-            Some(flag) => Err(Failure::usage(format!("{flag} cannot be used with more than one --context"))
-                .hint("run the command once for each context")),
+        match for_one_cluster.into_iter().flatten().next().filter(|_| options.input.is_fleet()) {
+            Some(flag) => Err(needs_one_cluster(flag)),
             None => Ok((options, checks)),
         }
     }
 }
 
-pub(crate) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(
+    args: &CheckArgs,
+    given: GivenOptions<'_>,
+    console: &Console,
+) -> Result<CommandOutput, Failure> {
     let (options, checks) = args.options()?;
+    if args.fleet.merges() {
+        return args.fleet.merge("check", &options, given, console);
+    }
+
     let pipeline = Pipeline::new(options)?;
     let checks = Checks::select(checks, &pipeline)?;
 

@@ -14,6 +14,7 @@ pub(crate) mod corpus;
 pub(crate) mod drift;
 pub(crate) mod explain;
 pub(crate) mod explore;
+mod fleet_args;
 #[cfg(feature = "guest")]
 pub(crate) mod guest;
 mod health_args;

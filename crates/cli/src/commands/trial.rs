@@ -1,6 +1,7 @@
 //! `seaworthy trial` and `seaworthy demo`: the main job, on the user's cluster or on the demo cluster.
 
 use super::change_args::ChangeArgs;
+use super::fleet_args::{FleetArgs, GivenOptions, several_contexts};
 use super::health_args::HealthArgs;
 use super::upgrade_args::UpgradeArgs;
 use crate::console::Console;
@@ -13,6 +14,7 @@ use clap::{ArgMatches, Args};
 use pipeline::change::Change;
 use pipeline::change::base::Base;
 use pipeline::check::Checks;
+use pipeline::clusters::needs_one_cluster;
 use pipeline::failure::Failure;
 use pipeline::fixes::FixRequest;
 use pipeline::trial::Trial;
@@ -65,6 +67,25 @@ const BASE_FLAGS: [&str; 23] = [
     "with",
 ];
 
+/// The IDs of the flags that read or write something about a single cluster.
+const ONE_CLUSTER_FLAGS: [&str; 15] = [
+    "base",
+    "baseline",
+    "binaries",
+    "fixes",
+    "load",
+    "plan",
+    "plan_only",
+    "previous",
+    "push",
+    "query",
+    "reports",
+    "run",
+    "runbook",
+    "save_baseline",
+    "workflow",
+];
+
 const DEFAULT_DIRECTORY: &str = "seaworthy-report";
 
 const TRIAL_EXAMPLES: &str = "\
@@ -81,6 +102,9 @@ Examples:
 
   # In CI, succeed only if the decision is Go
   seaworthy trial --context prod --require-go
+
+  # Find out which clusters can be upgraded
+  seaworthy trial --context 'prod-*' --to 1.37
 
   # Write the upgrade plan, and test your edited version with 10 seeds
   seaworthy trial --context prod --to 1.37 --plan-only > plan.yaml
@@ -117,9 +141,10 @@ Examples:
 ///
 /// Without --controllers, the real Kubernetes controllers are used only if they are already built.
 ///
-/// If you select neither a cluster nor --base, this command runs `seaworthy demo`.
+/// If you select no cluster, --base or --merge, this command runs `seaworthy demo`.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{TRIAL_EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(mut_arg("context", several_contexts))]
 #[command(mut_arg("seeds", |seeds| seeds.conflicts_with("seed")))]
 #[command(mut_arg("list", |list| list.conflicts_with_all(["plan_only", "require_go", "runbook", "fixes"])))]
 pub(crate) struct TrialArgs {
@@ -128,6 +153,9 @@ pub(crate) struct TrialArgs {
 
     #[command(flatten)]
     health: HealthArgs,
+
+    #[command(flatten)]
+    fleet: FleetArgs,
 
     #[command(flatten)]
     upgrade: UpgradeArgs,
@@ -212,6 +240,10 @@ impl RunArgs {
 }
 
 impl TrialArgs {
+    pub(crate) fn merges(&self) -> bool {
+        self.fleet.merges()
+    }
+
     pub(crate) fn output(&self) -> Output {
         if self.health.list || self.upgrade.plan_only {
             return self.run.without_directory().output();
@@ -231,9 +263,23 @@ impl DemoArgs {
 pub(crate) fn run(
     args: &TrialArgs,
     matches: &ArgMatches,
+    given: GivenOptions<'_>,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    let options = Options { require_go: args.upgrade.require_go, ..args.health.options(&args.shared) };
+    let options = Options {
+        require_go: args.upgrade.require_go,
+        parallel: args.fleet.parallel,
+        ..args.health.options(&args.shared)
+    };
+    if args.merges() {
+        return args.fleet.merge("trial", &options, given, console);
+    }
+    if options.input.is_fleet()
+        && let Some(flag) = given().iter().find(|flag| ONE_CLUSTER_FLAGS.contains(&flag.id.as_str()))
+    {
+        return Err(needs_one_cluster(&flag.name));
+    }
+
     let RunArgs { seed, without, .. } = &args.run;
     let change = args.change.options(&args.shared.source);
     let fixes = args.fixes.as_deref().map(FixRequest::new);

@@ -8,7 +8,7 @@ use testkit::{Cli, CratePath, HttpReply, HttpServer, with_tools};
 static ROOT: CratePath = CratePath::new("../..");
 
 /// Runs the action's script in the environment that a runner gives a composite step.
-fn action(args: &str, slack_webhook: &str) -> Cli {
+pub(super) fn action(args: &str, slack_webhook: &str) -> Cli {
     let binaries = Path::new(testkit::binary("seaworthy")).parent().expect("a directory");
     Cli::new("/bin/bash")
         .with_env("PATH", &format!("{}:/usr/bin:/bin", binaries.display()))
@@ -170,7 +170,10 @@ fn the_workflows_and_scripts_pass_their_linters() {
         Cli::new(&shellcheck).run(scripts).exits(0);
 
         Cli::new(&shellcheck)
-            .run([".cargo/rustc.sh", ".ci/run", ".ci/sync", "xtask/time-test.sh"].map(testkit::in_workspace))
+            .run(
+                [".cargo/rustc.sh", ".ci/run", ".ci/sync", "xtask/time-test.sh", "examples/fleet/collect.sh"]
+                    .map(testkit::in_workspace),
+            )
             .exits(0);
 
         Cli::new(&shellcheck).run([testkit::in_crate("tests/fixtures/node-faults/run.sh")]).exits(0);
@@ -203,6 +206,10 @@ fn the_workflows_and_scripts_pass_their_linters() {
             let example = action.replace_all(example, "./seaworthy");
             actionlint.write(&format!(".github/workflows/example-{number}.yml"), format!("name:{example}"));
         }
+
+        let matrix = read("examples/fleet/matrix.yml");
+        actionlint
+            .write(".github/workflows/fleet.yml", action.replace_all(&matrix, "./seaworthy").as_bytes());
 
         actionlint.run([format!("-shellcheck={}", shellcheck.display())]).exits(0);
         Ok(())

@@ -15,6 +15,7 @@ mod control_plane;
 mod differential;
 mod dist;
 mod fixes;
+mod fleet_examples;
 mod generated_workloads;
 mod git;
 mod go_operators;

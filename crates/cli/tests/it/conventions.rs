@@ -332,7 +332,7 @@ fn several_clusters_give_one_report() {
     let identities: BTreeSet<String> =
         findings(&report).map(|finding| finding["identity"].to_string()).collect();
     assert_eq!(identities.len(), 2);
-    let text = run(&cli, &check).stdout;
+    let text = run(&cli, &format!("{check} -v")).stdout;
     for expected in [
         "cluster east: 1 failure",
         "cluster west: 1 failure",
@@ -342,10 +342,13 @@ fn several_clusters_give_one_report() {
     }
     for format in ["text", "compact", "json", "yaml", "junit", "html", "markdown", "sarif"] {
         let written = run(&cli, &format!("{check} -o {format}")).stdout;
-        assert!(
-            written.contains("pod-700 in cluster east") && written.contains("pod-700 in cluster west"),
-            "{written}"
-        );
+        assert!(written.contains("pod-700 in 2 of 2 clusters (east, west)"), "{written}");
+
+        // Programs match the findings of each cluster by their identities.
+        let is_for_programs = ["json", "yaml", "junit", "sarif"].contains(&format);
+        for finding in ["pod-700 in cluster east", "pod-700 in cluster west"] {
+            assert_eq!(written.contains(finding), is_for_programs, "{written}");
+        }
     }
     let metrics = run(&cli, &format!("{check} -o prometheus")).stdout;
     assert_eq!(metrics.lines().count(), metrics.lines().collect::<BTreeSet<_>>().len(), "{metrics}");
@@ -358,10 +361,7 @@ fn several_clusters_give_one_report() {
         assert_refused(&cli, &format!("{check} {flag}"), 2, &["cannot be used with more than one --context"]);
     }
     let misspelled = run(&cli, &format!("{check} --context wets"));
-    assert!(
-        misspelled.exits(2).contains("did you mean west?")
-            && misspelled.stdout.contains("cluster east: 1 failure")
-    );
+    assert!(misspelled.exits(2).contains("did you mean west?") && misspelled.stdout.contains("2 failed"));
 }
 
 #[test]

@@ -110,7 +110,7 @@ fn fixes_need_exactly_one_cluster() {
 
     for (arguments, message) in [
         (&[][..], "--fixes needs a cluster"),
-        (&["--context", "a", "--context", "b"], "cannot be used multiple times"),
+        (&["--context", "a", "--context", "b"], "--fixes cannot be used with more than one --context"),
     ] {
         let refused = cli.run(["trial", "--fixes", "fixes"].iter().chain(arguments));
         refused.exits(2);

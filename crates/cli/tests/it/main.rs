@@ -32,6 +32,7 @@ mod explain;
 mod explore;
 mod figures;
 mod fixes;
+mod fleets;
 mod formats;
 mod help;
 mod impact;

@@ -117,6 +117,9 @@ pub struct Gap {
 }
 
 impl Gap {
+    /// The subject of the gap that a selection of checks leaves.
+    pub const OTHER_CHECKS: &str = "other checks";
+
     /// Creates a gap on which all claims depend, unless it is the user's own choice.
     pub fn new(kind: GapKind, subject: impl Into<String>, reason: impl Into<String>) -> Self {
         let is_chosen = matches!(kind, GapKind::Excluded | GapKind::Waived | GapKind::Unmatched);

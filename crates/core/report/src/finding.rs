@@ -324,7 +324,7 @@ pub struct Finding {
     /// How the finding was established. Only `rehearse` sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<Basis>,
-    /// The position among the bugs of a search; 1 is the most severe. Only `explore` sets it.
+    /// The position among the bugs of a search or the problems of a fleet; 1 is the most severe.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rank: Option<usize>,
 }
@@ -522,7 +522,7 @@ impl Finding {
     }
 }
 
-fn identity(code: &str, subject: &str) -> String {
+pub(crate) fn identity(code: &str, subject: &str) -> String {
     let bytes = code.as_bytes().iter().chain(&[0]).chain(subject.as_bytes());
     format!("{:016x}", object::fnv::digest(bytes))
 }

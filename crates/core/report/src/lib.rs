@@ -47,6 +47,7 @@ mod examined;
 mod figure;
 mod finding;
 mod fixes;
+pub mod fleet;
 mod headline;
 mod model;
 mod note;

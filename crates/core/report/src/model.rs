@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::claims::{Event, implied_gaps};
 use crate::coverage::Reach;
 use crate::decision::Settlement;
+use crate::fleet::{Fleet, Merged};
 use crate::headline::Terms;
 use crate::runbook::Runbook;
 use crate::verdict::judge;
@@ -33,13 +34,16 @@ pub struct Tool {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Source {
-    /// `context`, `manifests`, `archive`, `revision`, `simulation`, `servers` or `devices`.
+    /// `context`, `manifests`, `archive`, `revision`, `simulation`, `contexts`, `fleet`, `servers` or `devices`.
     pub kind: String,
     /// The context's, file's or scenario's name.
     pub name: String,
     /// The cluster's version, where known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kubernetes_version: Option<String>,
+    /// The UID of a live cluster's namespace `kube-system`, which tells clusters with the same address apart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_uid: Option<String>,
     /// How many objects were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub objects: Option<usize>,
@@ -131,6 +135,9 @@ pub struct Report {
     /// The conditions on which the claims rest. Each completes "Go, if".
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assumptions: Vec<String>,
+    /// The clusters and the problems that they share, in a report on several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fleet: Option<Fleet>,
     /// What the verdict does not cover, if the command keeps that record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
@@ -161,11 +168,14 @@ pub struct Report {
     /// After `--show-values`, the same report with placeholders for its hidden values.
     #[serde(skip)]
     pub(crate) unresolved: Option<Box<Report>>,
+    /// If the report has a chapter for each cluster, the same results with each problem once.
+    #[serde(skip)]
+    pub(crate) merged: Option<Box<Report>>,
 }
 
 impl Report {
     /// Reopens a report, so that it can be edited and concluded again. A report that was parsed from JSON
-    /// has lost its `headline`, `strict`, `omission` and `gaps`.
+    /// has lost its `headline`, `strict`, `omission` and `gaps`. That of a fleet loses its rows.
     pub fn into_draft(self) -> Draft {
         if let Some(unresolved) = self.unresolved {
             return unresolved.into_draft();
@@ -197,6 +207,7 @@ impl Report {
             requires_go,
             records_coverage,
             unread_sources,
+            merged: None,
         }
     }
 
@@ -249,6 +260,7 @@ pub struct Draft {
     /// Whether the command records all its gaps. Otherwise the report has no coverage, which would look complete.
     pub records_coverage: bool,
     pub unread_sources: BTreeSet<crate::UnreadSource>,
+    pub(crate) merged: Option<Merged>,
 }
 
 impl Draft {
@@ -273,6 +285,7 @@ impl Draft {
             requires_go: false,
             records_coverage: false,
             unread_sources: BTreeSet::new(),
+            merged: None,
         }
     }
 
@@ -343,15 +356,22 @@ impl Draft {
             requires_go: self.requires_go,
         };
 
-        let settlement = Settlement::of(&mut self.chapters, &terms, self.runbook.is_some());
-        let coverage = Coverage::collect(
-            &settlement.gaps,
-            &self.chapters,
-            &self.unread,
-            &self.problems,
-            self.unread_sources,
-        );
+        let (settlement, fleet) = match self.merged {
+            Some(Merged { fleet, is_settled, assumptions }) => {
+                (Settlement { gaps: terms.gaps.clone(), is_settled, assumptions }, Some(fleet))
+            }
+            None => (Settlement::of(&mut self.chapters, &terms, self.runbook.is_some()), None),
+        };
+
+        // The reports of a fleet have already recorded the gaps that follow from their results.
+        let results = if fleet.is_some() { &[] } else { &self.chapters[..] };
+        let coverage =
+            Coverage::collect(&settlement.gaps, results, &self.unread, &self.problems, self.unread_sources);
+
         let mut verdict = judge(&self.chapters, &self.problems, &terms, &settlement);
+        if let Some(fleet) = &fleet {
+            fleet.judge(&mut verdict);
+        }
         let decision = settlement.is_settled.map(|is_settled| Decision::of(verdict.result, is_settled));
 
         if terms.requires_go && verdict.exit_code == 0 && decision != Some(Decision::Go) {
@@ -362,6 +382,9 @@ impl Draft {
 
         // This follows the verdict, because an unknown claim does not change the exit code.
         self.chapters.iter_mut().for_each(Chapter::withhold_pass);
+        if let (Some(fleet), Some(summary)) = (&fleet, self.chapters.first_mut()) {
+            summary.outcome = summary.outcome.max(fleet.outcome());
+        }
 
         Report {
             schema_version: SCHEMA_VERSION.to_owned(),
@@ -371,6 +394,7 @@ impl Draft {
             now: self.now,
             decision,
             assumptions: settlement.assumptions,
+            fleet,
             coverage: self.records_coverage.then_some(coverage),
             verdict,
             chapters: self.chapters,
@@ -383,6 +407,7 @@ impl Draft {
             runbook: self.runbook,
             terms,
             unresolved: None,
+            merged: None,
         }
         .redacted()
     }

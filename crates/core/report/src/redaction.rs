@@ -52,10 +52,13 @@ type Rewrite<'a> = &'a mut dyn FnMut(&str, Content) -> String;
 impl Report {
     /// Returns the report for the terminal and for report files, which has the hidden values after `--show-values`.
     pub fn for_local_output(&self) -> Cow<'_, Self> {
-        match &self.unresolved {
-            Some(unresolved) => Cow::Owned(unresolved.resolved(Audience::Local)),
-            None => Cow::Borrowed(self),
-        }
+        let Some(unresolved) = &self.unresolved else { return Cow::Borrowed(self) };
+
+        let local = unresolved.resolved(Audience::Local);
+        Cow::Owned(match &self.merged {
+            Some(merged) => local.with_merged(merged.for_local_output().into_owned()),
+            None => local,
+        })
     }
 
     /// Returns the report as anyone may see it.

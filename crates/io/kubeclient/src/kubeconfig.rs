@@ -153,10 +153,14 @@ impl ClientConfig {
     pub fn is_own_cluster(&self) -> bool {
         self.in_cluster && resolve(self).is_ok_and(|context| context.name.is_none())
     }
+
+    /// Returns the names of all contexts in the kubeconfigs.
+    pub fn context_names(&self) -> Result<Vec<String>, OpenError> {
+        Ok(context_names(&read_files(self)?))
+    }
 }
 
-/// Reads the kubeconfigs and resolves the selected context.
-pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenError> {
+fn read_files(config: &ClientConfig) -> Result<Vec<File>, OpenError> {
     let mut files = Vec::new();
     for path in &config.kubeconfigs {
         match std::fs::read(path) {
@@ -169,6 +173,23 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
             Err(error) => return Err(invalid(path, KubeconfigError::Unreadable(error))),
         }
     }
+    Ok(files)
+}
+
+fn context_names(files: &[File]) -> Vec<String> {
+    let mut known: Vec<String> = Vec::new();
+    for name in files.iter().flat_map(|file| file.config["contexts"].items()).map(|entry| entry["name"].str())
+    {
+        if !known.iter().any(|known| known == name) {
+            known.push(name.to_owned());
+        }
+    }
+    known
+}
+
+/// Reads the kubeconfigs and resolves the selected context.
+pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenError> {
+    let files = read_files(config)?;
 
     let current = files.iter().map(|file| file.config["current-context"].str()).find(|name| !name.is_empty());
     let context = config.context.as_deref().or(current);
@@ -180,13 +201,7 @@ pub(super) fn resolve(config: &ClientConfig) -> Result<ResolvedContext, OpenErro
         return Err(OpenError::NoKubeconfig { searched: config.kubeconfigs.clone() });
     }
 
-    let mut known: Vec<String> = Vec::new();
-    for name in files.iter().flat_map(|file| file.config["contexts"].items()).map(|entry| entry["name"].str())
-    {
-        if !known.iter().any(|known| known == name) {
-            known.push(name.to_owned());
-        }
-    }
+    let known = context_names(&files);
     let paths = files.iter().map(|file| file.path.display().to_string()).collect::<Vec<_>>().join(", ");
     let Some(context) = context else { return Err(OpenError::NoCurrentContext { paths, known }) };
     let Some(entry) = find(&files, "context", context) else {

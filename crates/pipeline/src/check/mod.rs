@@ -10,6 +10,7 @@ mod required;
 mod usage;
 pub mod wait;
 
+use crate::clusters::FleetSettings;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::input;
@@ -160,7 +161,7 @@ impl<'a> Checks<'a> {
 
         let mut gaps = Vec::new();
         for (flag, values) in filters.iter().filter(|(_, values)| !values.is_empty()) {
-            gaps.push(Gap::new(kind, "other checks", format!("set by {flag} {}", values.join(","))));
+            gaps.push(Gap::new(kind, Gap::OTHER_CHECKS, format!("set by {flag} {}", values.join(","))));
         }
         gaps
     }
@@ -345,6 +346,10 @@ impl Job for Checks<'_> {
 
     fn takes_several_environments(&self) -> bool {
         true
+    }
+
+    fn fleet_settings(&self) -> Option<FleetSettings> {
+        Some(FleetSettings { clusters_at_once: 8, keeps_chapters: true })
     }
 
     fn checks(&self) -> Option<&[&str]> {

@@ -5,6 +5,7 @@ mod events;
 use crate::change::Change;
 use crate::change::base::{self, Base};
 use crate::check::Checks;
+use crate::clusters::FleetSettings;
 use crate::config::Config;
 use crate::failure::Failure;
 use crate::fixes::{self, FixRequest};
@@ -53,6 +54,10 @@ impl Job for Trial<'_> {
 
     fn prepare(&self) -> Result<(), Failure> {
         self.fixes.iter().try_for_each(FixRequest::prepare)
+    }
+
+    fn fleet_settings(&self) -> Option<FleetSettings> {
+        Some(FleetSettings { clusters_at_once: 2, keeps_chapters: false })
     }
 
     fn checks(&self) -> Option<&[&str]> {

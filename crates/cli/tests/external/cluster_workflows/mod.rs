@@ -4,6 +4,7 @@
 
 mod chart;
 mod dependencies;
+mod fleet;
 mod gate;
 mod recovery;
 mod runner;

@@ -83,7 +83,10 @@ impl<'a> Gaps<'a> {
         let explain = |alike: &Vec<&'a Gap>| OpenGap {
             heading: format!("{}: {}", alike[0].kind.words(), names(alike, limits)),
             reason: denials.reason_of(alike[0]),
-            affects: dependents.describe(alike, limits),
+            affects: match report.fleet {
+                Some(_) => "the decision for those clusters".to_owned(),
+                None => dependents.describe(alike, limits),
+            },
             remedy: alike[0].remedy.as_deref(),
         };
         let example = |gap: &Gap| format!("accept: [{{name: {}, reason: \"...\"}}]", quoted(&gap.subject));

@@ -50,6 +50,7 @@ pub fn content_security_policy() -> &'static str {
 
 /// Writes a report as one HTML file without outside references.
 pub fn html(report: &Report) -> Result<String, WriteError> {
+    let report = report.for_people();
     let outline = Outline::of(report);
     let open = outline.ranked.iter().filter(|entry| is_open(entry.finding)).count();
     // A few findings are shown expanded.

@@ -12,11 +12,16 @@ pub fn json(report: &Report) -> Result<String, WriteError> {
 
 /// Parses a report, such as a baseline. Unknown fields are ignored.
 pub fn from_json(text: &str) -> Result<Report, WriteError> {
+    // Older releases stored reports without redaction.
+    from_json_unredacted(text).map(Report::redacted)
+}
+
+/// Like [`from_json`], for a report whose texts are shown only as part of another.
+pub fn from_json_unredacted(text: &str) -> Result<Report, WriteError> {
     let report: Report = serde_json::from_str(text)?;
     let major = |version: &str| version.split('.').next().map(str::to_owned);
     if major(&report.schema_version) == major(SCHEMA_VERSION) {
-        // Older releases stored reports without redaction.
-        Ok(report.redacted())
+        Ok(report)
     } else {
         Err(WriteError::Version(report.schema_version))
     }

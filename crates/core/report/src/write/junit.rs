@@ -19,6 +19,8 @@ use crate::{Chapter, Coverage, Finding, Outcome, ProblemKind, Report};
 /// Writes a report as JUnit XML.
 pub fn junit(report: &Report) -> Result<String, WriteError> {
     let mut suites = quick_junit::Report::new("seaworthy");
+    suites.add_test_suites(report.fleet.as_ref().map(|_| clusters(report)));
+
     let outline = Outline::of(report);
     let mut places: Vec<Places<'_>> = vec![Places::new(); report.chapters.len()];
     for (place, entry) in outline.ranked.iter().enumerate() {
@@ -26,12 +28,43 @@ pub fn junit(report: &Report) -> Result<String, WriteError> {
     }
     let mut chapters: Vec<_> = report.chapters.iter().zip(&places).collect();
     chapters.order_by_key(|(chapter, places)| first_place(chapter.unranked_findings(), places));
+
+    // The suite of the clusters says all that the summary of a fleet does.
+    chapters.retain(|(chapter, _)| report.fleet.is_none() || chapter.id != crate::fleet::SOURCE_KIND);
     suites.add_test_suites(chapters.into_iter().map(|(chapter, places)| suite(chapter, places)));
     if !report.problems.is_empty() {
         suites.add_test_suite(problems(report));
     }
     suites.add_test_suites(report.coverage.as_ref().map(|record| coverage(report, record)));
     Ok(suites.to_string()?)
+}
+
+/// Reports each cluster of a fleet as one case.
+fn clusters(report: &Report) -> TestSuite {
+    let mut suite = TestSuite::new("clusters");
+
+    for row in report.cluster_rows() {
+        let mut status = status_of(row.outcome());
+        status.set_message(row.line()).set_description(row.errors.join("\n"));
+
+        let mut case = TestCase::new(row.name.as_str(), status);
+        case.set_classname("clusters").set_system_out(row.line());
+        suite.add_test_case(case);
+    }
+
+    let mut lines = vec![report.for_people().verdict.words.clone()];
+    lines.extend(report.repeated_problems());
+    suite.set_system_out(lines.join("\n"));
+    suite
+}
+
+fn status_of(outcome: Outcome) -> TestCaseStatus {
+    match outcome {
+        Outcome::Fail => TestCaseStatus::non_success(NonSuccessKind::Failure),
+        Outcome::Error => TestCaseStatus::non_success(NonSuccessKind::Error),
+        Outcome::Skip => TestCaseStatus::skipped(),
+        Outcome::Pass | Outcome::Warn => TestCaseStatus::success(),
+    }
 }
 
 /// Reports the gaps as one skipped case, because CI systems show those and ignore properties.
@@ -127,12 +160,7 @@ impl CaseResult<'_> {
     fn case(&self, name: &str) -> TestCase {
         let body = self.body();
         let is_bad = matches!(self.outcome, Outcome::Fail | Outcome::Error);
-        let mut status = match self.outcome {
-            Outcome::Fail => TestCaseStatus::non_success(NonSuccessKind::Failure),
-            Outcome::Error => TestCaseStatus::non_success(NonSuccessKind::Error),
-            Outcome::Skip => TestCaseStatus::skipped(),
-            Outcome::Pass | Outcome::Warn => TestCaseStatus::success(),
-        };
+        let mut status = status_of(self.outcome);
         if let Some(message) = self.message() {
             status.set_message(message);
         }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::gaps::{Gaps, Limits};
 use super::outline::{Outline, cause_text};
 use super::{errors, remarks, source_facts, workloads};
+use crate::fleet::Fleet;
 use crate::phrase::plural;
 use crate::rank::Ranked;
 use crate::{Chapter, Outcome, Report};
@@ -20,12 +21,14 @@ const ERRORS_MAX: usize = 20;
 const CELL_CHARS_MAX: usize = 1_000;
 
 pub fn markdown(report: &Report) -> String {
+    let report = report.for_people();
     if let Some(chapters) = report.change() {
         return super::pull_request::markdown(report, chapters);
     }
 
     let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));
     text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
+    text.extend(report.fleet.as_ref().map(clusters));
     text += &decision(report);
     text.extend(report.coverage.iter().map(|coverage| format!("Coverage: {}\n\n", plain(&coverage.summary))));
     text.extend(report.chapters.iter().map(section));
@@ -57,6 +60,23 @@ pub fn markdown(report: &Report) -> String {
         None => {}
     }
     text
+}
+
+/// Writes the table of a fleet, in at most half of the room.
+fn clusters(fleet: &Fleet) -> String {
+    let table = fleet.table();
+    let mut text = format!("| {} |\n|{}\n", table.columns.join(" | "), "---|".repeat(table.columns.len()));
+
+    for (at, row) in table.rows.iter().enumerate() {
+        if text.len() > LENGTH_MAX / 2 {
+            text += &format!("| and {} more |\n", table.rows.len() - at);
+            break;
+        }
+
+        let cells: Vec<String> = row.iter().map(|cell| clipped(cell)).collect();
+        text += &format!("| {} |\n", cells.join(" | "));
+    }
+    text + "\n"
 }
 
 /// Writes the decision, and a paragraph for each entry about its gaps.

@@ -28,7 +28,7 @@ use gaps::{Gaps, Limits};
 use std::collections::BTreeSet;
 
 pub use html::{content_security_policy, finding_details, finding_summary, html, namespaces, script_hash};
-pub use json::{from_json, json};
+pub use json::{from_json, from_json_unredacted, json};
 pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};
 pub use markdown::markdown;
@@ -68,7 +68,11 @@ fn basis_tag(finding: &Finding) -> Option<String> {
 /// Describes the source: its name, version, size and time.
 fn source_facts(report: &Report) -> Vec<String> {
     let source = &report.source;
-    let kind = if source.kind == "manifests" { "input" } else { &source.kind };
+    let kind = match source.kind.as_str() {
+        "manifests" => "input",
+        crate::fleet::SOURCE_KIND => "fleet of",
+        other => other,
+    };
     let name = [kind, &source.name].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ");
     let mut facts = if name.is_empty() { Vec::new() } else { vec![name] };
     facts.extend(source.kubernetes_version.iter().map(|version| format!("Kubernetes {version}")));
@@ -79,7 +83,7 @@ fn source_facts(report: &Report) -> Vec<String> {
 
 /// Lists the errors of the command, and those of its chapters and checks with their names. An error that occurs in
 /// several places is listed once.
-fn errors(report: &Report) -> Vec<String> {
+pub(crate) fn errors(report: &Report) -> Vec<String> {
     let mut errors = Vec::new();
     for problem in &report.problems {
         let hint = problem.hint.as_ref().map(|hint| format!(" (help: {hint})")).unwrap_or_default();
@@ -99,9 +103,10 @@ fn errors(report: &Report) -> Vec<String> {
 }
 
 /// Returns the reasons of the verdict that repeat neither a count nor an error, such as what was not checked.
-fn remarks(report: &Report) -> Vec<String> {
+pub(crate) fn remarks(report: &Report) -> Vec<String> {
     let mut remarks = verdict::partial_input(&report.chapters, report.verdict.result, &report.terms);
-    if report.problems.is_empty() && report.chapters.iter().all(|chapter| chapter.outcome == Outcome::Skip) {
+    let is_skipped = report.chapters.iter().all(|chapter| chapter.outcome == Outcome::Skip);
+    if is_skipped && report.problems.is_empty() && report.fleet.is_none() {
         remarks.insert(0, verdict::nothing_checked(&report.chapters).to_owned());
     }
     remarks.extend(crate::too_new::lines(crate::too_new::states(&report.chapters)));

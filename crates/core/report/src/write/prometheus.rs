@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::fleet::Fleet;
 use crate::{Chapter, CheckResult, GapKind, Report, too_new};
 
 /// With more series of findings than this, the namespace label is dropped.
@@ -28,6 +29,10 @@ fn render(report: &Report, has_findings: bool) -> String {
          error.",
     );
     metrics.series(&[command], f64::from(report.verdict.exit_code));
+
+    if let Some(fleet) = &report.fleet {
+        add_fleet(&mut metrics, fleet);
+    }
 
     metrics.family("seaworthy_check_result", "The current result of each check.");
     for (cluster, check) in checks(report) {
@@ -68,6 +73,52 @@ fn render(report: &Report, has_findings: bool) -> String {
         metrics.series(&[("decision", decision.as_str())], 1.0);
     }
     metrics.into_text()
+}
+
+fn add_fleet(metrics: &mut Metrics, fleet: &Fleet) {
+    metrics.family("seaworthy_cluster_result", "The result of each cluster of a fleet.");
+    for row in &fleet.clusters {
+        let labels = [
+            ("cluster", row.name.as_str()),
+            ("version", row.kubernetes_version.as_deref().unwrap_or_default()),
+            ("result", row.result.as_str()),
+            ("decision", row.decision.map_or("", |decision| decision.as_str())),
+        ];
+        metrics.series(&labels, 1.0);
+    }
+
+    // A cluster without a report has no counts, since zero would look healthy.
+    let reported = || fleet.clusters.iter().filter(|row| row.has_report);
+
+    metrics.family("seaworthy_cluster_failures", "The failures that count in each cluster.");
+    for row in reported() {
+        metrics.series(&[("cluster", &row.name)], row.failures as f64);
+    }
+
+    metrics.family(
+        "seaworthy_cluster_gaps",
+        "The number of things that the result of each cluster does not cover.",
+    );
+    for row in reported() {
+        metrics.series(&[("cluster", &row.name)], row.gaps as f64);
+    }
+
+    metrics.family("seaworthy_cluster_report_age_seconds", "The age of each report when it was merged.");
+    for row in reported() {
+        let Some(seconds) = row.age_seconds else { continue };
+        metrics.series(&[("cluster", &row.name)], seconds as f64);
+    }
+
+    metrics.family("seaworthy_problem_clusters", "The number of clusters that have each problem.");
+    for problem in fleet.problems.iter().take(SERIES_MAX) {
+        let labels = [
+            ("code", problem.code.as_str()),
+            ("identity", problem.identity.as_str()),
+            ("severity", problem.outcome.as_str()),
+            ("standing", problem.standing.as_str()),
+        ];
+        metrics.series(&labels, problem.clusters.len() as f64);
+    }
 }
 
 /// Returns all checks, each with its cluster.

@@ -34,9 +34,13 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
             format!("only the {RESULTS_MAX} most urgent of {} findings are listed", outline.ranked.len());
         notifications.push(json!({"level": "warning", "message": message(&text)}));
     }
+    let of_fleet = report.cluster_rows().iter().map(|row| row.line()).chain(report.repeated_problems());
     let too_new = crate::too_new::lines(crate::too_new::states(&report.chapters));
     notifications.extend(
-        coverage_lines(report).chain(too_new).map(|line| json!({"level": "note", "message": message(&line)})),
+        of_fleet
+            .chain(coverage_lines(report))
+            .chain(too_new)
+            .map(|line| json!({"level": "note", "message": message(&line)})),
     );
 
     // The run has no `automationDetails`: GitHub would take its ID for the category of the upload, so that the

@@ -4,6 +4,7 @@ mod claims;
 mod codes;
 mod common;
 mod decisions;
+mod fleet;
 mod ranking;
 mod schema;
 mod verdict;

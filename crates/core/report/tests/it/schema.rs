@@ -162,6 +162,16 @@ fn fixes() -> report::Fixes {
     }
 }
 
+fn fleet() -> report::Report {
+    let mut merge = report::fleet::Merge::new("trial", false, &[]);
+    let cluster = merge.add("prod", &common::whole());
+
+    let row = merge.row(cluster);
+    row.target = Some("1.37".to_owned());
+    row.age_seconds = Some(0);
+    merge.finish(true).conclude()
+}
+
 /// Several reports that together use every field and every enumerated word.
 fn samples() -> Vec<Value> {
     let mut whole = serde_json::to_value(common::whole()).unwrap();
@@ -197,6 +207,7 @@ fn samples() -> Vec<Value> {
     draft.fixes = Some(fixes());
     draft.records_coverage = true;
     draft.source.narrowed = true;
+    draft.source.cluster_uid = Some("uid".to_owned());
     draft.source.namespaces.insert("shop".to_owned());
     draft.unread_sources.insert(report::UnreadSource::new("logs", "add --logs"));
     draft.gaps.extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason")));
@@ -204,6 +215,7 @@ fn samples() -> Vec<Value> {
     draft.unread[0].forbidden = true;
     vec![
         whole,
+        serde_json::to_value(fleet()).unwrap(),
         serde_json::to_value(crate::claims::sample()).unwrap(),
         serde_json::to_value(draft.conclude()).unwrap(),
     ]

@@ -8,8 +8,12 @@ use crate::{Outcome, Report, Standing};
 
 /// Writes one line per finding and per error, and then the verdict. Lines are not wrapped.
 pub fn compact(report: &Report, options: &TextOptions) -> String {
+    let report = if options.verbose { report } else { report.for_people() };
     let outline = Outline::of(report);
     let mut page = Page::new(*options);
+    for row in report.cluster_rows() {
+        page.line(&row.line());
+    }
     for entry in &outline.ranked {
         let finding = entry.finding;
         let chapter = outline.chapter_of(entry).map(|title| format!("[{title}] ")).unwrap_or_default();

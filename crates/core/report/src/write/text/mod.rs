@@ -47,10 +47,14 @@ const LISTED_MAX: usize = 4;
 
 /// Writes the full report. Its last line is the verdict.
 pub fn text(report: &Report, options: &TextOptions) -> String {
+    let report = if options.verbose { report } else { report.for_people() };
     let outline = Outline::of(report);
     let mut page = Page::new(*options);
     page.head(report);
     page.decision(report);
+    if let Some(fleet) = &report.fleet {
+        page.table(&fleet.table());
+    }
     page.gap();
     page.open_and_accepted_gaps(report, if options.verbose { Limits::NONE } else { Limits::SCREEN });
 

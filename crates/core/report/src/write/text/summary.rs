@@ -20,6 +20,7 @@ const ROWS_IF_FAILED: usize = 60;
 /// An upgrade over many versions has more sections. The best ones then share a line.
 const SECTIONS_MAX: usize = 6;
 const ERRORS_MAX: usize = 2;
+const FLEET_ERRORS_MAX: usize = 20;
 const MINOR_MAX: usize = 3;
 const CHANGES_MAX: usize = 7;
 
@@ -45,8 +46,13 @@ pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> Stri
     page.decision(report);
     page.wrapped("", DIM, &source_facts(report).join(" · "));
     page.gap();
-    page.sections(report.deciding_chapters());
-    page.first_errors(report);
+    if let Some(fleet) = &report.fleet {
+        page.first_errors(report, FLEET_ERRORS_MAX);
+        page.table(&fleet.table());
+    } else {
+        page.sections(report.deciding_chapters());
+        page.first_errors(report, ERRORS_MAX);
+    }
     if let Some(table) = report.changes() {
         page.first_changes(&table);
     }
@@ -77,6 +83,7 @@ pub fn summary(report: &Report, options: &TextOptions, frame: Frame<'_>) -> Stri
 
     if !urgent.is_empty() {
         let rows = if report.verdict.exit_code == 0 { ROWS_IF_PASSED } else { ROWS_IF_FAILED };
+        let rows = rows + report.cluster_rows().len();
         page.fix_first(&outline, &urgent, Place::Summary, rows.saturating_sub(page.rows + end.rows));
     }
     if let Some(notice) = outdated(report) {
@@ -125,16 +132,16 @@ impl Page {
         self.table(&shown);
     }
 
-    fn first_errors(&mut self, report: &Report) {
+    fn first_errors(&mut self, report: &Report, shown_max: usize) {
         let denials = Denials::of(report);
         let others = errors(report).into_iter().filter(|error| denials.quoted_by(error).is_none());
         let errors: Vec<String> = denials.summary(&report.command).into_iter().chain(others).collect();
 
-        for error in errors.iter().take(ERRORS_MAX) {
+        for error in errors.iter().take(shown_max) {
             self.wrapped("error: ", colour_of(Outcome::Error), error);
         }
-        if errors.len() > ERRORS_MAX {
-            self.line(&format!("error: and {}", plural(errors.len() - ERRORS_MAX, "more error")));
+        if errors.len() > shown_max {
+            self.line(&format!("error: and {}", plural(errors.len() - shown_max, "more error")));
         }
     }
 
