@@ -49,7 +49,7 @@ impl<'a> Sampler<'a> {
         let Some(waves) = Waves::of(self.plan, self.whole, self.input) else {
             return in_full("the plan drains a node in different waves");
         };
-        let room = Room::of(self.copy, self.whole, &waves, &self.plan.parameters);
+        let room = Room::of(self.copy, self.whole, &waves);
 
         let mut put_back = BTreeSet::new();
         let mut surprise: Option<String> = None;

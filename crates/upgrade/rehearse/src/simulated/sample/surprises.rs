@@ -45,8 +45,12 @@ pub(in crate::simulated) struct Correction {
 }
 
 impl Sample<'_> {
-    /// Checks whether a drain could have timed out if the omitted pods had been replaced too.
+    /// Checks whether a drain could have ended differently if the omitted pods had been replaced too.
     pub(in crate::simulated) fn check_drains(&self, run: &Run, nodes: &[String], before: &View) {
+        if let Some(reason) = self.room.refutation_by_drains(run) {
+            self.refute(reason);
+        }
+
         let mut delay = self.backlog(nodes);
         if self.room.has_shortage() {
             delay += self.drain_time(nodes);
