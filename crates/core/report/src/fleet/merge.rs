@@ -53,8 +53,12 @@ impl Merge {
 
         self.problems.add(cluster, &report.chapters, self.collective);
         self.assumptions.add(cluster, &report.assumptions);
-        self.notes.add(cluster, &report.notes);
-        self.notes.add(cluster, &crate::write::remarks(report));
+
+        // The row has the age, so a note about the time would only crowd out others.
+        let mut notes = crate::write::remarks(report);
+        notes.extend_from_slice(&report.notes);
+        notes.retain(|note| report.now.as_ref().is_none_or(|now| !note.contains(now)));
+        self.notes.add(cluster, &notes);
 
         if let Some(coverage) = &report.coverage {
             self.draft.unread_sources.extend(coverage.unread_sources.iter().cloned());
