@@ -5,9 +5,11 @@ use controlplane::KUBERNETES;
 use std::fmt;
 
 /// The scenarios that `simulate NAME --control-plane real` has confirmed: the name, the version of the binaries, and whether
-/// the run with `--fixed` passed on them too.
+/// the run with `--fixed` passed on them too. Unless a comment says otherwise, the control runs were on 1.34.3, where the
+/// scenario was confirmed as well.
 const CONFIRMED: &[(&str, &str, bool)] = &[
-    ("k8s-57167", "1.36.3", false),
+    // All runs were on 1.36.3, built from its Go modules, because 1.34 cannot read a MutatingAdmissionPolicy in `v1`.
+    ("k8s-57167", "1.36.3", true),
     ("k8s-59848", "1.34.3", false),
     ("k8s-72320", "1.34.3", false),
     ("k8s-120328", "1.34.3", false),
