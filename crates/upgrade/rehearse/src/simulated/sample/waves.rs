@@ -2,7 +2,7 @@
 
 use crate::Plan;
 use crate::waves::canary_step;
-use object::{CollectMap, ObjectExt, Value};
+use object::{ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
