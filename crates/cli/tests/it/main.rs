@@ -58,6 +58,7 @@ mod real_run;
 mod rule_files;
 mod runbook;
 mod safety;
+mod sampling;
 mod simulate;
 mod simulated_rules;
 mod steps;
