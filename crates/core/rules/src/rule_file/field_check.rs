@@ -3,7 +3,7 @@
 use object::Value;
 use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
 
-use super::field_uses::{FieldUse, JsonType, Step};
+use super::field_uses::{FieldUse, JsonType, Source, Step};
 use super::spelling::is_misspelling;
 use super::{KindName, path};
 
@@ -136,6 +136,22 @@ impl<'a> Shape<'a> {
 
         let names: Vec<&str> = fields.iter().map(|(name, _)| *name).collect();
         Err(format!("has no field {name:?}; {}", document::suggestion(name, &names)))
+    }
+
+    fn has_path(mut self, steps: &[Step]) -> bool {
+        for step in steps {
+            // `child` would search for a similar name, which is slow.
+            if let (Self::BuiltIn(ty), Step::Named(name)) = (self, step)
+                && ty.fields().next().is_some()
+                && !ty.fields().any(|field| field.name() == name)
+            {
+                return false;
+            }
+
+            let Ok(child) = self.child(step) else { return false };
+            self = child;
+        }
+        true
     }
 
     fn has_similar_field(self, step: &Step) -> bool {
@@ -282,19 +298,14 @@ impl FieldUse {
         errors.into_iter().rev().max_by_key(|error| (error.depth, error.is_typo)).map_or(Ok(()), Err)
     }
 
-    /// If the use fits some built-in kinds in the newest release, drops the other built-in kinds. Each of those would load
-    /// the schemas of all releases.
-    pub(super) fn prefer_newest_release(&mut self) {
-        let mut fitting = self.sources.clone();
-        fitting.retain(|(kind, steps)| {
-            versions(kind, steps.first(), None)
-                .next()
-                .is_none_or(|newest| newest.check(kind, steps, self).is_ok())
-        });
+    /// Returns the use without the built-in kinds that lack its field in the newest release.
+    pub(super) fn for_newest_release(&self) -> Self {
+        let has_field = |(kind, steps): &&Source| {
+            versions(kind, steps.first(), None).next().is_none_or(|newest| newest.has_path(steps))
+        };
 
-        if fitting.iter().any(|(kind, _)| kind.is_built_in()) {
-            self.sources = fitting;
-        }
+        let sources = self.sources.iter().filter(has_field).cloned().collect();
+        Self { sources, compared_with: self.compared_with, constant: self.constant.clone() }
     }
 
     /// Describes the constant if no version of any of the kinds allows it.

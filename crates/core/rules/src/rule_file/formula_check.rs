@@ -44,12 +44,17 @@ impl ScenarioKinds<'_> {
         let mut tracer = Tracer { variables, follows_kind_guards: true, ..Tracer::default() };
         tracer.trace(expression);
 
-        for (_, mut field) in tracer.uses {
+        for (_, field) in tracer.uses {
             self.check_kind_name(&field, &kinds)?;
+
+            // Each run reads its scenario again, so a valid field must not cost a search of all kinds in all releases.
+            let newest = field.for_newest_release();
+            if !newest.sources.is_empty() && self.check_field(&newest).is_ok() {
+                continue;
+            }
 
             let is_any_kind = field.sources.len() >= kinds.len();
             let is_metadata = field.sources.iter().all(|(_, steps)| is_named(steps.first(), "metadata"));
-            field.prefer_newest_release();
             let Err(mut error) = self.check_field(&field) else { continue };
 
             if is_any_kind {

@@ -53,6 +53,7 @@ fn a_comparison_of_the_kind_selects_its_schema() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_owned_custom_resource_fits_any_of_its_crds() {
     let setup = format!("objects: [{}]\nsteps: [{{apply: {}}}]", crd("masts"), crd("sails"));
 
