@@ -77,6 +77,26 @@ fn pods_that_wait_for_the_drained_nodes_are_left_out() {
 
 #[test]
 #[ignore = "slow"]
+fn a_small_pod_that_preempts_puts_the_others_back_only_if_a_victim_is_pinned() {
+    let critical = deployment("dns", 2, value!({"priorityClassName": "system-cluster-critical"}));
+    let pinned = deployment("pinned", 1, value!({"nodeSelector": {HOST: "a20"}}));
+
+    assert_eq!(check_upgrade(&cluster(22, vec![critical.clone()]), true), BTreeSet::new());
+    check_upgrade(&cluster(22, vec![critical, pinned]), false);
+}
+
+#[test]
+#[ignore = "slow"]
+fn pods_that_need_different_resources_share_their_nodes() {
+    let mut cache = large("cache", 147, "10m", Value::map());
+    let containers = cache.slot(&["spec", "template", "spec", "containers"]);
+    containers.items_mut().unwrap()[0].set(&["resources", "requests", "memory"], "512Mi");
+
+    assert_eq!(check_upgrade(&cluster(30, vec![cache]), true), BTreeSet::new());
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_large_a_pinned_and_a_pending_pod_do_not_put_the_others_back() {
     let others = vec![
         large("large", 1, "16", preferring(HOST, "a15")),

@@ -4,8 +4,9 @@
 //! lacks any resource for a pod then holds more weight than its size minus that of the pod. So if all pods together weigh too little to
 //! do that to every node, one node has room, in whatever order and by whatever scores they were placed.
 //!
-//! Only for pods that can also use nodes outside the set does the bound rely on scores. The scheduler prefers the emptier nodes, so
-//! they count with their present or their even share, whichever is larger, unless they have preferences of their own.
+//! The bound relies on the default scores in two ways. `LeastAllocated` prefers the emptier nodes, so pods that can also use nodes
+//! outside the set count with their present or their even share, whichever is larger, unless they have preferences of their own.
+//! `BalancedAllocation` mixes pods that need different resources, so a part of what that saves in the input is counted on.
 
 use super::Fit;
 use super::groups::{Group, Groups};
@@ -16,6 +17,8 @@ use view::placement::Resources;
 
 /// Each bound takes a pass over all pods. Beyond this many, a pod counts as having no spare room.
 const BOUNDS_MAX: usize = 512;
+/// The part of the weight that mixed pods save in the input, and that they are taken to save after any wave.
+const MIXING_KEPT: f64 = 0.75;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Units {
@@ -162,6 +165,8 @@ impl Bound {
         }
 
         let mut free: Vec<f64> = set.members.iter().map(size).collect();
+        let mut requested = vec![Resources::default(); all.count];
+        let mut saved = 0.0;
         let mut by_usable: BTreeMap<SetId, Weights> = BTreeMap::new();
         for group in &groups.all {
             let weight = scale.weight(&group.request);
@@ -175,14 +180,23 @@ impl Bound {
                 if let Ok(at) = set.members.binary_search(node) {
                     free[at] -= weight;
                     weights.present += weight;
+
+                    // A preference can outweigh the scores that mix pods.
+                    if !group.has_preference {
+                        requested[at].add(&group.request);
+                        saved += weight;
+                    }
                 } else if group.has_preference {
                     weights.attracted += weight;
                 }
             }
         }
 
+        saved -= requested.iter().map(|together| scale.weight(together)).sum::<f64>();
+        let credit = MIXING_KEPT * saved;
+
         let least_free = free.into_iter().fold(f64::MAX, f64::min);
-        let mut bound = Self { scale, all, remaining, largest, least_free, load: 0.0, peak: 0.0 };
+        let mut bound = Self { scale, all, remaining, largest, least_free, load: -credit, peak: -credit };
         for (usable, weights) in by_usable {
             bound.add(nodes, set, &nodes.sets[usable], &weights);
         }

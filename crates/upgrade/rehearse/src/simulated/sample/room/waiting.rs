@@ -3,7 +3,7 @@
 use super::groups::{Group, Groups};
 use super::nodes::{Nodes, SetId};
 use super::spare::{Spare, capacity};
-use super::{Fit, REQUIRED};
+use super::{Fit, REQUIRED, domain_keys};
 use crate::blocked_drains::desired_healthy;
 use object::{ObjectExt, Selector, Value};
 use scenario::InitialState;
@@ -13,10 +13,14 @@ use view::placement::Resources;
 
 /// The ReplicaSet controller replaces this many pods before the first node of a wave is back.
 const PROMPT_PODS_MAX: i64 = 40;
+/// Of this many pods in several zones, preemptions could take all that a wave leaves.
+const FEW_PODS_MAX: usize = 5;
 
 /// How the PDBs tie the return of nodes to pods that wait.
 #[derive(Default)]
 pub(super) struct Budgets<'a> {
+    /// The groups that have a PDB.
+    covered: BTreeSet<usize>,
     /// The UIDs of the pods whose PDB allows no eviction.
     pub(super) never_evicted: BTreeSet<&'a str>,
     /// The groups that wait under any other PDB.
@@ -52,6 +56,7 @@ impl<'a> Budgets<'a> {
                 let Some(group) = groups.position(pod) else { continue };
                 let wave = nodes.all[node].wave;
 
+                budgets.covered.insert(group);
                 if allowed <= 0 {
                     budgets.never_evicted.insert(pod.uid());
                     budgets.hold(wave, node);
@@ -89,6 +94,8 @@ pub(super) struct Waiting<'r> {
     budgets: &'r Budgets<'r>,
     waves: BTreeMap<usize, Wave>,
     lowest_priority: i64,
+    /// The lowest priority of a group that a preemption could harm.
+    lowest_vulnerable: i64,
     has_autoscaler: bool,
 }
 
@@ -123,10 +130,19 @@ impl<'r> Waiting<'r> {
             }
         }
 
-        let lowest_priority =
-            groups.all.iter().map(|group| group.pod["spec"]["priority"].int()).min().unwrap_or_default();
+        let mut lowest_priority = i64::MAX;
+        let mut lowest_vulnerable = i64::MAX;
+        for (at, group) in groups.all.iter().enumerate() {
+            let priority = group.pod["spec"]["priority"].int();
+            lowest_priority = lowest_priority.min(priority);
+
+            if is_vulnerable(nodes, group, fits[at], budgets.covered.contains(&at)) {
+                lowest_vulnerable = lowest_vulnerable.min(priority);
+            }
+        }
+
         let has_autoscaler = !copy.stand_ins().node_delay().is_zero();
-        Self { nodes, groups, fits, budgets, waves, lowest_priority, has_autoscaler }
+        Self { nodes, groups, fits, budgets, waves, lowest_priority, lowest_vulnerable, has_autoscaler }
     }
 
     /// Returns whether the group at a position fares the same if other pods are left out, and leaves those alone.
@@ -134,7 +150,10 @@ impl<'r> Waiting<'r> {
         let group = &self.groups.all[at];
         let spec = &group.pod["spec"];
 
-        let preempts = spec["priority"].int() > self.lowest_priority && spec["preemptionPolicy"] != "Never";
+        // A pod that needs most of a node could take several pods of any workload at once.
+        let harmed =
+            if self.fits[at] == Fit::AfterWave { self.lowest_vulnerable } else { self.lowest_priority };
+        let preempts = spec["priority"].int() > harmed && spec["preemptionPolicy"] != "Never";
         let only_waits = !preempts && !self.has_autoscaler;
         let regains_room = || group.nodes.iter().all(|node| self.regains_room(group, *node));
 
@@ -196,4 +215,12 @@ impl<'r> Waiting<'r> {
             || usable.by_wave.range(number + 1..).flat_map(|(_, later)| later).any(suits)
             || fits_beside(&refilled)
     }
+}
+
+/// Returns whether a preemption could do more to a group than the drains can. The scheduler spares pods whose PDB is used up.
+fn is_vulnerable(nodes: &Nodes<'_>, group: &Group<'_>, fit: Fit, has_budget: bool) -> bool {
+    let relies_on_spread = !has_budget && group.count() <= FEW_PODS_MAX && !domain_keys(group.pod).is_empty();
+    let is_never_drained = group.nodes.iter().any(|at| nodes.all[*at].wave.is_none());
+
+    matches!(fit, Fit::OwnRoom | Fit::Pinned) || relies_on_spread || is_never_drained
 }
