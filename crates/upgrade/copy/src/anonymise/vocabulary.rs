@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 use view::View;
 
 /// Words of Kubernetes and its ecosystem that do not occur in the API schema.
-const OWN: &str = "addon admin agent all amazonaws amd64 api apiserver app arch arm64 auth authenticated authorization azure ca canary \
+const OWN: &str = "access addon admin agent all amazonaws amd64 api apiserver app arch arm64 auth authenticated authorization azure ca canary \
     catch cgroup client cloud cluster cni com component conf config containerd control controller core coredns cpu cri crt csi daemon \
     debian default dns docker edit election etcd etcdctl eth0 example exempt exporter extension false fast feature gates github global \
     generation gnu gpu grpc hash healthz high hostpath hpa http https image in instance internal io ip k8s key kube kubeadm kubectl kubelet kubernetes \
