@@ -158,6 +158,8 @@ fn a_directory_without_reports_does_not_pass() {
     merged(&cli, "", 3);
 
     cli.write("reports/east.json", go("east"));
+    assert_eq!(merged(&cli, "--merge absent", 3)["chapters"][0]["outcome"], "error");
+
     cli.write("reports/west/report.html", "");
     assert_eq!(names(&merged(&cli, "", 3)), ["west", "east"]);
 }

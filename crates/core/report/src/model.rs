@@ -12,8 +12,8 @@ use crate::headline::Terms;
 use crate::runbook::Runbook;
 use crate::verdict::judge;
 use crate::{
-    Chapter, CheckResult, Coverage, Decision, Finding, Fixes, Gap, Headline, Judgement, Problem, ProblemKind,
-    rank,
+    Chapter, CheckResult, Coverage, Decision, Finding, Fixes, Gap, Headline, Judgement, Outcome, Problem,
+    ProblemKind, rank,
 };
 
 /// The version of the format. The major number changes only when a field is renamed or removed.
@@ -383,7 +383,8 @@ impl Draft {
         // This follows the verdict, because an unknown claim does not change the exit code.
         self.chapters.iter_mut().for_each(Chapter::withhold_pass);
         if let (Some(fleet), Some(summary)) = (&fleet, self.chapters.first_mut()) {
-            summary.outcome = summary.outcome.max(fleet.outcome());
+            let of_run = if self.problems.is_empty() { Outcome::Pass } else { Outcome::Error };
+            summary.outcome = summary.outcome.max(fleet.outcome()).max(of_run);
         }
 
         Report {

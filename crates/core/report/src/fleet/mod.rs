@@ -80,6 +80,7 @@ impl Fleet {
 
         let summary = self.summary();
         let is_explained = self.clusters.iter().any(|row| row.result.exit_code() != 0);
+        verdict.reasons.push(summary.clone());
         verdict.exit_code = verdict.result.exit_code();
         verdict.words = if verdict.exit_code == 0 || is_explained {
             summary

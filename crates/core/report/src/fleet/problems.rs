@@ -119,6 +119,7 @@ impl Problems {
         let listed: BTreeSet<String> = self.examples.keys().cloned().collect();
 
         let mut examples: Vec<Example> = self.examples.into_values().collect();
+        examples.order_by(|one, other| one.finding.urgency().cmp(&other.finding.urgency()));
         examples.order_by_key(|Example { finding, .. }| {
             let clusters = outcomes[&finding.identity].len();
             (
