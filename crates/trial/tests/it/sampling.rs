@@ -5,7 +5,7 @@ use crate::losses::{
 };
 use object::{ObjectExt, Value, value};
 use rehearse::Plan;
-use report::claims::ClaimResult;
+use report::claims::{Claim, ClaimResult};
 use report::{Basis, Chapter, Finding};
 use std::collections::BTreeSet;
 use testkit::Random;
@@ -301,6 +301,27 @@ fn unlike_deployments_are_left_out_and_the_unprotected_ones_can_be_down() {
         !claims.find(|claim| claim.object.name == name).unwrap().assumptions.is_empty()
     };
     assert!(has_condition("app-2") && !has_condition("app-0"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_deployment_stays_if_its_pods_would_block_a_drain_by_meeting_in_one_wave() {
+    let mut objects = generate(5, 64);
+    for name in ["late-0", "late-1", "late-2"] {
+        let mut late = deployment(name, 8, Value::map());
+        let containers = late.slot(&["spec", "template", "spec", "containers"]).items_mut().unwrap();
+        containers[0]
+            .set(&["readinessProbe"], value!({"tcpSocket": {"port": 80}, "initialDelaySeconds": 50}));
+        objects.extend([late, budget(name, name, 1)]);
+    }
+    let chapters = upgrade(&running(objects, |object| Some(object.clone())), false);
+
+    let claims = chapters[0].claims.as_ref().unwrap();
+    let is_omitted = |prefix: &str| {
+        let own = claims.iter().filter(|claim| claim.object.name.starts_with(prefix));
+        own.flat_map(Claim::evidence).any(|seen| seen.text.contains("equivalent"))
+    };
+    assert!(is_omitted("app-") && !is_omitted("late-"));
 }
 
 #[test]

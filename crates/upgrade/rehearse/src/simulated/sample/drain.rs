@@ -37,7 +37,7 @@ pub(super) struct Drained<'a> {
     pub(super) is_on_canary: bool,
     /// How often a pod of it may be evicted in one upgrade.
     pub(super) evictions: u32,
-    /// How long its pods can hold up a drain while the controllers have nothing else to do.
+    /// How long its pods are likely to hold up a drain while the controllers have nothing else to do.
     pub(super) time: Duration,
     /// How much longer its replacements may take before a drain times out.
     pub(super) slack: Duration,
@@ -64,23 +64,21 @@ impl<'a> Drained<'a> {
         let times = times.of(&ObjectRef::of(deployment.object), pods[0]);
         let counts = waves.count(pods);
 
+        // Over several replacements, the simulated pulls and init containers take three fifths of their longest time.
+        let cycle = replacement.preparation * 3 / 5 + times.start.shortest + OVERHEAD;
         let stop = times.stop.shortest;
-        let cycle = replacement.preparation + times.start.shortest + stop + OVERHEAD;
+        let time_for = |pods: u32| match pods {
+            0 => Duration::ZERO,
+            _ => stop + cycle * (pods.div_ceil(at_once) - 1),
+        };
 
-        let mut time = Duration::ZERO;
-        let mut slack = timeout;
-        let mut moved: u32 = 0;
-        for (wave, count) in counts.iter().filter_map(|(wave, count)| Some(((*wave)?, *count))) {
-            // The pods of an earlier wave may have moved here. After that, the scheduler prefers the emptied nodes.
-            let waits = if protected > 0 { (count + moved.max(1)).div_ceil(at_once) - 1 } else { 0 };
-            let own = stop + cycle * waits;
-            moved = count.max(moved);
+        let by_wave = counts.iter().filter(|(wave, _)| wave.is_some()).map(|(_, count)| *count);
+        let evicted: u32 = by_wave.clone().sum();
+        let time = time_for(by_wave.max().map_or(0, |most| evicted.min(most + 1)));
 
-            // Only an eviction that waits for a replacement also waits for the controllers.
-            let backlog = if protected > 0 { waves.backlog(wave) } else { Duration::ZERO };
-            slack = slack.min(timeout.checked_sub(own + backlog + 2 * OVERHEAD)?);
-            time = time.max(own);
-        }
+        // At worst, all pods meet in one wave. Only an eviction that waits for a replacement also waits for the controllers.
+        let backlog = if evicted > at_once { waves.longest_backlog } else { Duration::ZERO };
+        let slack = timeout.checked_sub(time_for(evicted) + backlog + 2 * OVERHEAD)?;
 
         let has_hook = |container: &Value| !container["lifecycle"]["preStop"].is_null();
         let may_be_bridged = pods[0]["spec"]["containers"].items().iter().any(has_hook)

@@ -122,13 +122,19 @@ impl<'a> Sampler<'a> {
 
     /// Leaves out all candidates but one of each class. Returns `None` if that saves too little.
     fn sample<'s>(&'s self, candidates: Vec<Drained<'s>>, room: &'s Room<'s>) -> Option<Sample<'s>> {
+        let webhooks = admission::webhooks(self.whole);
+
         let mut alike: BTreeMap<_, Vec<Drained<'s>>> = BTreeMap::new();
         for drained in candidates {
             let mut class = class::of(&drained.deployment);
             if self.has_real_controllers {
                 class += &class::for_real_controllers(&drained.deployment);
             }
-            alike.entry((class, drained.effect, drained.is_on_canary)).or_default().push(drained);
+
+            // The outage of a webhook then harms no representative of the Deployments that do not need it.
+            let needs: Vec<bool> =
+                webhooks.iter().map(|it| it.scope.covers(self.whole, &drained.deployment)).collect();
+            alike.entry((class, needs, drained.effect, drained.is_on_canary)).or_default().push(drained);
         }
 
         let mut omitted = Vec::new();
@@ -168,7 +174,7 @@ impl<'a> Sampler<'a> {
             classes,
             class_of,
             room,
-            webhooks: admission::webhooks(self.whole),
+            webhooks,
             drain_timeout: self.drain_timeout(),
             surprises: Mutex::default(),
         })

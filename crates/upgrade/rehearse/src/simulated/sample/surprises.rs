@@ -152,7 +152,7 @@ impl Sample<'_> {
                 self.note(reason(), self.classes[*at].omitted.clone());
             }
 
-            if concerns_all(finding) {
+            if concerns_all(finding, self.room.has_shortage()) {
                 self.refute(reason());
             } else if SHARED_KINDS.contains(&object.kind.as_str()) {
                 self.put_back(reason(), &|drained| drained.deployment.object.namespace() == object.namespace);
@@ -203,7 +203,7 @@ fn is_expected(finding: &Finding) -> bool {
         || finding.code == codes::UPGRADE_TEST_INCONCLUSIVE
 }
 
-fn concerns_all(finding: &Finding) -> bool {
+fn concerns_all(finding: &Finding, has_little_room: bool) -> bool {
     let kind = finding.object.kind.as_str();
 
     if finding.code == rules::codes::UPGRADE_OBJECTS_LOST || finding.code == codes::UPGRADE_NO_WAY_BACK {
@@ -211,8 +211,10 @@ fn concerns_all(finding: &Finding) -> bool {
         kind.starts_with("Endpoint")
     } else if finding.code == codes::UPGRADE_RESTARTS_PODS {
         kind == "Deployment"
+    } else if finding.code == codes::UPGRADE_TEST_FAILED {
+        // The generated tests use only what stays in the copy, but their pods need room.
+        has_little_room
     } else {
-        finding.code == codes::UPGRADE_TEST_FAILED
-            || finding.object.namespace.is_empty() && !UNRELATED_KINDS.contains(&kind)
+        finding.object.namespace.is_empty() && !UNRELATED_KINDS.contains(&kind)
     }
 }

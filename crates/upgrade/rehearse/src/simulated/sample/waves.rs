@@ -13,8 +13,9 @@ pub(super) const PER_POD: Duration = Duration::from_millis(100);
 /// The waves of a plan. A wave is known by its position.
 pub(super) struct Waves<'p> {
     by_node: BTreeMap<&'p str, usize>,
-    /// How long the controllers need for all pods of each wave.
-    backlogs: Vec<Duration>,
+    count: usize,
+    /// How long the controllers need for all pods of the fullest wave.
+    pub(super) longest_backlog: Duration,
     pub(super) canary: Option<usize>,
 }
 
@@ -44,8 +45,8 @@ impl<'p> Waves<'p> {
         };
         let canary = canary_step(input, &plan.steps).map(|at| by_node[plan.steps[at].nodes()[0].as_str()]);
 
-        let backlogs = waves.iter().map(backlog).collect();
-        Some(Self { by_node, backlogs, canary })
+        let longest_backlog = waves.iter().map(backlog).max().unwrap_or_default();
+        Some(Self { by_node, count: waves.len(), longest_backlog, canary })
     }
 
     /// Returns the wave of a node, unless the plan does not drain it.
@@ -64,10 +65,6 @@ impl<'p> Waves<'p> {
 
     /// Counts the waves from this one on.
     pub(super) fn left_from(&self, wave: usize) -> usize {
-        self.backlogs.len() - wave
-    }
-
-    pub(super) fn backlog(&self, wave: usize) -> Duration {
-        self.backlogs[wave]
+        self.count - wave
     }
 }
