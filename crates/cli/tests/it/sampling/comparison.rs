@@ -56,11 +56,11 @@ pub(super) fn differences(cluster: &Cluster, sampled: &Value, full: &Value) -> V
     differences
 }
 
-/// Returns whether a finding whose code begins with `code` names an object called `name`.
+/// Returns whether a finding with this code names an object called `name`.
 pub(super) fn has_finding(cluster: &Cluster, report: &Value, code: &str, name: &str) -> bool {
     findings(cluster, report)
         .iter()
-        .any(|finding| finding.contains(&format!(" {code}")) && finding.ends_with(&format!("/{name}")))
+        .any(|finding| finding.contains(&format!(" {code} ")) && finding.ends_with(&format!("/{name}")))
 }
 
 fn rank(word: &str, order: &[&str]) -> Option<usize> {

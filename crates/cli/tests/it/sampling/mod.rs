@@ -53,7 +53,7 @@ fn compare(mut cluster: Cluster, problems: &[Problem], seed: u64) -> Option<Stri
     let mut planted = Vec::new();
     for (problem, pair) in problems.iter().zip(apps.chunks(2)) {
         problem.plant(&mut cluster, &pair[0], &pair[1]);
-        planted.push((problem.code(), pair[0].name.as_str()));
+        planted.extend(problem.code().map(|code| (code, pair[0].name.as_str())));
     }
 
     let cli = cli().with_timeout(Duration::from_secs(600));
@@ -71,6 +71,7 @@ fn compare(mut cluster: Cluster, problems: &[Problem], seed: u64) -> Option<Stri
     let mut differences = comparison::differences(&cluster, &sampled, &full);
     // Among several problems, a blocked drain can keep the others from showing.
     if let [(code, app)] = planted[..]
+        && problems.len() == 1
         && !comparison::has_finding(&cluster, &full, code, app)
     {
         differences.push(format!("the full simulation has no {code} for {app}"));
@@ -145,13 +146,13 @@ fn the_sample_of_a_full_cluster_misses_nothing() {
 #[test]
 #[ignore = "slow"]
 fn the_sample_of_varied_deployments_misses_nothing() {
-    check(&Cluster::new(Shape::Varied, 500), &[&[AdmissionPolicy], &[MissingSecret]]);
+    check(&Cluster::new(Shape::Varied, 500), &[&[AdmissionPolicy]]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_sample_of_a_broken_cluster_misses_nothing() {
-    check(&Cluster::new(Shape::Broken, 500), &[&[SingleReplica, PodSecurity, TwoBudgets]]);
+    check(&Cluster::new(Shape::Broken, 500), &[&[SingleReplica, PodSecurity, MissingSecret]]);
 }
 
 #[test]
@@ -160,7 +161,7 @@ fn the_sample_of_a_cluster_with_a_rule_misses_nothing() {
     let mut cluster = Cluster::new(Shape::Roomy, 500);
     cluster.rules.push(NAMESPACE_RULE.to_owned());
 
-    check(&cluster, &[&[SingleReplica], &[ViolatedRule]]);
+    check(&cluster, &[&[ViolatedRule]]);
 }
 
 /// A wave of so few nodes cannot reach ten pods, but it can reach two, from the start or after a replacement.

@@ -42,9 +42,9 @@ impl Problem {
         Self::ViolatedRule,
     ];
 
-    /// Returns the code of a finding about the problem, or its beginning if the rest depends on the shape.
-    pub(super) fn code(self) -> &'static str {
-        match self {
+    /// Returns the code of a finding about the problem, if it has one in every shape.
+    pub(super) fn code(self) -> Option<&'static str> {
+        Some(match self {
             Self::BlockingBudget | Self::TwoBudgets | Self::SlowStop => "UPGRADE_DRAIN_BLOCKED",
             Self::TooLarge | Self::Pinned => "LOSS_NOT_SURVIVED",
             Self::SingleReplica | Self::WebhookWithOnePod => "UPGRADE_SERVICE_SILENT",
@@ -54,8 +54,9 @@ impl Problem {
             Self::PodSecurity => "WORKLOAD_REFUSED_BY_SECURITY",
             Self::AdmissionPolicy => "WORKLOAD_REFUSED_BY_POLICY",
             Self::TightQuota => "WORKLOAD_OVER_QUOTA",
-            Self::SlowStart => "UPGRADE_",
-        }
+            // It blocks a drain only if one wave has several of its pods.
+            Self::SlowStart => return None,
+        })
     }
 
     /// Gives `app` the problem. If that is a webhook, it admits the pods of `other`.
