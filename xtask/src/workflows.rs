@@ -7,9 +7,10 @@ use crate::{Failure, tier};
 
 /// Runs the tests, or those whose names contain an argument.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    // The test of `check.probe` runs on a downloaded version, so it need not wait for the build.
+    // The tests of `check.probe` and of fleets run on a downloaded version, so they need not wait for the build.
     let is_downloaded =
-        arguments.iter().all(|name| name.starts_with("dependencies")) && !arguments.is_empty();
+        arguments.iter().all(|name| name.starts_with("dependencies") || name.starts_with("fleet"))
+            && !arguments.is_empty();
     let versions: &[&str] =
         if is_downloaded { &[release::DEFAULT] } else { &[release::DEFAULT, build::VERSION] };
 

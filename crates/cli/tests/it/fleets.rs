@@ -116,11 +116,30 @@ fn a_fleet_is_undecided_if_a_report_leaves_something_open() {
         report("west", |draft| draft.gaps.push(Gap::new(GapKind::Excluded, Gap::OTHER_CHECKS, "--only"))),
         report("west", |draft| draft.source.narrow()),
         go("west").replace("1.37", "1.36"),
+        go("west").replace(" to 1.37", ""),
     ] {
         let cli = with_west(&content);
         assert_eq!(merged(&cli, "--expect east,west", 0)["decision"], "unknown", "{content}");
         merged(&cli, "--expect east,west --require-go", 3);
     }
+}
+
+#[test]
+fn a_report_of_an_earlier_release_keeps_its_target_and_scope() {
+    let decision = |edit: fn(&mut Draft)| {
+        let mut old = json(&report("west", edit));
+        old["chapters"][0].as_object_mut().unwrap().remove("claims");
+        old["source"].as_object_mut().unwrap().remove("cluster_uid");
+
+        merged(&with_west(&old.to_string()), "", 0)["decision"].clone()
+    };
+
+    assert_eq!(decision(|_| {}), "go");
+    assert_eq!(decision(|draft| draft.chapters[0].title = "Upgrade to 1.36".to_owned()), "unknown");
+    assert_eq!(
+        decision(|draft| draft.gaps.push(Gap::new(GapKind::Excluded, "all namespaces but shop", ""))),
+        "unknown"
+    );
 }
 
 #[test]

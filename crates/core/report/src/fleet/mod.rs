@@ -6,6 +6,7 @@ mod gaps;
 mod merge;
 mod problems;
 mod row;
+mod scope;
 mod subject;
 
 pub use merge::Merge;
@@ -55,7 +56,13 @@ pub struct FleetProblem {
 
 impl Fleet {
     fn targets(&self) -> BTreeSet<&str> {
-        self.clusters.iter().filter_map(|row| row.target.as_deref()).collect()
+        let mut targets = BTreeSet::new();
+        for row in &self.clusters {
+            // A user can accept that no upgrade was simulated, but that is no Go for the version of the others.
+            let without_target = (row.decision == Some(Decision::Go)).then_some("none");
+            targets.extend(row.target.as_deref().or(without_target));
+        }
+        targets
     }
 
     /// Returns whether every cluster has a Go for the same target.

@@ -1,7 +1,7 @@
 //! Groups the findings of many clusters, and keeps one example of each problem.
 
 use super::subject::{across_clusters, has_stable_name};
-use super::{ClusterRow, FleetProblem, one_line, spread};
+use super::{ClusterRow, FleetProblem, one_line, scope, spread};
 use crate::claims::Event;
 use crate::finding::identity;
 use crate::{Chapter, Code, Evidence, Examined, Finding, ObjectRef, Outcome, plural};
@@ -54,7 +54,7 @@ impl Problems {
         let mut new_examples = BTreeSet::new();
 
         for chapter in chapters {
-            let event = chapter.claims.as_ref().map(|claims| claims.event);
+            let event = scope::event(chapter);
 
             for finding in chapter.unranked_findings() {
                 let subject = across_clusters(finding, collective);

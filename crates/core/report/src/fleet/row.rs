@@ -1,7 +1,6 @@
 //! What a fleet keeps about one cluster.
 
-use super::one_line;
-use crate::claims::Event;
+use super::{one_line, scope};
 use crate::{Chapter, Decision, Gap, Outcome, Report, Standing, Verdict, first_items, plural};
 use serde::{Deserialize, Serialize};
 
@@ -60,15 +59,14 @@ impl ClusterRow {
     /// With `strict`, warnings fail the cluster.
     pub(super) fn of(name: &str, report: &Report, strict: bool) -> Self {
         let gaps: &[Gap] = report.coverage.as_ref().map_or(&[], |coverage| &coverage.gaps);
-        let omits_checks = gaps.iter().any(|gap| gap.subject == Gap::OTHER_CHECKS && gap.accepted.is_none());
 
         let mut row = Self {
             has_report: true,
             kubernetes_version: report.source.kubernetes_version.as_deref().map(one_line),
-            target: target(&report.chapters),
+            target: scope::target(&report.chapters),
             result: report.verdict.result,
             decision: report.decision,
-            narrowed: report.source.narrowed || omits_checks,
+            narrowed: scope::is_narrowed(report),
             ignored_failures: gaps.iter().map(|gap| gap.failures).sum(),
             gaps: gaps.len(),
             errors: first_items(crate::write::errors(report), ERRORS_MAX),
@@ -182,17 +180,4 @@ impl ClusterRow {
         }
         format!("cluster {}: {}", self.name, parts.join(", "))
     }
-}
-
-fn target(chapters: &[Chapter]) -> Option<String> {
-    // The decision about a change may ignore the upgrade that was simulated beside it.
-    if crate::change::among(chapters).is_some() {
-        return Some("change".to_owned());
-    }
-
-    // Released reports have the version only in the titles of their chapters.
-    let is_upgrade =
-        |chapter: &&Chapter| chapter.claims.as_ref().is_some_and(|it| it.event == Event::Upgrade);
-    let mut words = chapters.iter().filter(is_upgrade).flat_map(|chapter| chapter.title.split_whitespace());
-    words.rfind(|word| word.starts_with("1.")).map(str::to_owned)
 }
