@@ -10,13 +10,13 @@ topology:
   nodes: 1
   components:
     operator: {program: "guest:program.wasm", args: [MODE]}
-    db: {program: "guest:program.wasm", args: [serve], pods: {container: db}}
+    db: {program: "guest:program.wasm serve", pods: {container: db}}
 objects:
 - {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 80}]}}
 steps:
 - at: 5s
   create: {apiVersion: v1, kind: Pod, metadata: {name: db, labels: {app: db}}, spec: {containers: [{name: db, image: db}]}}
-deadlines: {runLength: 2m}
+deadlines: {faultsStop: 1m, liveness: 1m, runLength: 2m}
 properties:
 - {rule: controller-healthy}
 "#;
@@ -38,6 +38,11 @@ fn an_unanswered_connection_stops_a_search_and_an_idle_one_does_not() {
         let output = run(&cli, &format!("explore scenario.yaml --runs 1 -o {mode}"), 2);
         assert!(output.contains(ACCEPTED), "{mode}: {output}");
     }
+
+    // The search adds its own `controller-healthy` for a fault in a pod, beside that of the scenario.
+    cli.write("idle.yaml", SCENARIO.replace("MODE", "idle"));
+    let output = run(&cli, "explore idle.yaml --runs 1 -o idle", 3);
+    assert!(output.contains("the controller wrote no object"), "{output}");
 
     let strict = SCENARIO.replace("healthy}", "healthy, parameters: {problems: ['unanswered *']}}");
     for (mode, line, code) in [

@@ -346,8 +346,14 @@ pub(super) fn is_in_pod(fault: &Value) -> bool {
 pub(super) fn judged_for(written: &Value, faults: &[Value]) -> Value {
     let mut written = written.clone();
     if faults.iter().any(is_in_pod) {
+        let has_name = |it: &Value| it["name"].as_str().unwrap_or(it["rule"].str()) == CONTROLLER_HEALTHY;
+        let is_name_taken = written["properties"].items().iter().any(has_name);
+
         let replaced = |property: &Value| {
             let mut healthy = value!({"rule": CONTROLLER_HEALTHY});
+            if is_name_taken {
+                healthy.set(&["name"], "controller-recovers");
+            }
             healthy.set_or_omit(&["within"], &property["within"]);
             if is_judge(property) { healthy } else { property.clone() }
         };
