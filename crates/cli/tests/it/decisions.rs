@@ -32,6 +32,31 @@ fn a_gap_is_accepted_only_by_its_name() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_selected_label_that_the_template_lacks_needs_something_that_sets_it() {
+    let elected = include_str!("../fixtures/verdicts/clusters/label-set-by-program.yaml");
+    let uniform = elected.replace("vault-active: 'false'", "vault-active: 'true'");
+    let role = |verb: &str| {
+        let head = "apiVersion: rbac.authorization.k8s.io/v1, metadata: {name: vault, namespace: secrets}";
+        format!(
+            "\n---\n{{{head}, kind: Role, rules: [{{apiGroups: [''], resources: [pods], verbs: [{verb}]}}]}}\
+             \n---\n{{{head}, kind: RoleBinding, roleRef: {{kind: Role, name: vault}}, \
+             subjects: [{{kind: ServiceAccount, name: default}}]}}"
+        )
+    };
+    let is_unknown = |pods: &str, rbac: &str| {
+        let cli = cli();
+        cli.write("dump.yaml", [pods, rbac].concat());
+        cli.run(TRIAL.split(' ')).stdout.contains("the pod labels of StatefulSet secrets/vault")
+    };
+
+    assert!(is_unknown(&uniform, ""));
+    assert!(is_unknown(elected, &role("get")));
+    assert!(!is_unknown(elected, ""));
+    assert!(!is_unknown(&uniform, &role("patch")));
+}
+
+#[test]
 fn accepting_a_gap_takes_a_name_and_a_reason() {
     let cli = cli();
     cli.write("dump.yaml", HEALTHY);

@@ -72,6 +72,15 @@ struct Grant<'a> {
     weight: u32,
 }
 
+impl Grant<'_> {
+    fn covers(&self, namespace: &str) -> bool {
+        self.namespace.is_empty() || self.namespace == namespace
+    }
+}
+
+/// Grants by the namespace and name of their ServiceAccounts.
+type Grants<'a> = BTreeMap<(&'a str, &'a str), Vec<Grant<'a>>>;
+
 struct Candidate<'a> {
     workload: &'a Value,
     /// The weight of the signs other than RBAC.
@@ -81,7 +90,7 @@ struct Candidate<'a> {
 
 impl Candidate<'_> {
     fn weight_in(&self, namespace: &str) -> u32 {
-        let grants = self.grants.iter().filter(|it| it.namespace.is_empty() || it.namespace == namespace);
+        let grants = self.grants.iter().filter(|grant| grant.covers(namespace));
         self.weight + grants.map(|grant| grant.weight).max().unwrap_or(0)
     }
 }
@@ -92,11 +101,26 @@ pub struct OperatorSearch<'a> {
     /// The names of the Leases that are still renewed.
     held_leases: Vec<&'a str>,
     by_domain: BTreeMap<String, Vec<Candidate<'a>>>,
+    pod_writers: Option<Grants<'a>>,
 }
 
 impl<'a> OperatorSearch<'a> {
     pub fn new(input: &'a Snapshot, held_leases: Vec<&'a str>) -> Self {
-        Self { input, held_leases, by_domain: BTreeMap::new() }
+        Self { input, held_leases, by_domain: BTreeMap::new(), pod_writers: None }
+    }
+
+    /// Returns whether the ServiceAccount of a pod may change its labels, or `None` if the input has no RBAC bindings.
+    pub fn may_label_itself(&mut self, pod: &Value) -> Option<bool> {
+        let input = self.input;
+        if BINDINGS.into_iter().all(|resource| input.count(resource) == 0) {
+            return None;
+        }
+
+        let writers =
+            self.pod_writers.get_or_insert_with(|| grants(input, &|rule| writes_pods(rule).then_some(WEAK)));
+        let account = (pod.namespace(), pod["spec"]["serviceAccountName"].as_str().unwrap_or("default"));
+
+        Some(writers.get(&account).into_iter().flatten().any(|grant| grant.covers(pod.namespace())))
     }
 
     /// Finds the operator of a domain: an API group, the prefix of a finalizer or readiness gate, or a scheduler's name.
@@ -122,7 +146,7 @@ impl<'a> OperatorSearch<'a> {
 }
 
 fn candidates<'a>(input: &'a Snapshot, domain: &str) -> Vec<Candidate<'a>> {
-    let grants = grants(input, domain);
+    let grants = grants(input, &|rule| weight_of_rule(rule, domain));
     let managers = status_managers(input, domain);
     let services = webhook_services(input, domain);
     let leases = input.list("leases.coordination.k8s.io", None);
@@ -172,9 +196,9 @@ fn names_domain(rule: &Value, domain: &str) -> bool {
     rule["apiGroups"].items().iter().any(|group| is_in_group(domain, group.str()))
 }
 
-/// Returns the grants by the namespace and name of their ServiceAccounts.
-fn grants<'a>(input: &'a Snapshot, domain: &str) -> BTreeMap<(&'a str, &'a str), Vec<Grant<'a>>> {
-    let mut grants: BTreeMap<_, Vec<Grant<'_>>> = BTreeMap::new();
+/// Returns the grants of the RBAC rules that have a weight.
+fn grants<'a>(input: &'a Snapshot, weight_of: &dyn Fn(&Value) -> Option<u32>) -> Grants<'a> {
+    let mut grants = Grants::new();
 
     for binding in BINDINGS.into_iter().flat_map(|resource| input.list(resource, None)) {
         let namespace = binding.namespace();
@@ -187,7 +211,7 @@ fn grants<'a>(input: &'a Snapshot, domain: &str) -> BTreeMap<(&'a str, &'a str),
         };
 
         let rules = role.into_iter().flat_map(|role| role["rules"].items());
-        let Some(weight) = rules.filter_map(|rule| weight_of_rule(rule, domain)).max() else { continue };
+        let Some(weight) = rules.filter_map(weight_of).max() else { continue };
 
         for subject in binding["subjects"].items().iter().filter(|it| it.kind() == "ServiceAccount") {
             let account = (subject["namespace"].as_str().unwrap_or(namespace), subject["name"].str());
@@ -197,9 +221,17 @@ fn grants<'a>(input: &'a Snapshot, domain: &str) -> BTreeMap<(&'a str, &'a str),
     grants
 }
 
+fn writes(rule: &Value) -> bool {
+    rule["verbs"].items().iter().any(|verb| matches!(verb.str(), "*" | "patch" | "update"))
+}
+
+fn writes_pods(rule: &Value) -> bool {
+    let has = |field: &str, name: &str| rule[field].items().iter().any(|it| *it == "*" || *it == name);
+    writes(rule) && has("apiGroups", "") && has("resources", "pods")
+}
+
 fn weight_of_rule(rule: &Value, domain: &str) -> Option<u32> {
-    let writes = rule["verbs"].items().iter().any(|verb| matches!(verb.str(), "*" | "patch" | "update"));
-    if !writes || !names_domain(rule, domain) || !rule["resourceNames"].is_empty() {
+    if !writes(rule) || !names_domain(rule, domain) || !rule["resourceNames"].is_empty() {
         return None;
     }
 

@@ -39,6 +39,11 @@ impl StandIns {
         self.operators.get(&Duty::SetRoles { workload: roles.workload().to_owned() })
     }
 
+    fn has_leader(&self, pod: &Value) -> bool {
+        let roles = self.namespaces.get(pod.namespace()).and_then(|here| here.roles_of(pod));
+        roles.is_some_and(super::Roles::has_leader)
+    }
+
     pub fn operator(&self, duty: &Duty) -> Option<&Operator> {
         self.operators.get(duty)
     }
@@ -79,9 +84,9 @@ impl StandIns {
                 self.terminating.insert(pod.uid().into());
             } else if is_pod_active(pod) {
                 for duty in self.duties(pod) {
-                    operators
-                        .entry(duty)
-                        .or_insert_with_key(|duty| operator_of(duty, pod, dump, &mut search));
+                    operators.entry(duty).or_insert_with_key(|duty| {
+                        operator_of(duty, pod, self.has_leader(pod), dump, &mut search)
+                    });
                 }
             }
         }
@@ -128,7 +133,30 @@ impl NamespaceStandIns {
     }
 }
 
-fn operator_of(duty: &Duty, pod: &Value, dump: &View, search: &mut OperatorSearch<'_>) -> Operator {
+/// Returns whether something sets the labels that a pod has beyond its template, since a user may have set them by hand.
+fn has_labeler(pod: &Value, has_leader: bool, dump: &View, search: &mut OperatorSearch<'_>) -> bool {
+    let workload = view::WorkloadRef::of_pod(dump, pod);
+    let resource = dump.resource_of(schema::split_api_version(workload.api_version).0, workload.kind);
+    let object = dump.snapshot().get(&resource, workload.namespace, workload.name).unwrap_or(&Value::Null);
+
+    for api_version in object.owners().map(|owner| owner.api_version).chain([workload.api_version]) {
+        let (group, _) = schema::split_api_version(api_version);
+        if group.contains('.') && search.find(group, pod.namespace()).presence == Presence::Running {
+            return true;
+        }
+    }
+
+    // Without RBAC, a leader is the only sign of an election.
+    search.may_label_itself(pod).unwrap_or(has_leader)
+}
+
+fn operator_of(
+    duty: &Duty,
+    pod: &Value,
+    has_leader: bool,
+    dump: &View,
+    search: &mut OperatorSearch<'_>,
+) -> Operator {
     let mut find = |name: &str| search.find(name.split('/').next().unwrap_or(name), pod.namespace());
 
     match duty {
@@ -136,8 +164,12 @@ fn operator_of(duty: &Duty, pod: &Value, dump: &View, search: &mut OperatorSearc
             let owner = pod.controller_of().or_else(|| pod.owners().next());
             match owner.map(|owner| schema::split_api_version(owner.api_version).0) {
                 Some(group) if group.contains('.') => find(group),
-                // Kubernetes replaces these pods, and they choose their roles themselves.
-                Some(_) => Operator::without_workload(Presence::Running),
+                // Kubernetes replaces these pods.
+                Some(_) => {
+                    let is_done = matches!(duty, Duty::ReplacePods { .. })
+                        || has_labeler(pod, has_leader, dump, search);
+                    Operator::without_workload(if is_done { Presence::Running } else { Presence::Unknown })
+                }
                 None => Operator::without_workload(Presence::Unknown),
             }
         }

@@ -107,6 +107,10 @@ impl Roles {
         self.switchover.as_ref().is_some_and(|labels| budget.matches(labels))
     }
 
+    pub(super) fn has_leader(&self) -> bool {
+        self.leader.is_some()
+    }
+
     pub(super) fn is_sole_leader(&self, pod: &Value) -> bool {
         self.leader.as_ref().is_some_and(|(role, count)| *count == 1 && has_role(pod, role))
     }

@@ -36,6 +36,11 @@ pub(super) fn mark_duty(subject: &Subject<'_>, duty: &Duty, operator: &Operator,
             let workloads = abbreviate(operator.workloads.iter().map(ObjectRef::of), 2);
             found.doubt(name(duty, subject.object), format!("{workloads} has no Ready pod"), "start it");
         }
+        Presence::Unknown if matches!(duty, Duty::SetRoles { .. }) && subject.object.api_version == "apps/v1" => found.doubt(
+            format!("the pod labels of {}", subject.object),
+            "a Service or PDB selects a label that the pod template lacks, and nothing in the input shows who sets it",
+            "add the label to the template, or include the RBAC or the operator that sets it in the input",
+        ),
         Presence::Unknown => found.doubt(
             name(duty, subject.object),
             "nothing in the input shows that it runs",
