@@ -363,11 +363,14 @@ fn describe(loaded: &Loaded, input: &Input) -> report::Source {
     selected.extend(loaded.view.namespace());
     source.narrowed = !selected.is_empty();
 
-    if matches!(loaded.origin, Origin::Cluster { .. }) {
-        let system = loaded.view.list("namespaces").find(|namespace| namespace.name() == "kube-system");
-        source.cluster_uid =
-            system.and_then(|namespace| namespace["metadata"]["uid"].as_str()).map(str::to_owned);
+    // No result depends on this query, so it gets a record of its own.
+    let view = loaded.view.recording();
+    if let Some(system) = view.list("namespaces").find(|namespace| namespace.name() == "kube-system") {
+        let created = system["metadata"]["creationTimestamp"].str();
+        source.cluster_id = system["metadata"]["uid"].as_str().map(|uid| format!("{uid} {created}"));
+    }
 
+    if matches!(loaded.origin, Origin::Cluster { .. }) {
         let read = namespaces_of(&loaded.view).into_iter();
         source.namespaces =
             read.filter(|name| selected.is_empty() || selected.contains(name)).map(str::to_owned).collect();

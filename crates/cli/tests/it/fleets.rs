@@ -23,7 +23,7 @@ fn report(uid: &str, edit: fn(&mut Draft)) -> String {
     claims.entry(&web()).prove(Proof::Replaced(1));
 
     let mut draft = Draft::new("trial", Source::new("context", "in-cluster (https://kubernetes)"));
-    draft.source.cluster_uid = Some(uid.to_owned());
+    draft.source.cluster_id = Some(uid.to_owned());
     draft.now = Some("2026-03-01T09:00:00Z".to_owned());
     draft.records_coverage = true;
     draft.chapters.push(Chapter::of_claims("rehearse", "Upgrade to 1.37", claims));
@@ -88,6 +88,7 @@ fn an_unusable_report_comes_first_and_never_passes() {
         (go("west")[..200].to_owned(), "EOF"),
         (r#"{"kind": "List"}"#.to_owned(), "invalid JSON report"),
         (go("west").replace("\"1.0\"", "\"2.0\""), "schema_version 2.0"),
+        (go("east").replace("in-cluster", "admin"), "second report of cluster east"),
         (go("east"), "second report of cluster east"),
         (west(|draft| draft.command = "check".to_owned()), "from `seaworthy check`"),
         (west(|draft| draft.command = "drift".to_owned()), "of `seaworthy drift`"),
@@ -129,7 +130,7 @@ fn a_report_of_an_earlier_release_keeps_its_target_and_scope() {
     let decision = |edit: fn(&mut Draft)| {
         let mut old = json(&report("west", edit));
         old["chapters"][0].as_object_mut().unwrap().remove("claims");
-        old["source"].as_object_mut().unwrap().remove("cluster_uid");
+        old["source"].as_object_mut().unwrap().remove("cluster_id");
 
         merged(&with_west(&old.to_string()), "", 0)["decision"].clone()
     };
@@ -158,6 +159,23 @@ fn the_worse_of_two_reports_with_one_name_counts() {
 
     assert_eq!(names(&merged(&cli, "--merge more", 1)), ["west", "east"]);
     merged(&cli, "--merge more --exit-zero", 3);
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_dumps_of_one_cluster_are_not_two_clusters() {
+    let cli = cli();
+    for (name, uid) in [("a", "one"), ("b", "one"), ("c", "two")] {
+        let system =
+            format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: kube-system, uid: {uid}}}}}");
+        cli.write(&format!("{name}.yaml"), system);
+        run(&cli, &format!("check -f {name}.yaml -o {name}.json"));
+    }
+    let has_duplicate =
+        |files: &str| run(&cli, &format!("check -o json --merge {files}")).stdout.contains("second report");
+
+    assert!(has_duplicate("a.json b.json"));
+    assert!(!has_duplicate("a.json c.json"));
 }
 
 #[test]

@@ -41,9 +41,9 @@ pub struct Source {
     /// The cluster's version, where known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kubernetes_version: Option<String>,
-    /// The UID of a live cluster's namespace `kube-system`, which tells clusters with the same address apart.
+    /// The UID and creation time of the namespace `kube-system`, which tell clusters apart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster_uid: Option<String>,
+    pub cluster_id: Option<String>,
     /// How many objects were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub objects: Option<usize>,

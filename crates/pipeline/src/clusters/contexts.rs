@@ -1,7 +1,7 @@
 //! Runs a job on several kubeconfig contexts.
 
 use super::chapters::Chapters;
-use super::{Part, add_context_to_advice, local_subject};
+use super::{Part, add_context_to_advice, local_subject, origin};
 use crate::failure::Failure;
 use crate::frontend::Frontend;
 use crate::input::{Input, sample};
@@ -9,6 +9,7 @@ use crate::panics::guard;
 use crate::stages::{COLLECTIVE, Options};
 use report::fleet::Merge;
 use report::{Chapter, Draft, Problem, ProblemKind, Report};
+use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::mpsc::sync_channel;
 use std::time::Duration;
@@ -78,6 +79,7 @@ pub(crate) fn examine_all(
     let mut merge = Merge::new(command, options.strict, &COLLECTIVE);
     let mut chapters = settings.keeps_chapters.then(|| Chapters::new(command, contexts));
     let mut problems = Vec::new();
+    let mut by_origin: BTreeMap<String, String> = BTreeMap::new();
 
     let threads = options.parallel.map_or(settings.clusters_at_once, NonZeroUsize::get).min(contexts.len());
     in_order(contexts, threads, examine, &mut |context, result| {
@@ -86,7 +88,20 @@ pub(crate) fn examine_all(
         }
 
         match result {
-            Ok(draft) => {
+            Ok(mut draft) => {
+                let earlier =
+                    origin::key(&draft.source).and_then(|key| by_origin.insert(key, context.to_owned()));
+                if let Some(earlier) = earlier {
+                    let message = format!("this context is the same cluster as {earlier}");
+
+                    // A check may be repeated with the roles of several users, and its exit code is released.
+                    if settings.keeps_chapters {
+                        draft.notes.push(message);
+                    } else {
+                        draft.problems.push(Problem::new(ProblemKind::CouldNotLook, message));
+                    }
+                }
+
                 let cluster = merge.add(context, &own_report(context, draft));
                 merge.row(cluster).age_seconds = Some(0);
             }

@@ -2,6 +2,7 @@
 
 mod chapters;
 mod contexts;
+mod origin;
 mod report_files;
 mod reports;
 

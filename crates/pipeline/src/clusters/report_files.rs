@@ -1,6 +1,8 @@
 //! Finds and reads the JSON reports of `--merge`.
 
-use crate::{baseline, files};
+use super::origin;
+use crate::baseline;
+use report::write::WriteError;
 use report::{Chapter, Report};
 use std::path::{Path, PathBuf};
 
@@ -43,6 +45,29 @@ pub(super) fn cluster_name(path: &Path) -> String {
     name.strip_suffix(".json").unwrap_or(&name).to_owned()
 }
 
+/// Why a path has no report about one cluster.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReportError {
+    #[error("the directory has no JSON report")]
+    EmptyDirectory,
+    #[error(transparent)]
+    Unreadable(#[from] host::files::ReadError),
+    #[error("the file is empty")]
+    EmptyFile,
+    #[error(transparent)]
+    Invalid(#[from] WriteError),
+    #[error("it was not written by Seaworthy")]
+    OtherTool,
+    #[error("it is a report of `seaworthy {command}`")]
+    OtherCommand { command: String },
+    #[error("it is the report of a failed run: {cause}")]
+    FailedRun { cause: String },
+    #[error("it is about several clusters; merge one report for each cluster instead")]
+    SeveralClusters,
+    #[error("it is not about a cluster, but about {kind} {name}")]
+    NoCluster { kind: String, name: String },
+}
+
 /// The report of `check` or `trial` about one cluster.
 pub(super) struct ReportFile {
     pub(super) report: Report,
@@ -53,58 +78,45 @@ pub(super) struct ReportFile {
 }
 
 impl ReportFile {
-    /// Reads a report, or says why the path has none.
-    pub(super) fn read(path: &Path) -> Result<Self, String> {
-        let shown = path.display();
+    pub(super) fn read(path: &Path) -> Result<Self, ReportError> {
         if path.is_dir() {
-            return Err(format!("no JSON report was found in {shown}"));
+            return Err(ReportError::EmptyDirectory);
         }
 
-        let text = files::read(path, baseline::BYTES_MAX).map_err(|failure| failure.message)?;
+        let text = host::files::read_text(path, baseline::BYTES_MAX)?;
         if text.trim().is_empty() {
-            return Err(format!("{shown} is empty"));
+            return Err(ReportError::EmptyFile);
         }
 
         // The merged report is redacted, so this one need not be.
-        let report =
-            report::write::from_json_unredacted(&text).map_err(|error| format!("{shown}: {error}"))?;
-        if let Some(reason) = why_unusable(&report) {
-            return Err(format!("{shown} {reason}"));
-        }
+        let report = report::write::from_json_unredacted(&text)?;
+        validate(&report)?;
 
-        let source = &report.source;
-        let context = source.name.rsplit_once(" (").map(|(context, _)| context.to_owned());
-        let context = context.filter(|context| source.kind == "context" && context != "in-cluster");
-
-        // Pods of different clusters reach their API servers at the same address.
-        let origin = match (&source.cluster_uid, &context) {
-            (None, None) => object::fnv::digest(text.as_bytes()).to_string(),
-            (uid, _) => format!("{} {}", source.name, uid.as_deref().unwrap_or_default()),
-        };
+        let context = origin::context(&report.source).map(str::to_owned);
+        let origin =
+            origin::key(&report.source).unwrap_or_else(|| object::fnv::digest(text.as_bytes()).to_string());
         Ok(Self { report, context, origin })
     }
 }
 
-fn why_unusable(report: &Report) -> Option<String> {
+fn validate(report: &Report) -> Result<(), ReportError> {
     let is_code = |code: &str| code.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
     let mut findings = report.chapters.iter().flat_map(Chapter::unranked_findings);
 
     if report.tool.name != "seaworthy" || !findings.all(|finding| is_code(&finding.code)) {
-        return Some("was not written by Seaworthy".to_owned());
+        return Err(ReportError::OtherTool);
     }
     if !["check", "trial"].contains(&report.command.as_str()) {
-        return Some(format!("is a report of `seaworthy {}`", report.command));
+        return Err(ReportError::OtherCommand { command: report.command.clone() });
     }
     if report.chapters.is_empty() {
         let cause = report.problems.first().map_or("it has no results", |problem| &problem.message);
-        return Some(format!("is the report of a failed run: {cause}"));
+        return Err(ReportError::FailedRun { cause: cause.to_owned() });
     }
 
     match report.source.kind.as_str() {
-        "context" | "manifests" | "archive" => None,
-        "contexts" | report::fleet::SOURCE_KIND => {
-            Some("is about several clusters; merge one report for each cluster instead".to_owned())
-        }
-        kind => Some(format!("is not about a cluster, but about {kind} {}", report.source.name)),
+        "context" | "manifests" | "archive" => Ok(()),
+        "contexts" | report::fleet::SOURCE_KIND => Err(ReportError::SeveralClusters),
+        kind => Err(ReportError::NoCluster { kind: kind.to_owned(), name: report.source.name.clone() }),
     }
 }

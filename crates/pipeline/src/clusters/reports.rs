@@ -1,6 +1,6 @@
 //! `--merge`: a fleet from the reports of runs elsewhere.
 
-use super::report_files::{self, ReportFile};
+use super::report_files::{self, ReportError, ReportFile};
 use crate::failure::Failure;
 use crate::frontend::Frontend;
 use crate::stages::{COLLECTIVE, Options};
@@ -77,9 +77,10 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn read(&mut self, path: &Path) {
         let name = report_files::cluster_name(path);
-        let ReportFile { report, context, origin } = match ReportFile::read(path) {
+        let ReportFile { mut report, context, origin } = match ReportFile::read(path) {
             Ok(file) => file,
-            Err(reason) => return self.add_error(name, reason),
+            Err(ReportError::Unreadable(error)) => return self.add_error(name, error.to_string()),
+            Err(error) => return self.add_error(name, format!("{}: {error}", path.display())),
         };
 
         // A context may not be a valid file name, and a report must not pass under the name of another cluster.
@@ -90,6 +91,13 @@ impl Reader<'_> {
             let reason =
                 format!("{} is a second report of cluster {}", path.display(), self.merge.row(first).name);
             return self.add_error(name, reason);
+        }
+
+        if report.source.cluster_id.is_none() {
+            report.notes.push("the report has no cluster ID, so a duplicate may go unnoticed".to_owned());
+            report
+                .assumptions
+                .extend(report.decision.map(|_| "no other report is about the same cluster".to_owned()));
         }
 
         let time = report.now.as_deref().and_then(|time| Time::parse(time).ok());

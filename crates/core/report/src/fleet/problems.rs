@@ -196,7 +196,7 @@ impl Example {
         clusters.extend(outcomes.keys().filter(|at| **at != self.cluster));
         let names: Vec<String> = clusters.iter().map(|at| rows[*at].name.clone()).collect();
 
-        let others = if self.has_other_names { " and others" } else { "" };
+        let others = if self.has_other_names { " or another" } else { "" };
         let shown_as = one_line(&format!("{}{others} {}", finding.shown_object(), spread(&clusters, rows)));
 
         let mut evidence = vec![Evidence::new("clusters", names.join(", "))];

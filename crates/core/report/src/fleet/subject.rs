@@ -1,6 +1,6 @@
 //! When findings of different clusters are the same problem.
 
-use crate::{Code, Finding, ObjectRef, Outcome, codes};
+use crate::{Code, Finding, ObjectRef};
 use std::collections::BTreeSet;
 
 /// The kinds whose names are chosen by the infrastructure, and so differ between clusters.
@@ -49,13 +49,14 @@ pub(super) fn across_clusters(finding: &Finding, collective: &[Code]) -> String 
         }
     }
 
-    // These subjects do not say what breaks, and each such outage needs its own fix.
-    let is_lasting = finding.outcome == Outcome::Fail || finding.code == codes::LOSS_NOT_SURVIVED;
-    if is_lasting && collective.iter().any(|code| finding.code == *code) {
-        let harmed = [&finding.object].into_iter().chain(&finding.affected);
-        let harmed: BTreeSet<&ObjectRef> = harmed.filter(|object| has_stable_name(object)).collect();
-        words.extend(harmed.iter().map(ToString::to_string));
+    // A subject may not say what breaks, and the heading must be true of every cluster that it counts.
+    let heading = finding.shown_object();
+    let mut harmed: BTreeSet<&ObjectRef> = [&finding.object].into_iter().chain(&finding.owner).collect();
+    harmed.retain(|object| !finding.follows_from_version() && object.to_string() == heading);
+    if collective.iter().any(|code| finding.code == *code) {
+        harmed.extend(&finding.affected);
     }
+    words.extend(harmed.into_iter().filter(|object| has_stable_name(object)).map(ToString::to_string));
 
     if !finding.counts() {
         words.push(finding.standing.as_str().to_owned());

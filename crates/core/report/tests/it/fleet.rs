@@ -68,7 +68,17 @@ fn lost_nodes_are_one_problem_only_if_they_break_the_same_workloads() {
 
     assert_eq!(
         shown(&check([loss("a", "queue"), loss("b", "db"), loss("c", "db")])),
-        ["Node b and others in 2 of 3 clusters (c1, c2)", "Node a in 1 of 3 clusters (c0)"]
+        ["Node b or another in 2 of 3 clusters (c1, c2)", "Node a in 1 of 3 clusters (c0)"]
+    );
+}
+
+#[test]
+fn one_subject_does_not_join_different_workloads() {
+    let report = check(["db", "web", "web"].map(|name| vec![deployment(name).about(["down"])]));
+
+    assert_eq!(
+        shown(&report),
+        ["Deployment shop/web in 2 of 3 clusters (c1, c2)", "Deployment shop/db in 1 of 3 clusters (c0)"]
     );
 }
 

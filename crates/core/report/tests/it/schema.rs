@@ -207,7 +207,7 @@ fn samples() -> Vec<Value> {
     draft.fixes = Some(fixes());
     draft.records_coverage = true;
     draft.source.narrowed = true;
-    draft.source.cluster_uid = Some("uid".to_owned());
+    draft.source.cluster_id = Some("uid".to_owned());
     draft.source.namespaces.insert("shop".to_owned());
     draft.unread_sources.insert(report::UnreadSource::new("logs", "add --logs"));
     draft.gaps.extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason")));
