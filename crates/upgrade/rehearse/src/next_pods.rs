@@ -1,6 +1,6 @@
 //! The pods that workloads create after an upgrade, which no simulated drain shows if they run none now.
 
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, Value, json, value};
 use report::ObjectRef;
 use report::claims::Event;
 use rules::harm::object_of;
@@ -23,7 +23,7 @@ impl NextPod {
         workloads.iter().filter_map(|claim| Self::of(view, &claim.object)).collect()
     }
 
-    fn of(view: &View, workload: &ObjectRef) -> Option<Self> {
+    pub(crate) fn of(view: &View, workload: &ObjectRef) -> Option<Self> {
         let object = object_of(view, workload)?;
         if workload.kind == "Job"
             && (object.is_condition_true("Complete") || object.is_condition_true("Failed"))
@@ -45,4 +45,19 @@ impl NextPod {
 
         Some(Self { workload: workload.clone(), pod, is_idle: claims::wants_no_pods(object) })
     }
+}
+
+/// Returns what a pod demands of the labels and taints of a node, as text. A large cluster has few different demands.
+pub(crate) fn node_demands(pod: &Value) -> String {
+    let spec = &pod["spec"];
+    let constraints = spec["topologySpreadConstraints"].items().iter();
+    let spread: Value =
+        constraints.map(|it| value!([&it["topologyKey"], &it["whenUnsatisfiable"]])).collect();
+
+    json::to_string(&value!([
+        &spec["nodeSelector"],
+        &spec["affinity"]["nodeAffinity"],
+        &spec["tolerations"],
+        spread
+    ]))
 }

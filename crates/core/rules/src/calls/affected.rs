@@ -1,6 +1,7 @@
 //! Follows the calls backwards, from what is down to the workloads and routes that depend on it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use object::{ObjectExt, Value};
 use report::{Finding, ObjectRef};
@@ -18,6 +19,9 @@ const PATHS_MAX: usize = 5;
 
 /// The namespace and name of a Service.
 type ServiceName<'a> = (&'a str, &'a str);
+
+/// The names from a caller to what is down. Many paths share each name.
+type Path = Vec<Rc<str>>;
 
 pub(super) struct ReverseIndex<'a> {
     /// The indexes of the calls that need each Service.
@@ -71,7 +75,10 @@ impl<'a> CallGraph<'a> {
         let found = services
             .iter()
             .filter_map(|service| self.view.get("services", &service.namespace, &service.name));
-        self.follow(found.map(|service| (service, vec![ObjectRef::of(service).to_string()])).collect(), None)
+        self.follow(
+            found.map(|service| (service, vec![ObjectRef::of(service).to_string().into()])).collect(),
+            None,
+        )
     }
 
     /// Returns what the failure of a workload affects, apart from the workload itself.
@@ -80,7 +87,7 @@ impl<'a> CallGraph<'a> {
             return Affected::default();
         };
 
-        let start = self.services_of(caller).map(|service| (service, vec![workload.to_string()]));
+        let start = self.services_of(caller).map(|service| (service, vec![Rc::from(workload.to_string())]));
         self.follow(start.collect(), Some(workload))
     }
 
@@ -90,19 +97,20 @@ impl<'a> CallGraph<'a> {
     }
 
     /// Searches breadth first. Each Service comes with its path to what is down.
-    fn follow(&self, mut pending: VecDeque<(&'a Value, Vec<String>)>, own: Option<&ObjectRef>) -> Affected {
+    fn follow(&self, mut pending: VecDeque<(&'a Value, Path)>, own: Option<&ObjectRef>) -> Affected {
         let mut affected = Affected::default();
         let mut seen: BTreeSet<&ObjectRef> = own.into_iter().collect();
         let mut seen_routes = BTreeSet::new();
+        let mut of_routes: Vec<Path> = Vec::new();
         let mut of_workloads = Vec::new();
 
         while let Some((service, path)) = pending.pop_front() {
             let name = (service.namespace(), service.name());
-            let from = |first: String| [&[first], &path[..]].concat();
+            let from = |first: &str| [&[Rc::from(first)], &path[..]].concat();
 
             for route in self.routes_to(name).filter(|route| seen_routes.insert(*route)) {
                 affected.routes.push(route.to_owned());
-                affected.paths.extend((affected.paths.len() < PATHS_MAX).then(|| from(route.to_owned())));
+                of_routes.extend((of_routes.len() < PATHS_MAX).then(|| from(route)));
             }
 
             for caller in
@@ -114,19 +122,19 @@ impl<'a> CallGraph<'a> {
                 }
 
                 if seen.insert(&caller.workload) {
-                    let path = from(caller.workload.to_string());
+                    let path = from(&caller.workload.to_string());
                     affected.workloads.push(caller.workload.clone());
                     pending.extend(self.services_of(caller).map(|service| (service, path.clone())));
 
                     // A longer path has all that its end would show.
-                    of_workloads.retain(|shorter: &Vec<String>| !path.ends_with(shorter));
+                    of_workloads.retain(|shorter: &Path| !path.ends_with(shorter));
                     of_workloads.extend((of_workloads.len() < PATHS_MAX).then_some(path));
                 }
             }
         }
 
-        if affected.paths.is_empty() {
-            affected.paths = of_workloads;
+        for path in if of_routes.is_empty() { of_workloads } else { of_routes } {
+            affected.paths.push(path.iter().map(ToString::to_string).collect());
         }
         affected
     }

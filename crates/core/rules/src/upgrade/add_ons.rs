@@ -44,7 +44,7 @@ pub(super) fn judge(
     let view = context.view();
     let mut running = running(view);
     let provider = Provider::named(&platforms.control_plane().name);
-    running.retain(|template| !is_upgraded_by_provider(provider, template.workload));
+    running.retain(|it| !is_upgraded_by_provider(provider, it.template.workload));
 
     let to = upgrade.to;
     let mut probable = BTreeSet::new();

@@ -9,14 +9,47 @@ use crate::rule_file::upgrade_data::AddOn;
 use crate::rule_file::upgrade_data::version_range::Version;
 use crate::workload::{DesiredState, Template, templates};
 
+/// A workload, with the fields that are compared with each add-on.
+pub(super) struct Running<'a> {
+    pub(super) template: Template<'a>,
+    images: Vec<Image<'a>>,
+    chart: Option<&'a str>,
+}
+
+struct Image<'a> {
+    /// Has no suffix for an architecture.
+    repository: &'a str,
+    tag: &'a str,
+}
+
+impl<'a> Running<'a> {
+    fn of(template: Template<'a>) -> Self {
+        let containers = template.spec["containers"].items().iter();
+        let images = containers.map(|container| Image::parse(container["image"].str())).collect();
+        Self { template, images, chart: chart(&template) }
+    }
+}
+
+impl<'a> Image<'a> {
+    fn parse(image: &'a str) -> Self {
+        let image = image.split('@').next().unwrap_or(image);
+        let (repository, tag) =
+            image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
+
+        let without_architecture =
+            ["-amd64", "-arm64"].iter().find_map(|suffix| repository.strip_suffix(suffix));
+        Self { repository: without_architecture.unwrap_or(repository), tag }
+    }
+}
+
 /// Returns the workloads that should have pods, in the order that [`installations`] needs.
-pub(super) fn running(view: &View) -> Vec<Template<'_>> {
+pub(super) fn running(view: &View) -> Vec<Running<'_>> {
     let mut running: Vec<Template<'_>> =
         templates(view).filter(|of| of.wants == DesiredState::Pods).collect();
 
     // An add-on often has several workloads with one image. Its finding is about the one with the shortest name.
     running.order_by_key(|template| template.workload.name().len());
-    running
+    running.into_iter().map(Running::of).collect()
 }
 
 /// Returns the version, the arguments, the variables and the ConfigMap keys of an add-on, each on a line of its own.
@@ -54,21 +87,22 @@ pub(super) fn settings(view: &View, template: &Template<'_>, version: Option<&Ve
 
 /// Returns the first workload for each namespace and version of an add-on.
 pub(super) fn installations<'a>(
-    running: &[Template<'a>],
+    running: &[Running<'a>],
     add_on: &AddOn,
 ) -> BTreeMap<(&'a str, Option<Version>), Template<'a>> {
     let mut found = BTreeMap::new();
-    for template in running {
-        let mut images = template.spec["containers"].items().iter().map(|container| container["image"].str());
-        if let Some(tag) = images.find_map(|image| tag_if_add_on(image, add_on)) {
+    for Running { template, images, .. } in running {
+        if let Some(tag) = images.iter().find_map(|image| tag_if_add_on(image, add_on)) {
             let version = Version::find(tag).or_else(|| version_in_labels(template, add_on));
             found.entry((template.workload.namespace(), version)).or_insert(*template);
         }
     }
     // A chart's other workloads, such as a default backend, have the same labels as the add-on itself.
     let by_image: BTreeSet<&str> = found.keys().map(|(namespace, _)| *namespace).collect();
-    for template in running.iter().filter(|of| !by_image.contains(of.workload.namespace())) {
-        if chart(template).is_some_and(|chart| version_if_add_on(chart, add_on).is_some()) {
+    for Running { template, chart, .. } in running {
+        if chart.is_some_and(|chart| version_if_add_on(chart, add_on).is_some())
+            && !by_image.contains(template.workload.namespace())
+        {
             let key = (template.workload.namespace(), version_in_labels(template, add_on));
             found.entry(key).or_insert(*template);
         }
@@ -77,12 +111,7 @@ pub(super) fn installations<'a>(
 }
 
 /// Returns the tag of an image of the add-on, which may be empty.
-fn tag_if_add_on<'a>(image: &'a str, add_on: &AddOn) -> Option<&'a str> {
-    let image = image.split('@').next()?;
-    let (repository, tag) =
-        image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
-    let without_architecture = ["-amd64", "-arm64"].iter().find_map(|suffix| repository.strip_suffix(suffix));
-    let repository = without_architecture.unwrap_or(repository);
+fn tag_if_add_on<'a>(&Image { repository, tag }: &Image<'a>, add_on: &AddOn) -> Option<&'a str> {
     let is_match = |name: &String| {
         let Some((prefix, end)) =
             repository.len().checked_sub(name.len()).and_then(|at| repository.split_at_checked(at))

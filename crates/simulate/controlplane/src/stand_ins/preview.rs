@@ -60,6 +60,10 @@ impl Preview {
         }
     }
 
+    pub fn has_policies(&self) -> bool {
+        self.has_policies
+    }
+
     /// Returns a new pod of a ReplicaSet as each version stores it, or `None` if one rejects it.
     pub fn create_pod(&self, pod: &Value) -> Option<Vec<Value>> {
         let create =

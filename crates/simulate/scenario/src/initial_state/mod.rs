@@ -333,8 +333,19 @@ impl InitialState {
     #[must_use]
     pub fn only(&self, is_kept: impl Fn(&Value) -> bool) -> Self {
         let mut some = self.clone();
-        for (resource, object) in self.stored.iter().filter(|(_, object)| !is_kept(object)) {
-            some.stored.remove(resource, object.namespace(), object.name());
+        let (kept, dropped): (Vec<_>, Vec<_>) = self.stored.iter().partition(|(_, object)| is_kept(object));
+
+        if kept.len() >= dropped.len() {
+            for (resource, object) in dropped {
+                some.stored.remove(resource, object.namespace(), object.name());
+            }
+            return some;
+        }
+
+        let indexes = Indexes::kubernetes();
+        some.stored = Snapshot::empty_at(self.stored.revision());
+        for (resource, object) in kept {
+            some.stored.insert(resource, object.clone(), &indexes).expect("it was stored before");
         }
         some
     }

@@ -1,10 +1,10 @@
 //! How the nodes that a pool creates differ from the simulated ones, which are copies of the old nodes.
 
-use crate::next_pods::NextPod;
+use crate::next_pods::{NextPod, node_demands};
 use crate::{Plan, PlanStep};
 use object::{ObjectExt, Value, value};
 use report::{Gap, GapKind, ObjectRef};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::node_autoscalers::{NODE_POOLS, karpenter_pool};
 use view::placement::{accepts, matches_node, matches_term};
@@ -27,19 +27,27 @@ pub(super) fn gaps(view: &View, plan: &Plan) -> BTreeSet<Gap> {
         after.push(if upgraded.contains(node.name()) { replacement(view, node) } else { node.clone() });
     }
 
+    if view.list("nodes").eq(&after) {
+        return BTreeSet::new();
+    }
+
     let loses_all = |fits: &dyn Fn(&Value) -> bool| !after.iter().any(fits) && view.list("nodes").any(fits);
 
     let mut gaps = BTreeSet::new();
+    let mut known = BTreeMap::new();
     let pods = upgraded.iter().flat_map(|node| view.pods_on_node(node));
     for pod in pods.filter(|pod| steps::is_evicted_by_drain(pod) && !pod.is_finished()) {
-        if loses_all(&|node| accepts(node, pod)) {
+        if *known.entry(node_demands(pod)).or_insert_with(|| loses_all(&|node| accepts(node, pod))) {
             gaps.insert(fits_no_node(&rules::workload_of(view, pod)));
         }
     }
 
     // A template may lack tolerations that admission adds, so its selectors also count by themselves.
+    let mut known = BTreeMap::new();
     for NextPod { workload, pod, .. } in NextPod::all(view) {
-        if loses_all(&|node| accepts(node, &pod)) || loses_all(&|node| matches_node(&pod, node)) {
+        let has_no_node =
+            || loses_all(&|node| accepts(node, &pod)) || loses_all(&|node| matches_node(&pod, node));
+        if *known.entry(node_demands(&pod)).or_insert_with(has_no_node) {
             gaps.insert(fits_no_node(&workload));
         }
     }

@@ -1,13 +1,13 @@
 //! The node labels that a pod requires, and that the replacement of its node is not known to get.
 
-use crate::next_pods::NextPod;
+use crate::next_pods::{NextPod, node_demands};
 use crate::simulated::runner::Runner;
 use object::{ObjectExt, Value, value};
 use report::ObjectRef;
 use report::claims::{Assumption, ClaimResult, Claims};
 use rules::harm::by_workload;
 use rules::{NodeUpgrade, Pool};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::managers::writers;
 use view::node_autoscalers::NODE_POOLS;
@@ -29,7 +29,14 @@ impl Runner<'_> {
     /// Adds an assumption for each label in doubt that the pods or the pod template of a workload require.
     pub(super) fn assume_node_labels(&self, claims: &mut Claims, before: &View, drained: &BTreeSet<&str>) {
         let of_provider = rules::ProviderObjects::of(self.input);
+        let templates: Vec<NextPod> =
+            claims.iter().filter_map(|it| NextPod::of(self.input, &it.object)).collect();
+
         let mut assume = |workload: &ObjectRef, conditions: BTreeSet<String>| {
+            if conditions.is_empty() {
+                return;
+            }
+
             let Some(claim) = claims.get_mut(workload) else { return };
             if claim.result().is_none_or(ClaimResult::is_lasting) || of_provider.contains(workload) {
                 return;
@@ -49,8 +56,11 @@ impl Runner<'_> {
             }
         }
 
-        for next in NextPod::all(self.input) {
-            assume(&next.workload, self.template_conditions(&next, drained));
+        let mut known = BTreeMap::new();
+        for next in &templates {
+            let key = (node_demands(&next.pod), next.pod.node_name(), &next.workload.kind, next.is_idle);
+            let conditions = known.entry(key).or_insert_with(|| self.template_conditions(next, drained));
+            assume(&next.workload, conditions.clone());
         }
     }
 

@@ -36,10 +36,14 @@ pub(super) fn unconstrained<'a>(copy: &InitialState, whole: &'a View) -> Vec<Dep
         .map(|hpa| ((hpa.namespace(), hpa["spec"]["scaleTargetRef"]["name"].str()), hpa))
         .collect_map();
 
+    let mut with_tight_quota: BTreeSet<&str> =
+        whole.list("resourcequotas").map(ObjectExt::namespace).collect();
+    with_tight_quota.retain(|namespace| !has_ample_quota(whole, namespace));
+
     let examine = |object: &'a Value| {
         let namespace = object.namespace();
         let is_needed = choice::is_add_on(object, &extensions) || node_autoscalers.contains(&object);
-        if is_needed || !has_ample_quota(whole, namespace) {
+        if is_needed || with_tight_quota.contains(namespace) {
             return None;
         }
 

@@ -4,9 +4,11 @@ use super::admission::{self, Scope};
 use super::deployments::Deployment;
 use controlplane::Preview;
 use controlplane::controllers::pod_from_template;
-use object::{ObjectExt, Value};
+use object::{ObjectExt, Value, json, value};
 use scenario::InitialState;
 use schema::KubernetesVersion;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use view::placement::requests;
 use view::{PodSpec, View};
@@ -14,10 +16,17 @@ use view::{PodSpec, View};
 /// A pod that needs longer than this beyond its start-up time might not be available at the end of a step.
 const DELAY_MAX: Duration = Duration::from_secs(75);
 
+/// How many converted objects a new one is compared with.
+const REMEMBERED_MAX: usize = 32;
+
 /// Tests the new pods of a copy's Deployments.
 pub(super) struct Replacements {
     preview: Preview,
     untested: Vec<Scope>,
+    /// The results of the dry runs, by [`admission_input`].
+    created: RefCell<BTreeMap<String, Option<Value>>>,
+    /// The last objects that survived a conversion.
+    converted: RefCell<VecDeque<Value>>,
 }
 
 /// A new pod that is admitted and starts.
@@ -30,7 +39,12 @@ impl Replacements {
     pub(super) fn of(copy: &InitialState, versions: &[KubernetesVersion]) -> Self {
         let preview =
             Preview::new(copy.stored(), copy.stand_ins().clone(), copy.version(), versions, copy.now());
-        Self { preview, untested: admission::untested(&copy.view()) }
+        Self {
+            preview,
+            untested: admission::untested(&copy.view()),
+            created: RefCell::default(),
+            converted: RefCell::default(),
+        }
     }
 
     /// Returns `None` unless every version admits a new pod while the webhooks are up, and that pod works like the old ones.
@@ -41,14 +55,10 @@ impl Replacements {
 
         let old = *deployment.pods.first()?;
         let set = whole.get("replicasets.apps", old.namespace(), old.controller_of()?.name)?;
-        let created = self.preview.create_pod(&pod_from_template(&set["spec"]["template"], set))?;
-        let new = created.first()?;
+        let pod = pod_from_template(&set["spec"]["template"], set);
+        let new = &self.create_like(&pod)?;
 
-        // A rollback would drop a field that only a later version sets.
-        let survives =
-            |pod: &Value| has_same_fields(&pod["spec"], &new["spec"]) || self.preview.knows_fields(pod);
-        let is_like_old = created.iter().all(survives)
-            && deployment.pods.iter().copied().chain([new]).all(ends_when_deleted)
+        let is_like_old = deployment.pods.iter().copied().chain([&pod]).all(ends_when_deleted)
             && fits_like(new, old)
             && has_target_ports(new, deployment);
         if !is_like_old || !self.preview.admits_update(deployment.object) || !self.preview.admits_update(set)
@@ -56,30 +66,72 @@ impl Replacements {
             return None;
         }
 
-        let preparation = self.preview.preparation_time(new)?;
+        let preparation = self.preview.preparation_time(&pod)?;
         let min_ready =
             Duration::from_secs(deployment.object["spec"]["minReadySeconds"].int().unsigned_abs());
         (preparation.saturating_add(min_ready) <= DELAY_MAX).then_some(Replacement { preparation })
     }
 
+    /// Returns this pod, or one that admission cannot tell from it, as it is stored.
+    fn create_like(&self, pod: &Value) -> Option<Value> {
+        // A policy may read any field.
+        if self.preview.has_policies() {
+            return self.create(pod);
+        }
+
+        self.created.borrow_mut().entry(admission_input(pod)).or_insert_with(|| self.create(pod)).clone()
+    }
+
+    fn create(&self, pod: &Value) -> Option<Value> {
+        let created = self.preview.create_pod(pod)?;
+        let new = created.first()?;
+
+        // A rollback would drop a field that only a later version sets.
+        let survives =
+            |pod: &Value| has_same_fields(&pod["spec"], &new["spec"]) || self.preview.knows_fields(pod);
+        created.iter().all(survives).then(|| new.clone())
+    }
+
     /// Returns whether no version drops or changes a setting in the objects of a Deployment.
     pub(super) fn survive_conversion(&self, objects: &[&Value]) -> bool {
-        let mut last_pod = &Value::Null;
+        let mut converted = self.converted.borrow_mut();
 
         for object in objects.iter().copied() {
-            match object.kind() {
-                // Controllers write these again.
-                "EndpointSlice" | "Endpoints" => continue,
-                "Pod" if has_same_fields(&object["spec"], &last_pod["spec"]) => continue,
-                "Pod" => last_pod = object,
-                _ => {}
+            // Controllers write these again.
+            let kind = object.kind();
+            if matches!(kind, "EndpointSlice" | "Endpoints") {
+                continue;
+            }
+
+            if converted.iter().any(|it| it.kind() == kind && has_same_fields(&object["spec"], &it["spec"])) {
+                continue;
             }
             if !self.preview.survives_conversion(object) {
                 return false;
             }
+
+            converted.push_front(object.clone());
+            converted.truncate(REMEMBERED_MAX);
         }
         true
     }
+}
+
+/// Returns a pod without its labels and its program, which the built-in admission plugins do not read.
+fn admission_input(pod: &Value) -> String {
+    let mut containers = Vec::new();
+    for container in pod["spec"]["containers"].items() {
+        let sources: Value = container["env"].items().iter().map(|it| it["valueFrom"].clone()).collect();
+        let mut container = container.clone().with(&["env"], sources);
+
+        for field in ["args", "command", "image"] {
+            container.remove(&[field]);
+        }
+        containers.push(container);
+    }
+
+    let spec = pod["spec"].clone().with(&["containers"], Value::from(containers));
+    json::to_string(&value!([pod.namespace(), &pod["metadata"]["annotations"], spec]))
 }
 
 /// An HPA without a status has no stand-in, and so sees idle pods.

@@ -137,12 +137,15 @@ impl<'a> Sampler<'a> {
             alike.entry((class, needs, drained.effect, drained.is_on_canary)).or_default().push(drained);
         }
 
+        let ample_time = self.drain_timeout() / 2;
         let mut omitted = Vec::new();
         let mut classes = Vec::new();
         let mut class_of = BTreeMap::new();
         for mut members in alike.into_values().filter(|members| members.len() > 1) {
-            // The one that is slowest to drain would be the first to block a drain.
-            members.order_by_key(|member| (member.time, Reverse(member.deployment.pods.len())));
+            // The slowest would be the first to block a drain. If all have ample time, the smallest is enough.
+            members.order_by_key(|member| {
+                ((member.time > ample_time).then_some(member.time), Reverse(member.deployment.pods.len()))
+            });
             let kept = members.pop().expect("the class has members");
 
             for object in kept.deployment.objects(self.whole) {
