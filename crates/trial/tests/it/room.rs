@@ -97,6 +97,13 @@ fn pods_that_need_different_resources_share_their_nodes() {
 
 #[test]
 #[ignore = "slow"]
+fn a_pod_that_fits_only_the_largest_node_does_not_put_the_others_back() {
+    let others = vec![node("a31", 200), large("large", 1, "120", Value::map())];
+    assert_eq!(check_upgrade(&cluster(26, others), true), BTreeSet::new());
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_large_a_pinned_and_a_pending_pod_do_not_put_the_others_back() {
     let others = vec![
         large("large", 1, "16", preferring(HOST, "a15")),

@@ -79,6 +79,7 @@ impl<'a> Group<'a> {
         }
 
         let usable = nodes.usable(&replacement, &request, &volume_selectors(whole, pod));
+        let usable = nodes.large_enough(usable, &request);
         let domains =
             domain_keys(&replacement).into_iter().flat_map(|key| nodes.domains(usable, key)).collect();
 
@@ -97,6 +98,12 @@ impl<'a> Group<'a> {
 
     pub(super) fn count(&self) -> usize {
         self.nodes.len().max(1)
+    }
+
+    /// Returns whether its pods are on one node, and can use no other.
+    pub(super) fn has_one_node(&self, nodes: &Nodes<'_>) -> bool {
+        let [only] = nodes.sets[self.usable].members[..] else { return false };
+        !self.nodes.is_empty() && self.nodes.iter().all(|node| *node == only)
     }
 
     /// Returns the sets of nodes in each of which a replacement may need room.

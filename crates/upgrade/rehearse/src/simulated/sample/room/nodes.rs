@@ -24,6 +24,8 @@ pub(super) struct NodeSet {
     pub(super) by_wave: BTreeMap<usize, Vec<usize>>,
     /// The fewest that remain during a wave.
     pub(super) remaining: usize,
+    /// One member with each capacity.
+    sizes: Vec<usize>,
 }
 
 #[derive(Default)]
@@ -37,6 +39,8 @@ pub(super) struct Nodes<'a> {
     taints: Vec<&'a Value>,
     sets_by_members: BTreeMap<Vec<usize>, SetId>,
     sets_by_demands: BTreeMap<String, SetId>,
+    /// By a set and those of its `sizes` that remain.
+    sets_by_sizes: BTreeMap<(SetId, Vec<usize>), SetId>,
     domains: BTreeMap<(SetId, String), Vec<SetId>>,
 }
 
@@ -99,6 +103,23 @@ impl<'a> Nodes<'a> {
         set
     }
 
+    /// Returns the members of a set that could hold a request once they are drained.
+    pub(super) fn large_enough(&mut self, set: SetId, request: &Resources) -> SetId {
+        let suiting = |nodes: &[usize]| -> Vec<usize> {
+            nodes.iter().copied().filter(|at| self.all[*at].could_hold(request)).collect()
+        };
+
+        let key = (set, suiting(&self.sets[set].sizes));
+        if let Some(known) = self.sets_by_sizes.get(&key) {
+            return *known;
+        }
+
+        let members = suiting(&self.sets[set].members);
+        let narrower = self.set_of(members);
+        self.sets_by_sizes.insert(key, narrower);
+        narrower
+    }
+
     /// Narrows the nodes by one label, so that a cluster with a local volume on each node takes linear time.
     fn candidates(&self, pod: &Value, volumes: &[Value]) -> Vec<usize> {
         let selected = pod["spec"]["nodeSelector"].entries();
@@ -151,8 +172,12 @@ impl<'a> Nodes<'a> {
         }
         let remaining = members.len() - by_wave.values().map(Vec::len).max().unwrap_or_default();
 
+        let mut capacities = BTreeSet::new();
+        let sizes =
+            members.iter().copied().filter(|at| capacities.insert(&self.all[*at].capacity.0)).collect();
+
         self.sets_by_members.insert(members.clone(), self.sets.len());
-        self.sets.push(NodeSet { members, by_wave, remaining });
+        self.sets.push(NodeSet { members, by_wave, remaining, sizes });
         self.sets.len() - 1
     }
 }

@@ -154,7 +154,18 @@ impl Scale {
 
 impl Bound {
     fn of(nodes: &Nodes<'_>, groups: &Groups<'_>, set: &NodeSet, scale: Scale) -> Self {
-        let size = |at: &usize| scale.size(&nodes.all[*at].capacity);
+        // A pod that can use no other node makes that one smaller, and weighs on no other.
+        let mut smaller: BTreeMap<usize, Resources> = BTreeMap::new();
+        for group in groups.all.iter().filter(|group| group.has_one_node(nodes)) {
+            for at in &group.nodes {
+                smaller
+                    .entry(*at)
+                    .or_insert_with(|| nodes.all[*at].capacity.clone())
+                    .subtract(&group.request);
+            }
+        }
+
+        let size = |at: &usize| scale.size(smaller.get(at).unwrap_or(&nodes.all[*at].capacity));
         let all = Extent { count: set.members.len(), size: set.members.iter().map(size).sum() };
         let largest = set.members.iter().map(size).fold(0.0, f64::max);
 
@@ -168,12 +179,10 @@ impl Bound {
         let mut requested = vec![Resources::default(); all.count];
         let mut saved = 0.0;
         let mut by_usable: BTreeMap<SetId, Weights> = BTreeMap::new();
-        for group in &groups.all {
-            let weight = scale.weight(&group.request);
+        for group in groups.all.iter().filter(|group| !group.has_one_node(nodes)) {
+            // One pod fills at most one node.
+            let weight = scale.weight(&group.request).min(largest);
             let weights = by_usable.entry(group.usable).or_default();
-
-            // No more than this is lost to a Pending pod, even if it requests more than any node has.
-            let weight = if group.nodes.is_empty() { weight.min(largest) } else { weight };
             weights.total += weight * group.count() as f64;
 
             for node in &group.nodes {
@@ -182,7 +191,7 @@ impl Bound {
                     weights.present += weight;
 
                     // A preference can outweigh the scores that mix pods.
-                    if !group.has_preference {
+                    if !group.has_preference && weight < largest {
                         requested[at].add(&group.request);
                         saved += weight;
                     }
