@@ -66,7 +66,9 @@ impl Replacements {
             return None;
         }
 
-        let preparation = self.preview.preparation_time(&pod)?;
+        // What the input shows about a container applies to pods by the start of their names.
+        let named = pod.with(&["metadata", "name"], format!("{}-", set.name()));
+        let preparation = self.preview.preparation_time(&named)?;
         let min_ready =
             Duration::from_secs(deployment.object["spec"]["minReadySeconds"].int().unsigned_abs());
         (preparation.saturating_add(min_ready) <= DELAY_MAX).then_some(Replacement { preparation })
@@ -117,7 +119,7 @@ impl Replacements {
     }
 }
 
-/// Returns a pod without its labels and its program, which the built-in admission plugins do not read.
+/// Returns a pod without the values of its labels and its program, which the built-in admission plugins do not read.
 fn admission_input(pod: &Value) -> String {
     let mut containers = Vec::new();
     for container in pod["spec"]["containers"].items() {
@@ -131,7 +133,10 @@ fn admission_input(pod: &Value) -> String {
     }
 
     let spec = pod["spec"].clone().with(&["containers"], Value::from(containers));
-    json::to_string(&value!([pod.namespace(), &pod["metadata"]["annotations"], spec]))
+
+    // The validation of `matchLabelKeys` depends on which labels a pod has.
+    let keys: Value = pod.labels().entries().map(|(key, _)| Value::from(key.as_str())).collect();
+    json::to_string(&value!([pod.namespace(), keys, &pod["metadata"]["annotations"], spec]))
 }
 
 /// An HPA without a status has no stand-in, and so sees idle pods.

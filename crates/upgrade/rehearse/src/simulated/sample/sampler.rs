@@ -73,7 +73,7 @@ impl<'a> Sampler<'a> {
         match surprise {
             Some(reason) => (run(None), repeated_with("every pod", &reason)),
             None if room.has_shortage() => in_full("the nodes have little room during a drain"),
-            None => in_full("constraints, admission or your own rules concern most workloads"),
+            None => in_full(&format!("fewer than {OMITTED_PODS_MIN} of them could be left out")),
         }
     }
 
