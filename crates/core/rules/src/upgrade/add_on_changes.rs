@@ -9,7 +9,7 @@ use view::View;
 use super::changes::merge;
 use super::crd_versions;
 use super::data::UpgradeData;
-use super::installations::{installations, running, settings};
+use super::installations::{Running, installations, running, settings};
 use crate::Parameters;
 use crate::codes;
 use crate::indexes::ViewIndexes;
@@ -39,13 +39,15 @@ pub fn add_on_change_findings(before: &View, after: &View, parameters: &Paramete
 
         for template in old.values() {
             let same = ObjectRef::of(template.workload);
-            let mut now = running_after.iter().filter(|of| of.workload.name() == same.name);
-            let is_lost = |of: &&Template<'_>| {
-                ObjectRef::of(of.workload) == same && installations(&[**of], &row.facts).is_empty()
+            let mut now = running_after.iter().filter(|of| of.template.workload.name() == same.name);
+            let is_lost = |of: &&Running<'_>| {
+                ObjectRef::of(of.template.workload) == same
+                    && installations(std::slice::from_ref(*of), &row.facts).is_empty()
             };
 
             findings.extend(
-                now.find(is_lost).map(|of| not_checked(&row.name, of, "its new image has an unknown name")),
+                now.find(is_lost)
+                    .map(|of| not_checked(&row.name, &of.template, "its new image has an unknown name")),
             );
         }
 
