@@ -30,7 +30,10 @@ fn merge(bench: &mut Bench, report: &Value, clusters: usize) -> Option<Run> {
     for number in 0..clusters {
         // Identical reports would be rejected as duplicates.
         let file = format!("cluster-{number}.json");
-        let report = report.clone().with(&["source", "name"], file.as_str());
+        let report = report
+            .clone()
+            .with(&["source", "name"], file.as_str())
+            .with(&["source", "cluster_id"], file.as_str());
         fs::write(directory.join(file), json::to_string(&report)).expect("the build directory is writable");
     }
 
