@@ -110,7 +110,7 @@ impl Reader<'_> {
         row.age_seconds = time.map(|time| self.now.since(time).as_secs());
         row.errors.extend(doubts);
 
-        // Whoever merges has not chosen that scope, and asks about the whole cluster.
+        // The user who merges has not chosen that scope, and asks about the whole cluster.
         if row.narrowed {
             row.decision = Some(Decision::Unknown);
         }

@@ -86,7 +86,7 @@ impl Preview {
         })
     }
 
-    /// Returns whether a stored object keeps its fields and its pod template in every version, and on the way back.
+    /// Returns whether a stored object keeps its fields and its pod template in every version, and in a rollback.
     pub fn survives_conversion(&self, object: &Value) -> bool {
         self.servers.iter().filter(|server| server.version() != self.version).all(|server| {
             let Ok(converted) = server.restored_after(object.clone(), &Value::Null, self.now) else {

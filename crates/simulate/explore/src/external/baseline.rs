@@ -123,7 +123,7 @@ impl Baseline {
         self.runs.iter().flat_map(Recording::objects).map(ObjectExt::kind).collect()
     }
 
-    /// Lists the objects for which a missed replacement or update cannot be told from correct behavior.
+    /// Lists the objects for which a missed replacement or update looks like correct behavior.
     pub(super) fn optional_updates(&self) -> Vec<String> {
         let identities: BTreeSet<&Identity> =
             self.expected.values().flat_map(Expected::optional_updates).collect();

@@ -35,7 +35,7 @@ enum Fit {
     OwnRoom,
     /// All its nodes are drained together, so it waits for them.
     Pinned,
-    /// It has no node in the input, and may take one that a drain has emptied.
+    /// It has no node in the input, and may take one that was drained.
     Pending,
     /// It is not replaced, or not even an empty node would take it.
     Never,
