@@ -31,7 +31,7 @@ fn an_unanswered_connection_stops_a_search_and_an_idle_one_does_not() {
     cli.write("main.go", include_str!("../fixtures/waiting-client.go"));
     run(&cli, "guest build -o program.wasm", 0);
 
-    for mode in ["connect", "reused", "half-closed", "retries", "long-poll"] {
+    for mode in ["connect", "greeting", "reused", "half-closed", "retries", "long-poll"] {
         cli.write("scenario.yaml", SCENARIO.replace("MODE", mode));
         run(&cli, "simulate scenario.yaml --seeds 1", 0);
 

@@ -1,6 +1,6 @@
 //! Tracks the HTTP requests and TCP connections to pods on which a program waits. One that hangs causes no error.
 //!
-//! A program waits while it connects, and from a write until the peer sends bytes or closes the connection.
+//! A program waits from connecting or writing until the peer sends bytes or closes the connection.
 
 use super::{ErrorCause, ProgramError, ProgramErrors};
 use crate::world::World;
@@ -28,6 +28,7 @@ pub(super) struct RequestState {
     host: String,
     port: i64,
     is_connected: bool,
+    has_written: bool,
     /// `None` while the connection is idle.
     waits_since: Option<Duration>,
 }
@@ -69,7 +70,13 @@ impl World {
     pub fn open_request(&self, ctx: &Ctx, id: u32, host: &str, port: i64) -> OpenRequest<'_> {
         let key = RequestKey::of(ctx, id);
         let waits_since = Some(ctx.now().elapsed());
-        let state = RequestState { host: host.to_owned(), port, is_connected: false, waits_since };
+        let state = RequestState {
+            host: host.to_owned(),
+            port,
+            is_connected: false,
+            has_written: false,
+            waits_since,
+        };
 
         self.program_errors.borrow_mut().open.insert(key.clone(), state);
         OpenRequest { world: self, key }
@@ -106,10 +113,21 @@ impl ProgramErrors {
         let overdue_since = request.waits_since.filter(|since| *since + TIMEOUT_MIN <= now);
 
         match event {
-            RequestEvent::Sent(bytes) | RequestEvent::Received(bytes) if is_http2_control(bytes) => {}
-            RequestEvent::Sent(_) => request.waits_since = request.waits_since.or(Some(now)),
-            RequestEvent::Connected | RequestEvent::Received(_) => {
+            // In protocols such as MySQL's, the client now waits for the server's greeting.
+            RequestEvent::Connected => {
                 request.is_connected = true;
+                request.waits_since = Some(now);
+                self.remove(&cause);
+            }
+            RequestEvent::Sent(bytes) if is_http2_control(bytes) => {}
+            RequestEvent::Sent(_) => {
+                if request.waits_since.is_none() || !request.has_written {
+                    request.waits_since = Some(now);
+                }
+                request.has_written = true;
+            }
+            RequestEvent::Received(bytes) if request.has_written && is_http2_control(bytes) => {}
+            RequestEvent::Received(_) => {
                 request.waits_since = None;
                 self.remove(&cause);
             }
