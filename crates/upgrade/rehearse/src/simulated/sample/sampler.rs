@@ -121,8 +121,14 @@ impl<'a> Sampler<'a> {
     }
 
     /// Leaves out all candidates but one of each class. Returns `None` if that saves too little.
-    fn sample<'s>(&'s self, candidates: Vec<Drained<'s>>, room: &'s Room<'s>) -> Option<Sample<'s>> {
+    fn sample<'s>(&'s self, mut candidates: Vec<Drained<'s>>, room: &'s Room<'s>) -> Option<Sample<'s>> {
         let webhooks = admission::webhooks(self.whole);
+
+        // The rollbacks drain only the canary, so it keeps a pod to move.
+        let on_canary = (0..candidates.len()).filter(|at| candidates[*at].is_on_canary);
+        if let Some(at) = on_canary.min_by_key(|at| candidates[*at].deployment.pods.len()) {
+            candidates.remove(at);
+        }
 
         let mut alike: BTreeMap<_, Vec<Drained<'s>>> = BTreeMap::new();
         for drained in candidates {
@@ -134,7 +140,7 @@ impl<'a> Sampler<'a> {
             // The outage of a webhook then harms no representative of the Deployments that do not need it.
             let needs: Vec<bool> =
                 webhooks.iter().map(|it| it.scope.covers(self.whole, &drained.deployment)).collect();
-            alike.entry((class, needs, drained.effect, drained.is_on_canary)).or_default().push(drained);
+            alike.entry((class, needs, drained.effect)).or_default().push(drained);
         }
 
         let ample_time = self.drain_timeout() / 2;
