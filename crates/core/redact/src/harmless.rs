@@ -48,7 +48,9 @@ pub(crate) fn shown(value: &str, field: Field<'_>) -> String {
         return MASK.to_owned();
     }
 
-    if is_harmless(value, field) || value.split(',').all(|item| is_harmless(item.trim(), field)) {
+    let has_items = value.contains(',') || value.trim() != value;
+    if is_harmless(value, field) || has_items && value.split(',').all(|item| is_harmless(item.trim(), field))
+    {
         return value.to_owned();
     }
 
@@ -72,7 +74,7 @@ fn is_harmless(value: &str, field: Field<'_>) -> bool {
     }
 
     let is_service = value.split('.').skip(1).any(|label| label == "svc");
-    if is_host(value) && (is_service || HOST_NAMES.contains(&&*last_word(field.name))) {
+    if (is_service || HOST_NAMES.contains(&&*last_word(field.name))) && is_host(value) {
         return true;
     }
 

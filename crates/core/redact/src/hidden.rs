@@ -39,11 +39,16 @@ pub(crate) fn learn(value: &str, field: Field<'_>) {
         parts.extend(private_parts_of_url(value));
     }
 
+    parts.dedup();
     for part in parts {
         let json = object::json::to_string(&part.into());
         let mut values = DISTINCTIVE.write().unwrap_or_else(PoisonError::into_inner);
         values.insert(part);
-        values.insert(&json[1..json.len() - 1]);
+
+        let escaped = &json[1..json.len() - 1];
+        if escaped != part {
+            values.insert(escaped);
+        }
     }
 }
 

@@ -109,7 +109,8 @@ struct Environment<'a> {
 /// Reads containers. It remembers the files, because many workloads may mount the same ones.
 pub(super) struct Reader<'a> {
     view: &'a View,
-    files: BTreeMap<(&'a str, Holder<'a>, &'a str), Vec<Found>>,
+    /// The addresses in each file, by its name and content. The releases of one chart often have the same files.
+    files: BTreeMap<(&'a str, String), Vec<Found>>,
 }
 
 impl<'a> Reader<'a> {
@@ -229,17 +230,17 @@ impl<'a> Reader<'a> {
         key: &'a str,
         variables: &Variables,
     ) -> Vec<Found> {
-        if let Some(found) = self.files.get(&(namespace, holder, key)) {
+        let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
+        if let Some(found) = self.files.get(&(key, content.clone())) {
             return found.clone();
         }
 
-        let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
         let tree = Tree::of_file(key, &content, variables);
         let found = tree.addresses();
 
         // What a file with variables means depends on the container.
         if !tree.has_references {
-            self.files.insert((namespace, holder, key), found.clone());
+            self.files.insert((key, content), found.clone());
         }
         found
     }

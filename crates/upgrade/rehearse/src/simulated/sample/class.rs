@@ -91,7 +91,7 @@ fn outline(value: &Value, text: &mut String) {
 }
 
 /// Returns the annotations that Kubernetes acts on, as text.
-fn settings_among(annotations: &Value) -> String {
+pub(super) fn settings_among(annotations: &Value) -> String {
     let is_setting = |key: &str| {
         key.contains("kubernetes.io/") && !key.starts_with("deployment.") && !key.starts_with("kubectl.")
     };

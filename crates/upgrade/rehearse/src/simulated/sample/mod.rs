@@ -6,6 +6,7 @@
 //! Deployments (`surprises`), it is repeated with those (`sampler`).
 
 mod admission;
+mod admission_input;
 mod bystanders;
 mod class;
 mod deployments;

@@ -1,10 +1,11 @@
 //! Shows for one Deployment, without a simulation, that a new pod can take the place of one that is gone.
 
 use super::admission::{self, Scope};
+use super::admission_input;
 use super::deployments::Deployment;
 use controlplane::Preview;
 use controlplane::controllers::pod_from_template;
-use object::{ObjectExt, Value, json, value};
+use object::{ObjectExt, Value};
 use scenario::InitialState;
 use schema::KubernetesVersion;
 use std::cell::RefCell;
@@ -23,7 +24,7 @@ const REMEMBERED_MAX: usize = 32;
 pub(super) struct Replacements {
     preview: Preview,
     untested: Vec<Scope>,
-    /// The results of the dry runs, by [`admission_input`].
+    /// The results of the dry runs, by [`admission_input::of`].
     created: RefCell<BTreeMap<String, Option<Value>>>,
     /// The last objects that survived a conversion.
     converted: RefCell<VecDeque<Value>>,
@@ -56,7 +57,7 @@ impl Replacements {
         let old = *deployment.pods.first()?;
         let set = whole.get("replicasets.apps", old.namespace(), old.controller_of()?.name)?;
         let pod = pod_from_template(&set["spec"]["template"], set);
-        let new = &self.create_like(&pod)?;
+        let new = &self.create_like(whole, &pod)?;
 
         let is_like_old = deployment.pods.iter().copied().chain([&pod]).all(ends_when_deleted)
             && fits_like(new, old)
@@ -75,13 +76,14 @@ impl Replacements {
     }
 
     /// Returns this pod, or one that admission cannot tell from it, as it is stored.
-    fn create_like(&self, pod: &Value) -> Option<Value> {
+    fn create_like(&self, whole: &View, pod: &Value) -> Option<Value> {
         // A policy may read any field.
         if self.preview.has_policies() {
             return self.create(pod);
         }
 
-        self.created.borrow_mut().entry(admission_input(pod)).or_insert_with(|| self.create(pod)).clone()
+        let input = admission_input::of(whole, pod);
+        self.created.borrow_mut().entry(input).or_insert_with(|| self.create(pod)).clone()
     }
 
     fn create(&self, pod: &Value) -> Option<Value> {
@@ -117,26 +119,6 @@ impl Replacements {
         }
         true
     }
-}
-
-/// Returns a pod without the values of its labels and its program, which the built-in admission plugins do not read.
-fn admission_input(pod: &Value) -> String {
-    let mut containers = Vec::new();
-    for container in pod["spec"]["containers"].items() {
-        let sources: Value = container["env"].items().iter().map(|it| it["valueFrom"].clone()).collect();
-        let mut container = container.clone().with(&["env"], sources);
-
-        for field in ["args", "command", "image"] {
-            container.remove(&[field]);
-        }
-        containers.push(container);
-    }
-
-    let spec = pod["spec"].clone().with(&["containers"], Value::from(containers));
-
-    // The validation of `matchLabelKeys` depends on which labels a pod has.
-    let keys: Value = pod.labels().entries().map(|(key, _)| Value::from(key.as_str())).collect();
-    json::to_string(&value!([pod.namespace(), keys, &pod["metadata"]["annotations"], spec]))
 }
 
 /// An HPA without a status has no stand-in, and so sees idle pods.
