@@ -109,8 +109,7 @@ struct Environment<'a> {
 /// Reads containers. It remembers the files, because many workloads may mount the same ones.
 pub(super) struct Reader<'a> {
     view: &'a View,
-    /// The addresses in each file, by its name and content. The releases of one chart often have the same files.
-    files: BTreeMap<(&'a str, String), Vec<Found>>,
+    files: BTreeMap<(&'a str, Holder<'a>, &'a str), Vec<Found>>,
 }
 
 impl<'a> Reader<'a> {
@@ -230,17 +229,17 @@ impl<'a> Reader<'a> {
         key: &'a str,
         variables: &Variables,
     ) -> Vec<Found> {
-        let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
-        if let Some(found) = self.files.get(&(key, content.clone())) {
+        if let Some(found) = self.files.get(&(namespace, holder, key)) {
             return found.clone();
         }
 
+        let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
         let tree = Tree::of_file(key, &content, variables);
         let found = tree.addresses();
 
         // What a file with variables means depends on the container.
         if !tree.has_references {
-            self.files.insert((key, content), found.clone());
+            self.files.insert((namespace, holder, key), found.clone());
         }
         found
     }
