@@ -31,7 +31,7 @@ fn an_unanswered_connection_stops_a_search_and_an_idle_one_does_not() {
     cli.write("main.go", include_str!("../fixtures/waiting-client.go"));
     run(&cli, "guest build -o program.wasm", 0);
 
-    for mode in ["connect", "greeting", "reused", "half-closed", "retries", "long-poll"] {
+    for mode in ["connect", "greeting", "reused", "half-closed", "retries", "gives-up", "long-poll"] {
         cli.write("scenario.yaml", SCENARIO.replace("MODE", mode));
         run(&cli, "simulate scenario.yaml --seeds 1", 0);
 
@@ -40,9 +40,15 @@ fn an_unanswered_connection_stops_a_search_and_an_idle_one_does_not() {
     }
 
     // The search adds its own `controller-healthy` for a fault in a pod, beside that of the scenario.
-    cli.write("idle.yaml", SCENARIO.replace("MODE", "idle"));
-    let output = run(&cli, "explore idle.yaml --runs 1 -o idle", 3);
-    assert!(output.contains("the controller wrote no object"), "{output}");
+    for (mode, reason) in [
+        ("complete", "the controller wrote no object"),
+        ("stalls", "the operator may still wait"),
+        ("stalls-and-closes", "the operator may still wait"),
+    ] {
+        cli.write("scenario.yaml", SCENARIO.replace("MODE", mode));
+        let output = run(&cli, &format!("explore scenario.yaml --runs 1 -o {mode}"), 3);
+        assert!(output.contains(reason), "{mode}: {output}");
+    }
 
     let strict = SCENARIO.replace("healthy}", "healthy, parameters: {problems: ['unanswered *']}}");
     for (mode, line, code) in [

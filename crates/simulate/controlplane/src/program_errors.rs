@@ -12,7 +12,7 @@ use crate::world::World;
 use apiserver::{ContainerStream, HttpBody, HttpRequest, HttpResponse, Request, Verb};
 use object::{ObjectExt, Text, Time, json};
 use sim::Ctx;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The maximum number of errors that are kept. Beyond it, the error that is least likely to matter is dropped.
@@ -86,6 +86,8 @@ pub struct ProgramErrors {
     last_guess: Option<(Duration, String)>,
     /// The open HTTP requests and TCP connections to pods.
     open: BTreeMap<open_requests::RequestKey, open_requests::RequestState>,
+    /// The ports of connections that a program closed some time after it last received anything.
+    closed_in_silence: BTreeSet<i64>,
 }
 
 impl ProgramErrors {

@@ -52,6 +52,7 @@ pub fn report(directory: &Path, mut draft: Draft, search: &Search, progress: &Se
         format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(doubt))
     }));
     draft.gaps.extend(search.gaps(progress));
+    draft.gaps.extend(search.ending.gaps.iter().cloned());
     draft.gaps.extend(crate::workload_report::gaps(&progress.workloads));
 
     let mut unknown = why_unknown(search, progress).map(str::to_owned);

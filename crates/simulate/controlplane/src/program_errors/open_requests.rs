@@ -6,6 +6,7 @@ use super::{ErrorCause, ProgramError, ProgramErrors};
 use crate::world::World;
 use object::Text;
 use sim::Ctx;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// A program that closes a connection sooner than this after a write has not timed out.
@@ -31,6 +32,7 @@ pub(super) struct RequestState {
     has_written: bool,
     /// `None` while the connection is idle.
     waits_since: Option<Duration>,
+    last_received: Option<Duration>,
 }
 
 impl RequestState {
@@ -76,6 +78,7 @@ impl World {
             is_connected: false,
             has_written: false,
             waits_since,
+            last_received: None,
         };
 
         self.program_errors.borrow_mut().open.insert(key.clone(), state);
@@ -106,6 +109,14 @@ impl ProgramErrors {
         })
     }
 
+    /// Returns the ports of connections that fell silent after some bytes of a response.
+    ///
+    /// Without knowing the protocol, a response that stalls cannot be told from a connection that is kept for reuse.
+    pub fn silent_ports(&self) -> BTreeSet<i64> {
+        let idle = self.open.values().filter(|request| request.waits_since.is_none());
+        idle.map(|request| request.port).chain(self.closed_in_silence.iter().copied()).collect()
+    }
+
     fn update_request(&mut self, ctx: &Ctx, key: &RequestKey, event: RequestEvent<'_>) {
         let Some(request) = self.open.get_mut(key) else { return };
         let now = ctx.now().elapsed();
@@ -129,6 +140,7 @@ impl ProgramErrors {
             RequestEvent::Received(bytes) if request.has_written && is_http2_control(bytes) => {}
             RequestEvent::Received(_) => {
                 request.waits_since = None;
+                request.last_received = Some(now);
                 self.remove(&cause);
             }
             RequestEvent::Ended => {
@@ -138,6 +150,12 @@ impl ProgramErrors {
             // A program may end its request in this way, and then read the response.
             RequestEvent::FinishedWriting if request.waits_since.is_some() && overdue_since.is_none() => {}
             RequestEvent::FinishedWriting | RequestEvent::Abandoned => {
+                if request.waits_since.is_none()
+                    && request.last_received.is_some_and(|at| at + TIMEOUT_MIN <= now)
+                {
+                    self.closed_in_silence.insert(request.port);
+                }
+
                 self.open.remove(key);
                 let Some(since) = overdue_since else { return };
 

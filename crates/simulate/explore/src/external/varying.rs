@@ -9,7 +9,7 @@ use super::state::{Identity, State, TIME};
 use crate::search::section;
 use object::{FieldPath, Value};
 use rules::faultless::{Hides, VALUE};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Shorter values may be equal by chance.
 const RANDOM_LENGTH_MIN: usize = 8;
@@ -22,11 +22,41 @@ pub(super) struct Violation {
     pub(super) mask: String,
 }
 
-/// Where a value is in the run with a fault.
-struct Occurrence<'a> {
+/// The random values of a field, in all list items and all objects with a generated name.
+struct RandomField<'a> {
     identity: &'a Identity,
     path: &'a FieldPath,
-    texts: Vec<&'a String>,
+    faultless: [BTreeSet<&'a String>; 2],
+    with_fault: BTreeSet<&'a String>,
+}
+
+impl RandomField<'_> {
+    /// Returns whether items that share a value without faults no longer do.
+    fn has_split(&self) -> bool {
+        let [one, other] = self.faultless.each_ref().map(BTreeSet::len);
+        one == other && self.with_fault.len() > one
+    }
+
+    /// Returns whether only the runs without faults have copies of these values in the other field.
+    fn has_lost_copies_in(&self, other: &Self) -> bool {
+        let shared = [0, 1].map(|run| self.faultless[run].intersection(&other.faultless[run]).count());
+        let still_shared = self.with_fault.intersection(&other.with_fault).count();
+
+        if shared == self.faultless.each_ref().map(BTreeSet::len) {
+            return still_shared < self.with_fault.len();
+        }
+        shared[0] == shared[1] && still_shared < shared[0]
+    }
+
+    fn problem(&self, earlier: &[Self]) -> Option<String> {
+        for original in earlier {
+            if self.has_lost_copies_in(original) || original.has_lost_copies_in(self) {
+                let field = redacted(&original.path.0.join("."));
+                return Some(format!("only without faults it equals {field} of {}", original.identity));
+            }
+        }
+        self.has_split().then(|| "its copies are equal only without faults".to_owned())
+    }
 }
 
 impl Violation {
@@ -52,7 +82,7 @@ impl Violation {
 impl Expected {
     pub(super) fn violations(&self, state: &State) -> Vec<Violation> {
         let mut violations = Vec::new();
-        let mut originals = BTreeMap::new();
+        let mut originals = Vec::new();
 
         for identity in state.present.iter().filter(|it| self.requires(it) && !self.hides(it)) {
             let survived = state.history.survived_step(identity, self.histories());
@@ -67,17 +97,23 @@ impl Expected {
                 let problem = self.problem(state, identity, path, [first, second]);
                 violations.extend(problem.map(|problem| Violation::of_field(identity, path, problem)));
 
-                let Some(random) = self.random_values([first, second]) else { continue };
+                let faultless = [self.random_values(first, second), self.random_values(second, first)];
                 let Some(field) = own.filled.get(path).filter(|it| it.count == first.count) else { continue };
+                if faultless.iter().any(BTreeSet::is_empty) {
+                    continue;
+                }
 
+                // Beside random values, a list may hold addresses or times, which are never copies.
+                let is_mixed = faultless[0].len() < first.texts.difference(&second.texts).count();
                 let is_constant = |text: &String| first.texts.contains(text) && second.texts.contains(text);
-                let texts: Vec<&String> = field.texts.iter().filter(|text| !is_constant(text)).collect();
-                let original =
-                    originals.entry(random).or_insert(Occurrence { identity, path, texts: texts.clone() });
-                if original.texts != texts {
-                    let field = redacted(&original.path.0.join("."));
-                    let problem = format!("only without faults it equals {field} of {}", original.identity);
-                    violations.push(Violation::of_field(identity, path, &problem));
+                let mut with_fault: BTreeSet<&String> =
+                    field.texts.iter().filter(|it| !is_constant(it)).collect();
+                with_fault.retain(|text| !is_mixed || self.is_random(text) && !state.is_assigned(text));
+
+                let random = RandomField { identity, path, faultless, with_fault };
+                match random.problem(&originals) {
+                    Some(problem) => violations.push(Violation::of_field(identity, path, &problem)),
+                    None => originals.push(random),
                 }
             }
 
@@ -205,17 +241,16 @@ impl Expected {
         masks.any(|mask| covers(&mask.hides, path)) || is_bookkeeping(path, &[Value::Null, "1".into()])
     }
 
-    /// Returns the value that a field has in only one run, for both runs, if it is a single random one.
-    fn random_values<'a>(&self, [first, second]: [&'a Field; 2]) -> Option<[&'a String; 2]> {
-        let one: Vec<&String> = first.texts.difference(&second.texts).collect();
-        let other: Vec<&String> = second.texts.difference(&first.texts).collect();
-
-        (one.len() == 1 && other.len() == 1 && self.is_random(one[0])).then(|| [one[0], other[0]])
+    /// Returns the random values that a field has in one run, but not in the other.
+    fn random_values<'a>(&self, one: &'a Field, other: &'a Field) -> BTreeSet<&'a String> {
+        one.texts.difference(&other.texts).filter(|text| self.is_random(text)).collect()
     }
 
     /// Returns whether two fields can have this varying value only if one is a copy.
     fn is_random(&self, text: &str) -> bool {
-        text.len() >= RANDOM_LENGTH_MIN && !may_be_time(text) && !self.states[0].is_assigned(text)
+        text.len() >= RANDOM_LENGTH_MIN
+            && !may_be_time(text)
+            && !self.states.iter().any(|it| it.is_assigned(text))
     }
 }
 

@@ -4,7 +4,7 @@
 
 use object::diff::Step;
 use object::{ObjectExt, Value};
-use report::abbreviate;
+use report::{Gap, GapKind, abbreviate};
 use rules::equivalence::is_sign_of_life;
 use rules::property::{Kind, Outcome};
 use scenario::{Run, Scenario};
@@ -42,6 +42,7 @@ pub(crate) struct Ending {
     pub(crate) description: Vec<String>,
     /// Why the run may have stopped short of the operator's work, and what would settle that.
     pub(crate) doubt: Option<String>,
+    pub(crate) gaps: Vec<Gap>,
 }
 
 impl Ending {
@@ -62,7 +63,7 @@ impl Ending {
         };
 
         let unproven = objects.samples.iter().find(|(_, sample)| is_unproven(sample));
-        let doubt = unproven.map(|(name, sample)| {
+        let mut doubt = unproven.map(|(name, sample)| {
             format!(
                 "the status of {name} does not show that the operator succeeds without faults; give the operator what it \
                  lacks, and state the expected status under `properties` in the scenario: `- {{rule: holds, kind: \
@@ -70,7 +71,22 @@ impl Ending {
                 sample.object.kind()
             )
         });
-        Self { description: objects.describe(), doubt }
+
+        let mut gaps = Vec::new();
+        for port in &run.silent_ports {
+            let reason = "the connection fell silent, so it was idle or a response stalled";
+            gaps.push(Gap::new(GapKind::NotVerified, format!("the responses from port {port}"), reason));
+        }
+
+        // A goal, or a status that reports success, shows that the operator did not get stuck there.
+        let has_status = objects.samples.values().any(|sample| sample.has_status_from_operator);
+        if let Some(port) = run.silent_ports.first().filter(|_| !has_goal && !has_status) {
+            doubt = Some(format!(
+                "the operator may still wait for the rest of a response from port {port}; state what it must achieve under \
+                 `properties` in the scenario, with `rule: holds` and `kind: eventually`"
+            ));
+        }
+        Self { description: objects.describe(), doubt, gaps }
     }
 }
 

@@ -126,6 +126,7 @@ impl PreparedRun {
             tally,
             differences,
             problems,
+            silent_ports: Vec::from_iter(world.program_errors.borrow().silent_ports()),
             log: world.program_log.take().unwrap_or_default(),
             timers: timers.into_iter().map(|left| now.elapsed() + left).collect(),
             pod_processes: world.pod_programs.containers().into_iter().map(|(process, _)| process).collect(),

@@ -131,6 +131,8 @@ pub(super) struct Health {
     at_deletions: BTreeMap<String, Problem>,
     /// When an aggregated ClusterRole that started without rules was filled in.
     aggregated: Option<Duration>,
+    /// The IP addresses of deleted pods.
+    released_addresses: BTreeSet<String>,
 }
 
 impl Health {
@@ -153,6 +155,7 @@ impl Health {
             written,
             at_deletions,
             aggregated,
+            released_addresses: BTreeSet::new(),
         }));
         let observer = health.clone();
         let users = users.clone();
@@ -177,6 +180,15 @@ impl Health {
                 self.written.remove(event.object.uid());
             } else if !self.written.contains_key(event.object.uid()) {
                 self.written.insert(event.object.uid().to_owned(), at);
+            }
+        }
+
+        for event in commit.events.iter().filter(|event| event.object.kind() == "Pod") {
+            let address = event.object["status"]["podIP"].str();
+            if event.kind == EventKind::Deleted {
+                self.released_addresses.insert(address.to_owned());
+            } else {
+                self.released_addresses.remove(address);
             }
         }
 
@@ -247,12 +259,8 @@ impl Health {
         });
 
         let waiting: Vec<_> = errors.unanswered().filter(|(_, error)| error.first + GRACE <= now).collect();
-        // After a long wait has timed out, its retry may be too young to count.
-        let timed_out = errors.iter().filter(|(cause, error)| {
-            matches!(cause, ErrorCause::Unanswered { .. })
-                && error.first + GRACE <= error.last
-                && now <= error.last + 2 * GRACE
-        });
+        // Only a later response removes a timeout, however long ago it was.
+        let timed_out = errors.iter().filter(|(cause, error)| self.is_lasting_timeout(cause, error, now));
 
         let mut problems: Vec<Problem> = lasting
             .chain(timed_out)
@@ -265,6 +273,20 @@ impl Health {
             problems.extend(self.not_ready(now, world.clock.skipped()));
         }
         problems
+    }
+
+    /// Returns whether a request has timed out, and the program should have had a response since.
+    fn is_lasting_timeout(
+        &self,
+        cause: &ErrorCause,
+        error: &controlplane::ProgramError,
+        now: Duration,
+    ) -> bool {
+        let ErrorCause::Unanswered { host, .. } = cause else { return false };
+
+        // The address of a deleted pod can never respond, and its replacement has another one.
+        let has_moved_on = self.released_addresses.contains(host) && error.last + 2 * GRACE < now;
+        error.first + GRACE <= now && !has_moved_on
     }
 
     /// Returns a problem for each custom resource of this run whose status says that it does not work.

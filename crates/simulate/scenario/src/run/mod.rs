@@ -132,6 +132,8 @@ pub struct Run {
     pub differences: Vec<Difference>,
     /// The signs that a user's program does not work, causes first. Faults also cause them.
     pub problems: Vec<Problem>,
+    /// The ports from which a user's program may have received only part of a response.
+    pub silent_ports: Vec<i64>,
     /// The log of the user's controllers, if it was recorded.
     pub log: Vec<controlplane::LogLine>,
     /// When their timers were due, since the start of the run and earliest first, if they were read.

@@ -113,6 +113,32 @@ fn copies_of_a_password_must_be_equal_and_times_need_not() {
     check(script, "Secret server differs in data");
 }
 
+#[test]
+fn each_password_in_a_list_must_equal_its_copy() {
+    for copies in [1, 2] {
+        let script: Script<'_> = &|run, number| {
+            let mut passwords = [0, 1].map(|at| Value::from(format!("password-{number}{at}")));
+            run.apply("Worker", "client", value!({"spec": {"logins": (passwords[..copies].to_vec())}}));
+
+            if number == 3 {
+                passwords[0] = "generated-again".into();
+            }
+            run.apply("Worker", "server", value!({"spec": {"logins": (passwords.to_vec())}}));
+        };
+        check(script, "Worker server differs in spec.logins");
+    }
+}
+
+#[test]
+fn list_items_that_share_a_password_must_still_share_it() {
+    let script: Script<'_> = &|run, number| {
+        let logins: Value =
+            (0..2).map(|at| Value::from(format!("password-{}", number + at * (number / 3)))).collect();
+        run.apply("Worker", "web", value!({"spec": {"logins": logins}}));
+    };
+    check(script, "Worker web differs in spec.logins");
+}
+
 /// Returns a random value. In run 3, the second one is empty.
 fn token(number: usize, at: usize) -> String {
     if number == 3 && at == 1 { String::new() } else { format!("token-{number}{at}") }
