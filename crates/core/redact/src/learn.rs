@@ -98,6 +98,7 @@ fn learn_tree(value: &Value, field: Field<'_>, learned: &Value) {
             ("Secret", map @ ("data" | "stringData")) => learn_secret_data(child, map == "data"),
             // It is half of a large cluster's bytes, and has no field for a secret.
             ("Pod", "status") => {}
+            _ if child.as_str().is_none() && !matches!(child, Value::Map(_) | Value::List(_)) => {}
             (_, key) if DESCRIPTIONS.contains(&key) => {}
             (_, key) => {
                 let own = field.entry(value, key);

@@ -10,7 +10,8 @@ pub(super) fn of(whole: &View, pod: &Value) -> String {
     let mut spec = pod["spec"].clone();
 
     edit_items(&mut spec, "containers", |container| {
-        let sources: Value = container["env"].items().iter().map(|it| it["valueFrom"].clone()).collect();
+        let sources: Value =
+            container["env"].items().iter().filter_map(|it| it.get("valueFrom")).cloned().collect();
         container.set(&["env"], sources);
 
         for field in ["args", "command", "image"] {
@@ -22,12 +23,16 @@ pub(super) fn of(whole: &View, pod: &Value) -> String {
             volume.set(&["configMap", "name"], "");
         }
     });
-    edit_items(&mut spec, "topologySpreadConstraints", |constraint| {
-        // The API server merges these keys into the selector, and rejects a conflict.
-        if constraint["matchLabelKeys"].is_empty() {
-            constraint.remove(&["labelSelector"]);
-        }
+    edit_items(&mut spec, "topologySpreadConstraints", remove_selector);
+
+    let mut anti_affinity = spec["affinity"]["podAntiAffinity"].clone();
+    edit_items(&mut anti_affinity, "requiredDuringSchedulingIgnoredDuringExecution", remove_selector);
+    edit_items(&mut anti_affinity, "preferredDuringSchedulingIgnoredDuringExecution", |preference| {
+        let mut term = preference["podAffinityTerm"].clone();
+        remove_selector(&mut term);
+        preference.set(&["podAffinityTerm"], term);
     });
+    spec.set(&["affinity", "podAntiAffinity"], anti_affinity);
 
     // An account that exists counts by its content.
     let name = pod["spec"]["serviceAccountName"].str();
@@ -40,6 +45,13 @@ pub(super) fn of(whole: &View, pod: &Value) -> String {
     // The validation of `matchLabelKeys` depends on which labels a pod has.
     let keys: Value = pod.labels().entries().map(|(key, _)| Value::from(key.as_str())).collect();
     json::to_string(&value!([pod.namespace(), keys, settings_among(&pod["metadata"]["annotations"]), spec]))
+}
+
+fn remove_selector(term: &mut Value) {
+    // The API server merges these keys into the selector, and rejects a conflict.
+    if term["matchLabelKeys"].is_empty() && term["mismatchLabelKeys"].is_empty() {
+        term.remove(&["labelSelector"]);
+    }
 }
 
 fn edit_items(spec: &mut Value, field: &str, edit: fn(&mut Value)) {
