@@ -206,9 +206,9 @@ pub struct Divergence {
 impl fmt::Display for Divergence {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.exact {
-            writeln!(out, "the runs part at event {}", self.seq_before)?;
+            writeln!(out, "the runs diverge at event {}", self.seq_before)?;
         } else {
-            writeln!(out, "the runs part between events {} and {}", self.seq_after, self.seq_before)?;
+            writeln!(out, "the runs diverge between events {} and {}", self.seq_after, self.seq_before)?;
         }
         for (side, entries) in [("first", &self.left), ("second", &self.right)] {
             writeln!(out, "{side} run:")?;

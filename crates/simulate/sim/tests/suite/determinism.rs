@@ -105,7 +105,7 @@ fn the_first_divergence_of_two_runs_is_shown_with_both_contexts() {
     };
     assert!(at(&divergence.left).contains("choose work session"), "{divergence}");
     assert_ne!(at(&divergence.left), at(&divergence.right));
-    assert!(divergence.to_string().contains("the runs part at event"), "{divergence}");
+    assert!(divergence.to_string().contains("the runs diverge at event"), "{divergence}");
 }
 
 #[test]
