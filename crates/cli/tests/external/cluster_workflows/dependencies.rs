@@ -1,13 +1,12 @@
 //! The chart with `check.probe=true` on a real cluster with DNS, Traefik, PostgreSQL and Redis, whose pods all stay Ready.
 
-use super::build_image;
 use super::chart::{CHART, TOKEN, get_page};
+use super::{VERSION, build_image};
 use crate::external::real_cluster::{RealCluster, succeed};
 use crate::external::tools::{conda_program, debian_program};
 use serde_json::{Value, json};
 use testkit::{Unavailable, poll, with_tools};
 
-const VERSION: &str = "1.34.3";
 const SERVERS: &str = include_str!("../../fixtures/dependencies/servers.yaml");
 const APPLICATIONS: &str = include_str!("../../fixtures/dependencies/applications.yaml");
 

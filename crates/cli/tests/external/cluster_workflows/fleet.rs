@@ -1,6 +1,6 @@
 //! The Job of `examples/fleet`, and its collection by a user who has only the example's Role.
 
-use super::build_image;
+use super::{VERSION, build_image};
 use crate::common::cli;
 use crate::external::real_cluster::{CONTEXT, RealCluster};
 use std::path::Path;
@@ -10,7 +10,7 @@ use testkit::{Cli, in_workspace, with_tools};
 #[ignore = "needs a real cluster: cargo xtask workflows"]
 fn the_example_job_gives_a_go_for_a_healthy_cluster() {
     with_tools(|| {
-        let cluster = RealCluster::start("workflows", "1.34.3", 2)?;
+        let cluster = RealCluster::start("workflows", VERSION, 2)?;
         let image = build_image(&cluster.files.path().join("dist"));
         for node in ["node1", "node2"] {
             cluster.import_image(node, &image);

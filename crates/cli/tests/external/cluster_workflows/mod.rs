@@ -1,4 +1,4 @@
-//! Runs workflows on a real cluster with DNS and a volume provisioner.
+//! Runs workflows on a real cluster with DNS and local volumes.
 //!
 //! Each test starts its own cluster and needs root, so only `cargo xtask workflows` runs them.
 
@@ -14,14 +14,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::Unavailable;
 
-/// The only version for which `cargo xtask cluster` has DNS and a volume provisioner.
-const VERSION: &str = "1.36.3";
+const VERSION: &str = "1.34.3";
+const VOLUMES: &str = include_str!("../../fixtures/cluster-volumes.yaml");
 /// The image of the binary under test. The node also has `busybox:1`.
 const IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
 
 /// Starts a cluster with one node, which has [`IMAGE`].
 fn start_cluster() -> Result<RealCluster, Unavailable> {
     let cluster = RealCluster::start("workflows", VERSION, 1)?;
+    cluster.up(VERSION, "--dns");
+
+    succeed(&mut cluster.on_node("node1", &["mkdir", "--mode=777", "/var/lib/first", "/var/lib/second"]));
+    cluster.apply(VOLUMES);
+
     cluster.import_image("node1", &build_image(&cluster.files.path().join("dist")));
     Ok(cluster)
 }

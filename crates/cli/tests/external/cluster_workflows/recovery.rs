@@ -1,18 +1,14 @@
 //! Workflows that outlive the API server, and a server that is killed during a workflow.
 
-use super::build_image;
+use super::{VERSION, start_cluster};
 use crate::common::workflow::cli;
 use crate::external::real_cluster::{RealCluster, succeed};
 use std::process::Command;
 use std::time::Duration;
 use testkit::{Cli, Unavailable, poll, with_tools};
 
-/// These tests need neither DNS nor volumes, so a version that is downloaded will do.
-const VERSION: &str = "1.34.0";
-
 fn start() -> Result<(RealCluster, Cli), Unavailable> {
-    let cluster = RealCluster::start("workflows", VERSION, 1)?;
-    cluster.import_image("node1", &build_image(&cluster.files.path().join("dist")));
+    let cluster = start_cluster()?;
 
     let cli = cli().with_timeout(Duration::from_secs(600)).with_env("SEAWORTHY_RUNNER", "cluster");
     let cli = cli.with_env("KUBECONFIG", &cluster.user_kubeconfig());
