@@ -30,6 +30,7 @@ pub mod files;
 pub mod fixes;
 pub mod frontend;
 pub mod input;
+mod listed_objects;
 mod load;
 mod memory;
 pub mod notify;

@@ -9,7 +9,7 @@ use crate::load::LoadedCluster;
 use crate::publish::Destinations;
 use crate::select::{Scope, Selection, SelectionOptions};
 use crate::waivers::{Accepted, WaiverSources};
-use crate::{accepted_gaps, baseline, clusters, environments, files, rbac, unknown};
+use crate::{accepted_gaps, baseline, clusters, environments, files, listed_objects, rbac, unknown};
 use api::rbac::{PolicyRule, Role};
 use object::{CollectMap, Time};
 use report::{Chapter, CheckResult, Code, Draft, Finding, Report};
@@ -236,8 +236,11 @@ impl Cluster<'_> {
         let hidden = self.scope.filter(chapter);
         crate::provider::mark(chapter, view, config);
         config.set_severities(chapter);
-        let notes = config.waive_annotated(chapter, view);
-        self.waivers.mark(chapter, today);
+        let notes = listed_objects::waive_each(chapter, |chapter| {
+            let notes = config.waive_annotated(chapter, view);
+            self.waivers.mark(chapter, today);
+            notes
+        });
 
         (hidden, notes)
     }

@@ -1,7 +1,7 @@
 //! `--waive` and `--waivers`, for every command that reports findings.
 
 use crate::failure::Failure;
-use crate::files;
+use crate::{files, listed_objects};
 use object::Time;
 use report::{Chapter, Code, Draft, Report, Standing};
 use rules::waivers::{WaiverError, Waivers};
@@ -96,7 +96,16 @@ pub struct Accepted {
 impl Accepted {
     /// Returns notes on the waivers that match no finding.
     pub(crate) fn unmatched(&self, chapters: &[Chapter]) -> Vec<String> {
-        self.file.unmatched(chapters)
+        let findings = chapters.iter().flat_map(|chapter| &chapter.findings);
+        let mut listed = Chapter::of_checks("listed", "", []);
+        listed.findings.extend(findings.flat_map(listed_objects::parts));
+
+        // The chapters are copied only if a listed object could be the missing match.
+        let notes = self.file.unmatched(chapters);
+        if notes.is_empty() || listed.findings.is_empty() {
+            return notes;
+        }
+        self.file.unmatched(&[chapters, &[listed]].concat())
     }
 
     pub(crate) fn mark(&self, chapter: &mut Chapter, now: Time) {
@@ -111,9 +120,9 @@ impl Accepted {
     /// Applies the waivers that are valid today, and computes the verdict.
     pub fn conclude(&self, mut draft: Draft) -> Report {
         for chapter in &mut draft.chapters {
-            self.mark(chapter, host::clock::now());
+            listed_objects::waive_each(chapter, |chapter| self.mark(chapter, host::clock::now()));
         }
-        draft.notes.extend(self.file.unmatched(&draft.chapters));
+        draft.notes.extend(self.unmatched(&draft.chapters));
         draft.conclude()
     }
 }

@@ -175,3 +175,40 @@ fn the_sample_misses_no_outage_that_depends_on_chance() {
 
     check(&cluster, &[&[]]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_waiver_for_one_listed_service_does_not_hide_the_others() {
+    let mut cluster = Cluster::new(Shape::Plain, 440);
+    for app in cluster.apps() {
+        cluster.scale_down(&app, usize::try_from(app.replicas).unwrap());
+    }
+    let cli = cli().with_timeout(Duration::from_secs(600));
+    for (file, text) in cluster.files() {
+        cli.write(file, text);
+    }
+
+    let with_waivers = |objects: &[String]| {
+        let entry = |it: &String| {
+            format!(
+                "{{code: UPGRADE_SERVICE_SILENT, object: '{it}', reason: known, owner: a, until: 2099-01-01}}"
+            )
+        };
+        let entries: Vec<String> = objects.iter().map(entry).collect();
+        cli.write("waivers.yaml", format!("waivers: [{}]", entries.join(", ")));
+
+        let report = trial(&cli, "trial -f cluster.json --controllers model --waivers waivers.yaml -o json");
+        assert!(!json::to_string(&report).contains("matches no finding"));
+
+        let mut findings = report["chapters"].items().iter().flat_map(|chapter| chapter["findings"].items());
+        findings.find(|finding| finding["subject"] == "possible warn").unwrap().clone()
+    };
+
+    let finding = with_waivers(&["*".to_owned()]);
+    assert_eq!(finding["standing"].str(), "waived");
+
+    let name = |it: &Value| format!("Service {}/{}", it["namespace"].str(), it["name"].str());
+    let services: Vec<String> = finding["affected"].items().iter().map(name).collect();
+    assert_eq!(with_waivers(&services[..1])["standing"].str(), "counted");
+    assert_eq!(with_waivers(&services)["standing"].str(), "waived");
+}
