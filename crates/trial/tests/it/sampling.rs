@@ -357,3 +357,61 @@ fn the_outage_of_a_single_replica_is_found_with_every_seed() {
         assert!(findings(&chapters).contains("warn UPGRADE_SERVICE_SILENT Service shop/shop"), "seed {seed}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_template_that_fits_no_node_does_not_repeat_the_upgrade() {
+    let objects = [generate(3, 64), vec![deployment("large", 2, Value::map())]].concat();
+    let view = running(objects, |object| {
+        let mut object = object.clone();
+        if object.name().starts_with("large") && matches!(object.kind(), "Deployment" | "ReplicaSet") {
+            let containers = object.slot(&["spec", "template", "spec", "containers"]).items_mut().unwrap();
+            containers[0].set(&["resources"], value!({"requests": {"cpu": "900"}}));
+        }
+        Some(object)
+    });
+
+    let chapters = upgrade(&view, false);
+    let note = about_sample(&chapters);
+    assert!(note.contains("It left out") && !note.contains("repeated"), "{note}");
+    assert_eq!(chapters[0].outcome, report::Outcome::Fail);
+}
+
+fn one_service() -> Vec<Value> {
+    vec![node("a1", 8), node("a2", 8), deployment("web", 2, Value::map()), service("web")]
+}
+
+#[test]
+#[ignore = "slow"]
+fn stale_endpoints_are_found_for_pods_of_the_last_wave() {
+    let view = running(one_service(), |object| Some(object.clone()));
+    let is_stale =
+        |view: &View| findings(&upgrade(view, false)).contains("fail SERVICE_ENDPOINT_GONE Service shop/web");
+    assert!(!is_stale(&view));
+
+    let mut denial = policy("slices", "UPDATE", "false", &Value::map());
+    let rule = value!({"apiGroups": ["discovery.k8s.io"], "apiVersions": ["v1"], "resources": ["endpointslices"], "operations": ["*"]});
+    denial[0].set(&["spec", "matchConstraints", "resourceRules"], value!([rule]));
+    assert!(is_stale(&extended(&view, denial.to_vec())));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_long_init_container_fails_only_if_it_does_not_succeed() {
+    let fails = |script: &str| {
+        let init = value!([{"name": "init", "image": "init", "command": ["sh", "-c", script]}]);
+        let view = running(one_service(), |object| {
+            Some(match object.kind() {
+                "Pod" => object.clone().with(&["spec", "initContainers"], &init),
+                "Deployment" | "ReplicaSet" => {
+                    object.clone().with(&["spec", "template", "spec", "initContainers"], &init)
+                }
+                _ => object.clone(),
+            })
+        });
+        upgrade(&view, false)[0].outcome == report::Outcome::Fail
+    };
+
+    assert!(!fails("sleep 1200"));
+    assert!(fails("sleep infinity"));
+}

@@ -1,8 +1,11 @@
 //! How long the pods of each workload take to start and to stop, from their statuses and specs.
 
 use crate::DurationRange;
+use controlplane::Preview;
 use object::{ObjectExt, Time, Value};
 use report::ObjectRef;
+use scenario::InitialState;
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -63,6 +66,18 @@ impl<'a> WorkloadTimes<'a> {
     /// Returns the start-up time of the slowest workload in a simulation.
     pub(crate) fn slowest_start(&self) -> Duration {
         self.shortest_starts().map(|(_, start)| start).max().unwrap_or_default()
+    }
+
+    /// Returns the longest time that the simulated init containers of a healthy workload need, or zero if it is within `usual`.
+    pub(crate) fn long_preparation(&self, copy: &InitialState, usual: Duration) -> Duration {
+        let preview = LazyCell::new(|| {
+            Preview::new(copy.stored(), copy.stand_ins().clone(), copy.version(), &[], copy.now())
+        });
+
+        let pods = self.0.values().map(|(_, pod)| *pod);
+        let with_init = pods.filter(|pod| pod.is_ready() && !pod["spec"]["initContainers"].is_empty());
+        let times = with_init.filter_map(|pod| preview.preparation_time(pod));
+        times.filter(|time| (usual..SPEC_MAX).contains(time)).max().unwrap_or_default()
     }
 
     /// Returns how many workloads have a measured start-up time, and how many there are.
@@ -146,7 +161,11 @@ fn measured_start(pod: &Value, of_spec: DurationRange) -> Option<DurationRange> 
     };
     let init = pod["status"]["initContainerStatuses"].items().iter().filter_map(|status| {
         let ended = &status["state"]["terminated"];
-        between(ended["startedAt"].as_time(), ended["finishedAt"].as_time())
+        let from = ended["startedAt"].as_time()?;
+        let to = ended["finishedAt"].as_time().filter(|to| from <= *to)?;
+
+        // Unlike a late change of readiness, a long run is a measurement. A runtime that lost the start reports the epoch.
+        (from > Time::UNIX_EPOCH).then(|| to.since(from).min(SPEC_MAX))
     });
     let shortest = running.max(of_spec.shortest) + init.sum::<Duration>();
     let has_restarted = statuses.iter().any(|status| status["restartCount"].int() > 0);
@@ -192,6 +211,20 @@ mod tests {
         let patient = value!({"startupProbe": {"periodSeconds": 60, "failureThreshold": 30}});
         assert_eq!(start(&pod(patient.clone(), "00:00:00", "00:25:00")), (1500, 1500, true));
         assert_eq!(start(&value!({"spec": {"containers": [patient]}})), (0, 1800, false));
+    }
+
+    #[test]
+    fn a_long_init_container_counts_as_start_up_time() {
+        let shortest = |started: &str| {
+            let ended = value!({"startedAt": started, "finishedAt": "2026-01-01T00:20:00Z"});
+            let statuses = value!([{"state": {"terminated": ended}}]);
+            start(
+                &pod(value!({}), "00:20:00", "00:20:00").with(&["status", "initContainerStatuses"], statuses),
+            )
+            .0
+        };
+        assert_eq!(shortest("2026-01-01T00:00:00Z"), 1200);
+        assert_eq!(shortest("1970-01-01T00:00:00Z"), 0);
     }
 
     #[test]

@@ -14,6 +14,9 @@ use scenario::{FindingKind, Run};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+/// How old the pods of a Service must be before the checks compare them with its endpoints, by default.
+const ENDPOINTS_GRACE: Duration = Duration::from_mins(5);
+
 /// The progress of the upgrade to one minor version.
 pub(super) struct MinorUpgrade<'a> {
     pub(super) runner: &'a Runner<'a>,
@@ -154,6 +157,20 @@ impl<'a> MinorUpgrade<'a> {
 
         self.copy = simulation.copy();
         Ok(SimulatedStep { step, name, run, began_on, ended_on: self.copy.clone() })
+    }
+
+    /// Lets the last pods age if endpoints could not be written. Otherwise their Services would pass because they are too new.
+    pub(super) fn wait_for_stale_endpoints(
+        &mut self,
+        simulation: &mut Simulation<'a>,
+    ) -> Result<(), SimulationError> {
+        let rejected = self.copy.state.rejected_writes().since(self.runner.whole.rejected_writes());
+
+        if rejected.iter().any(|write| write.object.kind() == "EndpointSlice") {
+            simulation.run(&value!([]), &value!([]), ENDPOINTS_GRACE)?;
+            self.copy = simulation.copy();
+        }
+        Ok(())
     }
 
     /// Collects the findings of a step, and returns its summary for the table.

@@ -139,7 +139,7 @@ pub fn rehearse_copy(
     let copy = copy.with_start_times(times.shortest_starts());
 
     let seeds: Vec<u64> = seeds.collect();
-    let settle = runner::SETTLE + times.slowest_start();
+    let settle = runner::SETTLE + times.slowest_start() + times.long_preparation(&copy, runner::SETTLE);
     let parts = seeds.len() * plan_steps::parts(view, plan, platforms.control_plane().facts.restores_etcd);
 
     let rehearse_all = |sample: Option<&Sample<'_>>| {

@@ -226,6 +226,8 @@ impl<'a> Rehearsal<'a> {
             }
         }
 
+        minor.wait_for_stale_endpoints(&mut simulation)?;
+
         let deleted_daemons = simulation.replace_daemons(steps.iter().flat_map(PlanStep::nodes))?;
         let mut upgraded = Upgraded {
             steps,
