@@ -137,8 +137,21 @@ impl Manifests {
         self.to_create.extend(missing.into_iter().map(make));
     }
 
-    /// Describes the skipped objects, if there are any.
+    /// Describes the objects that are skipped or will not work, if there are any.
     pub fn note(&self) -> Option<String> {
+        let notes: Vec<String> = self.skipped_note().into_iter().chain(self.new_nodes_note()).collect();
+        (!notes.is_empty()).then(|| notes.join("; "))
+    }
+
+    fn new_nodes_note(&self) -> Option<String> {
+        let node = self.to_create.iter().find(|given| given.object.kind() == "Node")?;
+        Some(format!(
+            "a Node without a UID, such as {}, gets no simulated kubelet; to get one, set metadata.uid and the condition Ready",
+            node.object.name()
+        ))
+    }
+
+    fn skipped_note(&self) -> Option<String> {
         let total: usize = self.skipped.values().sum();
         if total == 0 {
             return None;
@@ -274,6 +287,16 @@ mod tests {
         manifests.restored = vec![definition];
         manifests.stub_external_webhooks();
         assert_eq!(manifests.restored[0].annotation(ANSWER_ANNOTATION), Some("allow"));
+    }
+
+    #[test]
+    fn a_node_without_a_kubelet_is_mentioned() {
+        let note = |metadata| classified(vec![object("v1", "Node", metadata)]).note();
+
+        assert!(
+            note(value!({"name": "n1"})).is_some_and(|text| text.contains("n1, gets no simulated kubelet"))
+        );
+        assert_eq!(note(value!({"name": "n1", "uid": "1"})), None);
     }
 
     #[test]
