@@ -298,3 +298,28 @@ fn an_unreachable_context_keeps_a_trial_from_passing() {
     assert_eq!(fleet["fleet"]["clusters"][1]["decision"], "go");
     assert_eq!(fleet["fleet"]["clusters"][1]["target"], "1.37");
 }
+
+const EXITING: &str = r#"
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: default}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: app, image: web, command: [sh, -c, "exit 1"]}]}
+"#;
+
+#[test]
+#[ignore = "slow"]
+fn a_selected_workload_that_is_down_but_too_new_keeps_a_fleet_from_passing() {
+    let cli = cli();
+    cli.write("web.yaml", EXITING);
+    let _cluster = up(&cli, &["-f", "web.yaml", "--after", "45s"]);
+
+    let check = "check --kubeconfig ship.yaml --context sea* --param pod-health.start-grace=1h -o compact";
+    assert!(run(&cli, check).exits(0).contains("[too new]"));
+
+    let selected = run(&cli, &format!("{check} deployment/web -n default"));
+    assert!(selected.exits(3).contains("cluster seaworthy: Too new to tell"));
+}
