@@ -19,7 +19,7 @@ spec:
     scheme: {type: string, default: "http", description: "http or https; the certificate is not verified"}
     namespace: {type: string, default: "default", description: "The namespace for the temporary test objects"}
     host: {type: string, default: "seaworthy.test", description: "The host name of the test route; it needs no DNS record"}
-    image: {type: string, default: "seaworthy:0.1.0", description: "The Seaworthy image for the test pod; the nodes must be able to pull it"}
+    image: {type: string, default: "seaworthy:0.2.0", description: "The Seaworthy image for the test pod; the nodes must be able to pull it"}
     limit: {type: string, default: "2m", description: "The timeout of each step"}
     name: {type: string, default: "", description: "The name for the objects that the run creates, which must not exist yet; empty for a name with the execution ID"}
   content:

@@ -13,7 +13,7 @@ metadata:
     marketplace.testkube.io/description: Each StorageClass provisions a volume, and a second pod reads the data that the first pod wrote
 spec:
   config:
-    image: {type: string, default: "seaworthy:0.1.0", description: "The Seaworthy image for the test pods; the nodes must be able to pull it"}
+    image: {type: string, default: "seaworthy:0.2.0", description: "The Seaworthy image for the test pods; the nodes must be able to pull it"}
     limit: {type: string, default: "2m", description: "The timeout of each step, such as starting a pod"}
   pod: {serviceAccountName: volume-data}
   container:

@@ -59,7 +59,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: trial
-          image: seaworthy:0.1.0
+          image: seaworthy:0.2.0
           workingDir: /work
           command:
             - sh

@@ -16,7 +16,7 @@ jobs:
     environment: ${{ matrix.cluster }}
     steps:
       - uses: actions/checkout@v4 # for seaworthy.yaml
-      - uses: OWNER/seaworthy@v0.1.0
+      - uses: OWNER/seaworthy@v0.2.0
         with:
           args: trial --controllers model
           kubeconfig: ${{ secrets.KUBECONFIG }}
@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with: {pattern: cluster-*, path: reports, merge-multiple: true}
-      - uses: OWNER/seaworthy@v0.1.0
+      - uses: OWNER/seaworthy@v0.2.0
         with:
           args: trial --merge reports --expect ${{ join(fromJSON(vars.CLUSTERS), ',') }} --require-go
           report-directory: fleet

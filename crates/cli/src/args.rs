@@ -144,6 +144,14 @@ pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
 
 /// Converts an error of clap, so that it is redacted and has the same labels as other errors.
 fn usage_error(mut error: clap::Error) -> Failure {
+    if let Some(ContextValue::Strings(mut similar)) = error.remove(ContextKind::SuggestedSubcommand) {
+        let root = command();
+        similar.retain(|name| !is_hidden(&root, name));
+        if !similar.is_empty() {
+            error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(similar));
+        }
+    }
+
     let is_upgrade = matches!(error.get(ContextKind::InvalidSubcommand), Some(ContextValue::String(name)) if name == "upgrade");
     if is_upgrade {
         // clap would suggest `up`, which starts a simulated cluster.
@@ -170,6 +178,13 @@ fn usage_error(mut error: clap::Error) -> Failure {
     }
     hints.extend(usage.map(|usage| usage.replacen("Usage:", "usage:", 1)));
     Failure::usage(message.join("\n")).with_hints(hints).hint("add --help to see all options and examples")
+}
+
+/// Returns whether a command with this name, at any depth, is internal.
+fn is_hidden(parent: &clap::Command, name: &str) -> bool {
+    parent
+        .get_subcommands()
+        .any(|inner| inner.is_hide_set() && inner.get_name() == name || is_hidden(inner, name))
 }
 
 /// Moves [`LEADING_FLAGS`] from before the command to directly after it.

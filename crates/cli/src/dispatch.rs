@@ -114,6 +114,9 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
 
     let mut console = Console::new(cli.color, cli.quiet, cli.verbose);
     console.shows_progress &= output.allows_progress();
+    if may_write.is_ok() {
+        crate::output::warn_of_misspelled_format(matches, &console);
+    }
 
     let mut notifier = Notifier::default();
     let ran = guard(|| {

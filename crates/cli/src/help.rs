@@ -43,19 +43,32 @@ Examples:
 
 pub(crate) fn with_grouped_commands(root: Command) -> Command {
     let header = root.get_styles().get_header();
+    let template = format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n{}\n{header}Options:{header:#}\n{{options}}{{after-help}}",
+        grouped_commands(&root).ansi()
+    );
+
+    root.help_template(template).after_help(format!("{EXAMPLES}\n\n{EXIT_CODES}"))
+}
+
+/// Lists the commands with their summaries. Each group starts with an empty line.
+pub(crate) fn grouped_commands(root: &Command) -> StyledStr {
+    let header = root.get_styles().get_header();
     let literal = root.get_styles().get_literal();
-    let mut template = StyledStr::from("{about}\n\n{usage-heading} {usage}\n");
+
+    let mut list = StyledStr::new();
     for (job, names) in GROUPS {
         // Writing to a string cannot fail.
-        let _ = writeln!(template, "\n{header}{job}:{header:#}");
+        let _ = writeln!(list, "\n{header}{job}:{header:#}");
         for name in names {
-            let summary = root.find_subcommand(name).and_then(Command::get_about).map(ToString::to_string);
-            // A command may be missing because of a Cargo feature.
-            if let Some(summary) = summary.or((*name == "help").then(|| HELP_SUMMARY.to_owned())) {
-                let _ = writeln!(template, "  {literal}{name:<10}{literal:#}  {summary}");
-            }
+            let summary = match root.find_subcommand(name) {
+                _ if *name == "help" => HELP_SUMMARY.to_owned(),
+                Some(command) => command.get_about().unwrap_or_default().to_string(),
+                // A command may be missing because of a Cargo feature.
+                None => continue,
+            };
+            let _ = writeln!(list, "  {literal}{name:<10}{literal:#}  {summary}");
         }
     }
-    let _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
-    root.help_template(template).after_help(format!("{EXAMPLES}\n\n{EXIT_CODES}"))
+    list
 }

@@ -14,6 +14,7 @@ mod dispatch;
 mod flags;
 mod frontend;
 mod help;
+mod image;
 mod impersonation;
 mod inputs;
 mod logging;

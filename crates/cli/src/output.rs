@@ -2,9 +2,10 @@
 
 mod format;
 
-pub(crate) use format::{Format, parse_runbook_path, validate};
+pub(crate) use format::{Format, parse_runbook_path, validate, warn_of_misspelled_format};
 
 use crate::console::{Console, print_stderr};
+use crate::short_help::Brief;
 use clap::Args;
 use format::is_folder;
 use pipeline::demo::Demo;
@@ -31,6 +32,7 @@ pub(crate) struct OutputArgs {
     /// The file extension selects the report format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. Any other
     /// extension gives plain text. To write a file named json, pass -o ./json.
     #[arg(long, short, value_name = "FORMAT|FILE")]
+    #[arg(brief = "Print a format, or write the report to a file")]
     pub output: Vec<PathBuf>,
 }
 

@@ -1,5 +1,6 @@
 //! The source options that all commands share.
 
+use crate::short_help::Brief;
 use clap::{ArgAction, Args};
 use object::Time;
 use pipeline::input::Input;
@@ -17,6 +18,7 @@ const DURATION_MAX: Duration = Duration::from_nanos(i64::MAX as u64);
 pub(crate) struct SourceArgs {
     /// The kubeconfig context to use
     #[arg(long, value_name = "NAME", action = ArgAction::Set, conflicts_with = "manifests")]
+    #[arg(brief = "Use this kubeconfig context")]
     context: Vec<String>,
 
     /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]

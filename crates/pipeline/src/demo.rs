@@ -114,7 +114,7 @@ fn fixes(demo: &DemoCluster, seed: u64, waivers: &Accepted) -> Fixes {
     };
     let (mut fixes, _) = search.run();
     fixes.summary +=
-        " The demo tests patches only against Health; `trial --fixes DIR` repeats the whole trial.";
+        " The demo tests patches only against Health. On your cluster, --fixes repeats the whole trial.";
     fixes
 }
 

@@ -15,7 +15,7 @@ report::define_codes! {
         ],
         advice: &[
             "Change both sides of the reference together.",
-            "If the target exists in the cluster, test the change against the cluster or a copy of it, or waive the finding.",
+            "If the target exists in the cluster, test the change against the cluster or an archive of it, or waive the finding.",
         ],
     }
 

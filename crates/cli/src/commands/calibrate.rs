@@ -4,6 +4,7 @@ use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
+use crate::short_help::Brief;
 use calibrate::{CalibrationError, Subject};
 use clap::Args;
 use pipeline::failure::Failure;
@@ -36,18 +37,22 @@ Examples:
 pub(crate) struct CalibrateArgs {
     /// Directory that has kube-apiserver in DIR/VERSION/ or DIR/VERSION/bin/. etcd may also be on PATH
     #[arg(long, value_name = "DIR")]
+    #[arg(brief = "Directory with kube-apiserver")]
     binaries: PathBuf,
 
     /// The version to measure [default: the newest in --binaries]
     #[arg(long, value_name = "VERSION")]
+    #[arg(brief = "The version to measure")]
     kubernetes_version: Option<Version>,
 
     /// The cost profile to write
     #[arg(long, value_name = "FILE", default_value = "cost-profile.yaml")]
+    #[arg(brief = "The cost profile to write")]
     profile: PathBuf,
 
     /// CPU cores for the API server. The machine needs as many again for etcd and the load generator
     #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u32).range(1..=i64::from(CORES_MAX)))]
+    #[arg(brief = "CPU cores for the API server")]
     cores: u32,
 
     /// Only write the profile, and skip the comparison with the simulator

@@ -6,8 +6,10 @@ use super::workflow;
 use super::workflow::{RunArgs, run_workflows, usage};
 use crate::console::Console;
 use crate::help::EXIT_CODES;
+use crate::image::Image;
 use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
+use crate::short_help::Brief;
 use ::workflow::Library;
 use ::workflow::catalog::{self, ENTRIES, Entry};
 use api::rbac::Role;
@@ -16,9 +18,6 @@ use object::{Value, yaml};
 use pipeline::failure::Failure;
 use report::{Chapter, Draft, Examined, Headline, Source, Table};
 use verify::CommandRoles;
-
-/// The name of the image in a release archive, before it is pushed to a registry.
-const LOCAL_IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
 
 const EXAMPLES: &str = "\
 Examples:
@@ -91,19 +90,22 @@ struct ShowArgs {
 
     /// Print the ServiceAccount and the minimal RBAC roles that the workflow needs in a cluster
     #[arg(long)]
+    #[arg(brief = "Print the workflow's ServiceAccount and roles")]
     rbac: bool,
 
     /// The namespace to use in the RBAC manifests that --rbac prints
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
+    #[arg(brief = "The namespace for --rbac")]
     namespace: String,
 
     /// Set a workflow parameter, so that --rbac prints the roles needed for that value. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 
-    /// The Seaworthy container image that the workflow will run. To pin the image, write NAME@sha256:DIGEST [default:
-    /// $SEAWORTHY_IMAGE]
+    /// The Seaworthy container image that the workflow will run. To pin the image, write NAME@sha256:DIGEST
+    /// [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME", conflicts_with = "rbac")]
+    #[arg(brief = "The Seaworthy image that the workflow runs")]
     image: Option<String>,
 }
 
@@ -132,7 +134,7 @@ pub(crate) fn run(
             let mut library = Library::default();
             for name in &names {
                 let entry = find(name)?;
-                library.add(entry.name, &entry.text_with_image(args.image()));
+                library.add(entry.name, &entry.text_with_image(&args.image().name));
             }
             library.primary_count = library.workflows.len();
             if let Some(role) = args.role() {
@@ -190,14 +192,11 @@ fn show(args: &ShowArgs, console: &Console, command_roles: CommandRoles) -> Resu
         let objects = catalog::service_account_manifests(name, &args.namespace, &roles);
         return Ok(objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect());
     }
-    let configured = args.image.clone().or_else(|| std::env::var("SEAWORTHY_IMAGE").ok());
-    let Some(image) = configured.filter(|image| !image.is_empty()) else {
-        console.warn(
-            &format!("the workflow names the image {LOCAL_IMAGE}, which is in no registry"),
-            "push the Seaworthy image to your registry, and pass its name with --image or SEAWORTHY_IMAGE",
-        );
-        return Ok(entry.text_with_image(LOCAL_IMAGE));
-    };
+
+    let selected = Image::select(args.image.as_deref());
+    selected.warn_if_unpublished(console);
+
+    let image = selected.name;
     let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-/:@".contains(character);
     let is_edge = |character: char| character.is_ascii_alphanumeric();
     if !(image.chars().all(is_allowed) && image.starts_with(is_edge) && !image.ends_with([':', '@'])) {

@@ -4,14 +4,15 @@ mod active;
 mod list;
 mod watch;
 
-use super::canary;
 use super::fleet_args::{FleetArgs, GivenOptions, several_contexts};
 use super::health_args::HealthArgs;
 use crate::console::Console;
 use crate::flags::PipelineArgs;
 use crate::help::EXIT_CODES;
+use crate::image::{self, Image};
 use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
+use crate::short_help::{Brief, BriefShared};
 use crate::sources::parse_duration;
 use clap::{ArgAction, Args};
 use pipeline::check::wait::Wait;
@@ -33,7 +34,7 @@ Examples:
   seaworthy check deploy/cart -n shop --wait 5m
 
   # Also test that every workload can use its databases and other servers
-  seaworthy check --probe --image registry.example.com/seaworthy:0.1.0
+  seaworthy check --probe --image registry.example.com/seaworthy:TAG
 
   # Check one Deployment, its pods, and the objects that they use
   seaworthy check deploy/cart -n shop
@@ -63,6 +64,11 @@ Examples:
          [default: all namespaces]",
     )
 }))]
+#[command(brief_shared("manifests", "Read a dump, an archive or manifests"))]
+#[command(brief_shared("namespace", "Read only this namespace"))]
+#[command(brief_shared("only", "Run only these checks"))]
+#[command(brief_shared("baseline", "Count only what is new since this report"))]
+#[command(brief_shared("rbac", "Print the ClusterRole that the command needs"))]
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub shared: PipelineArgs,
@@ -83,6 +89,7 @@ pub(crate) struct CheckArgs {
         conflicts_with_all = ["save_baseline", "list", "rbac", "receivers", "places"],
         help_heading = "Checks"
     )]
+    #[arg(brief = "Repeat the checks, and print what changed")]
     watch: Option<Duration>,
 
     /// Wait at most this long until the selected workloads have rolled out and stayed healthy, or have failed
@@ -93,6 +100,7 @@ pub(crate) struct CheckArgs {
         conflicts_with_all = ["watch", "list", "at", "no_grace", "withdraw"],
         help_heading = "Checks"
     )]
+    #[arg(brief = "Wait for a rollout to succeed or fail")]
     wait: Option<Duration>,
 
     /// How long the workloads must stay healthy for --wait [default: 20s, or half of --wait if that is less]
@@ -127,8 +135,8 @@ impl CheckArgs {
                 .filter(|path| !path.is_empty())
                 .map(Into::into),
             dry_run: self.active.dry_run,
-            image: canary::image(self.active.image.as_deref()),
-            pull_secrets: canary::pull_secrets(),
+            image: Image::select(self.active.image.as_deref()).name,
+            pull_secrets: image::pull_secrets(),
             step_timeout: self.active.step_timeout,
             ..self.health.checks()
         };
@@ -158,12 +166,17 @@ pub(crate) fn run(
         return args.fleet.merge("check", &options, given, console);
     }
 
+    let creates_pods = !checks.active.is_empty() || checks.probe.is_some() && !checks.dry_run;
     let pipeline = Pipeline::new(options)?;
     let checks = Checks::select(checks, &pipeline)?;
 
     if args.health.list {
         return list(&checks, args.output.format());
     }
+    if creates_pods && !args.shared.rbac {
+        Image::select(args.active.image.as_deref()).warn_if_unpublished(console);
+    }
+
     if let Some(timeout) = args.wait.filter(|_| !args.shared.rbac) {
         let report = Wait::new(timeout, args.stable_for)?.run(&pipeline, &checks, console)?;
         return Ok(CommandOutput::Report(Box::new(report)));

@@ -2,6 +2,7 @@
 
 use crate::outcome::CommandOutput;
 use crate::output::Format;
+use crate::short_help::Brief;
 use clap::Args;
 use pipeline::failure::Failure;
 use report::Code;
@@ -19,6 +20,7 @@ Examples:
 pub(crate) struct CodesArgs {
     /// The output format: text, json or markdown
     #[arg(long, short = 'o', value_name = "FORMAT", default_value = "text", hide_possible_values = true)]
+    #[arg(brief = "Print text, json or markdown")]
     format: Format,
 }
 

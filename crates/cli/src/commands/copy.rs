@@ -2,8 +2,10 @@
 
 use crate::console::Console;
 use crate::help::EXIT_CODES;
+use crate::image::Image;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
+use crate::short_help::{Brief, BriefShared};
 use crate::sources::{self, SourceArgs, parse_duration};
 use clap::{Args, Subcommand};
 use pipeline::copies::{self, DataSource, LoadRequest};
@@ -23,7 +25,7 @@ Examples:
   # Load the archive into a staging cluster
   seaworthy copy load prod.tar.gz --context staging";
 
-/// Save, rename, anonymize, load and compare cluster copies
+/// Save a cluster to an archive, or load one into staging
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct CopyArgs {
@@ -60,6 +62,7 @@ Examples:
 
   # Write a backup directory that Velero can restore
   seaworthy copy take --context prod --secrets -o backups/prod/")]
+#[command(brief_shared("namespace", "Save only this namespace"))]
 struct TakeArgs {
     #[command(flatten)]
     to: OutputFile,
@@ -67,17 +70,19 @@ struct TakeArgs {
     /// Include the values of Secrets in the archive. By default, only the key names and the certificates in Secrets are
     /// saved
     #[arg(long)]
+    #[arg(brief = "Include the values of Secrets")]
     secrets: bool,
 
     #[command(flatten)]
     source: SourceArgs,
 }
 
-/// Where a copy goes.
+/// Where an archive goes.
 #[derive(Args, Debug)]
 struct OutputFile {
     /// The archive file to write, or a directory for a Velero backup, such as backups/prod/
     #[arg(long, short, value_name = "FILE")]
+    #[arg(brief = "The archive to write")]
     output: PathBuf,
 }
 
@@ -93,10 +98,11 @@ Examples:
 struct ShowArgs {
     /// The archive of cluster objects to read. To make an archive, run `seaworthy copy take`
     #[arg(value_name = "FILE")]
+    #[arg(brief = "The archive to read")]
     copy: PathBuf,
 }
 
-/// Replace names in a copy of a cluster's objects
+/// Replace names in an archive of a cluster's objects
 ///
 /// Names are replaced in every key and value of every object, also inside base64 and gzip data such as Helm
 /// releases. Only whole words match: "shop" matches in "shop-db.example", but not in "workshop".
@@ -108,9 +114,11 @@ Examples:
 
   # Copy a live cluster and rename its objects in one step
   seaworthy copy rename --context prod --map names.yaml -o stage.tar.gz")]
+#[command(brief_shared("manifests", "Read a dump, an archive or manifests"))]
 struct RenameArgs {
     /// The YAML file (`kind: Names`) that lists each old name and its replacement
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "The YAML file with the old and new names")]
     map: PathBuf,
 
     /// Include the values of Secrets when reading a live cluster or manifests
@@ -124,7 +132,7 @@ struct RenameArgs {
     source: SourceArgs,
 }
 
-/// Replace all names in a cluster copy with pseudonyms
+/// Replace all names in an archive with pseudonyms
 ///
 /// Every word that is not a Kubernetes term gets the same pseudonym everywhere, so selectors and references still
 /// match. IP addresses are replaced but keep their subnet structure. Certificates keep their dates. The values of
@@ -136,8 +144,9 @@ Examples:
   # Anonymize an archive, to attach it to a bug report
   seaworthy copy anonymize -f prod.tar.gz -o anonymous.tar.gz
 
-  # Use a key, so that later copies get the same pseudonyms
+  # Use a key, so that later archives get the same pseudonyms
   seaworthy copy anonymize --context prod --key key.txt -o anonymous.tar.gz")]
+#[command(brief_shared("manifests", "Read a dump, an archive or manifests"))]
 struct AnonymizeArgs {
     #[command(flatten)]
     to: OutputFile,
@@ -145,6 +154,7 @@ struct AnonymizeArgs {
     /// A file with the secret key for generating anonymous names. The same key always gives the same names [default: a
     /// random key]
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "A secret key, for the same pseudonyms each time")]
     key: Option<PathBuf>,
 
     #[command(flatten)]
@@ -178,10 +188,12 @@ Examples:
 struct LoadArgs {
     /// The archive with the objects to create in the cluster. To make an archive, run `seaworthy copy take`
     #[arg(value_name = "FILE")]
+    #[arg(brief = "The archive to load")]
     copy: PathBuf,
 
     /// Kubeconfig context of the target cluster
     #[arg(long, value_name = "NAME")]
+    #[arg(brief = "Kubeconfig context of the target cluster")]
     context: String,
 
     /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
@@ -191,11 +203,13 @@ struct LoadArgs {
     /// Copy the files of PVCs from this kubeconfig context, which the archive was taken from, before any workload starts.
     /// Temporary pods mount the PVCs there read-only. The files of a running database are not a consistent backup
     #[arg(long, value_name = "CONTEXT")]
+    #[arg(brief = "Copy the files of PVCs from this context")]
     data_from: Option<String>,
 
     /// A YAML file (`kind: Data`) that selects the PVCs for --data-from and says how to mask them, or that has your own
     /// commands to dump and load a database [default: all PVCs, unmasked]
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "Select and mask the data with this file")]
     data: Option<PathBuf>,
 
     /// Copy and mask the files of PVCs again that an earlier run has filled. This erases them in the target cluster, and
@@ -208,13 +222,16 @@ struct LoadArgs {
     data_kubeconfig: Option<PathBuf>,
 
     /// The image of the temporary pods of --data-from and --block-egress: Seaworthy's, or any other with BusyBox. The
-    /// nodes must be able to pull it, with --data-from in both clusters [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    /// nodes must be able to pull it, with --data-from in both clusters
+    /// [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME")]
+    #[arg(brief = "The image of the temporary pods")]
     image: Option<String>,
 
     /// Create a NetworkPolicy in each namespace with workloads or custom resources that allows connections only to pods,
     /// DNS and the API server. No workload starts unless test pods show that the nodes enforce policies
     #[arg(long)]
+    #[arg(brief = "Deny connections that leave the cluster")]
     block_egress: bool,
 
     /// Load a custom resource that would be held back. `*` stands for any text. Can be repeated
@@ -223,6 +240,7 @@ struct LoadArgs {
 
     /// How long to wait for the copied workloads to become ready, and for each temporary pod to start
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
+    #[arg(brief = "How long to wait for the workloads")]
     timeout: Duration,
 
     /// The timeout of each request to the API server
@@ -230,7 +248,7 @@ struct LoadArgs {
     request_timeout: Duration,
 }
 
-/// Compare two clusters or copies
+/// Compare two clusters or archives
 ///
 /// Shows the differences that affect an upgrade test, such as versions, webhooks, PDBs and workloads. Use this command
 /// to learn whether the result of an upgrade test on staging also applies to production.
@@ -246,11 +264,13 @@ struct DiffArgs {
     /// The first cluster to compare, such as production. Pass a kubeconfig context, a file of exported objects, or an
     /// archive made by `seaworthy copy take`
     #[arg(value_name = "ONE")]
+    #[arg(brief = "A kubeconfig context, an archive or a dump")]
     one: String,
 
     /// The second cluster to compare, such as staging. Pass a kubeconfig context, a file of exported objects, or an
     /// archive made by `seaworthy copy take`
     #[arg(value_name = "OTHER")]
+    #[arg(brief = "The one to compare it with")]
     other: String,
 
     /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
@@ -287,10 +307,15 @@ pub(crate) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, F
 fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
     let kubeconfig = args.kubeconfig.as_deref();
     let data_kubeconfig = args.data_kubeconfig.as_deref().or(kubeconfig);
-    let image = super::canary::image(args.image.as_deref());
+
+    let image = Image::select(args.image.as_deref());
+    if args.data_from.is_some() || args.block_egress {
+        image.warn_if_unpublished(console);
+    }
+
     let data_source = args.data_from.as_deref().map(|context| DataSource {
         config: sources::cluster(Some(context), data_kubeconfig, args.request_timeout).access(),
-        image: image.clone(),
+        image: image.name.clone(),
     });
 
     let request = LoadRequest {
@@ -301,7 +326,7 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         refreshes: args.refresh,
         data_source,
         blocks_egress: args.block_egress,
-        image: &image,
+        image: &image.name,
         included: &args.include,
         timeout: args.timeout,
     };

@@ -5,6 +5,7 @@ use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::print;
+use crate::short_help::Brief;
 use clap::Args;
 use pipeline::corpus::Corpus;
 use pipeline::failure::Failure;
@@ -16,8 +17,10 @@ const EXAMPLES: &str = "\
 Examples:
   # List the known bugs that can be reproduced
   seaworthy corpus
+
   # Verify that one bug is reproduced and that its fix works
   seaworthy corpus k8s-69376 --seeds 2
+
   # Measure how quickly each search strategy finds that bug
   seaworthy corpus k8s-69376 --search 200";
 
@@ -31,21 +34,25 @@ Examples:
 pub(crate) struct CorpusArgs {
     /// The names of the built-in bug scenarios to list or run [default: all]
     #[arg(value_name = "NAME")]
+    #[arg(brief = "Only these known bugs")]
     names: Vec<String>,
 
     /// Select only the bug scenarios that use simulated controllers. You do not need Go installed to run these
     /// scenarios
     #[arg(long)]
+    #[arg(brief = "Only the bugs that need no Go build")]
     models: bool,
 
     /// Check that each built-in bug appears without its fix and disappears with the fix. For example, `--seeds 20`
     /// repeats the check with 20 random seeds
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
+    #[arg(brief = "Verify each bug and its fix with these seeds")]
     seeds: Option<Range<u64>>,
 
     /// Measure how quickly `seaworthy explore` finds the built-in bugs with each search strategy. RUNS is the maximum
     /// number of simulations per search
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(brief = "Measure how quickly a search finds the bugs")]
     search: Option<u64>,
 
     /// How long each search strategy may look for each known bug in the --search benchmark

@@ -3,6 +3,7 @@
 use crate::console::Console;
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
+use crate::short_help::{Brief, BriefShared};
 use crate::sources::SourceArgs;
 use clap::Args;
 use pipeline::drift::DriftOptions;
@@ -20,7 +21,7 @@ Examples:
   # Compare with the cluster's Helm releases and last applied configurations
   seaworthy drift
 
-  # Show what changed since an earlier copy of the cluster
+  # Show what changed since an archive was saved
   seaworthy drift --since prod.tar.gz";
 
 /// Differs from the other commands, because warnings count.
@@ -44,13 +45,17 @@ If several codes apply, the order of priority is 4, 2, 1, 3.";
 /// If any difference is found, the exit code is 1, even if all findings are warnings.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(brief_shared("namespace", "Compare only this namespace"))]
+#[command(brief_shared("environment", "Read only this environment of a repository"))]
 pub(crate) struct DriftArgs {
     /// The manifests to compare with the cluster: files, directories, archives, charts, overlays, or - for stdin
     #[arg(value_name = "DECLARED")]
+    #[arg(brief = "The manifests to compare with the cluster")]
     declared: Vec<PathBuf>,
 
-    /// Show what changed in the cluster since this snapshot was saved. To save a snapshot, run `seaworthy copy take`
+    /// Show what changed in the cluster since this archive was saved. To save one, run `seaworthy copy take`
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
+    #[arg(brief = "Show what changed since this archive")]
     since: Option<PathBuf>,
 
     /// Exit with 0 if the cluster has no readable Helm release and no last applied configuration, as a scheduled run may need

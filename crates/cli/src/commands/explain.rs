@@ -3,6 +3,7 @@
 
 use crate::flags::ConfigArgs;
 use crate::outcome::CommandOutput;
+use crate::short_help::Brief;
 use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
 use report::write::sentence;
@@ -26,10 +27,12 @@ const WIDTH: usize = 80;
 pub(crate) struct ExplainArgs {
     /// A finding code, or a Kubernetes reason such as CrashLoopBackOff
     #[arg(value_name = "CODE")]
+    #[arg(brief = "A finding code, or a reason such as CrashLoopBackOff")]
     name: String,
 
     /// The output format
     #[arg(long, short = 'o', value_name = "FORMAT", default_value = "text")]
+    #[arg(brief = "The output format")]
     format: PageFormat,
 
     #[command(flatten)]

@@ -12,6 +12,7 @@ use crate::help::EXIT_CODES;
 use crate::matches::GivenOption;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
+use crate::short_help::{Brief, BriefShared};
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
@@ -31,10 +32,13 @@ const EXAMPLES: &str = "\
 Examples:
   # Search for bugs in an operator in any language, with its own test
   seaworthy explore --operator 'kopf run op.py' --test 'sh test.sh'
+
   # Find a known ReplicaSet bug without the faults that its scenario lists
   seaworthy explore k8s-10147 --blind --stop-at-violation
+
   # Search for bugs in your Go operator, whose manifests are in ./config
   seaworthy explore guest:operator.wasm --config config --budget 10m
+
   # Search a simulated copy of a cluster (needs only read access)
   seaworthy explore --context staging";
 
@@ -48,19 +52,25 @@ Examples:
 /// run. They use a simulated cluster, unless --context names a test cluster, which they then change.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(brief_shared("operator", "The shell command that runs your operator"))]
+#[command(brief_shared("test", "The shell command that tests it"))]
+#[command(brief_shared("setup", "A shell command that prepares the cluster"))]
 pub(crate) struct ExploreArgs {
     /// The scenario file or built-in scenario to test for bugs. To test your compiled operator, pass `guest:FILE.wasm`
     #[arg(value_name = "TARGET")]
+    #[arg(brief = "The scenario or operator to test")]
     pub target: Option<String>,
 
     /// How long the whole command may take. If you pass neither --budget nor --runs, the search takes 1 minute, or 10
     /// minutes if Seaworthy generates the workloads of an operator. With --operator, the default is 10 minutes, and the
     /// current fault is completed
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(brief = "How long to search")]
     budget: Option<Duration>,
 
     /// Stop searching for bugs after this many simulated runs. With --operator, the number of faults to try
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(brief = "Stop after this many runs")]
     runs: Option<u64>,
 
     /// The strategies for finding bugs, separated by commas. `systematic` runs first, and the others take turns
@@ -71,6 +81,7 @@ pub(crate) struct ExploreArgs {
     /// The kinds of failures to inject into the simulated cluster. The default is all kinds except `changeField`, which
     /// corrupts a field in etcd
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
+    #[arg(brief = "Inject only these kinds of faults")]
     faults: Vec<String>,
 
     /// The simulated processes to inject failures into. The default is your operator, if you test one
@@ -83,6 +94,7 @@ pub(crate) struct ExploreArgs {
 
     /// Stop the search when the first bug is found
     #[arg(long)]
+    #[arg(brief = "Stop at the first bug")]
     stop_at_violation: bool,
 
     /// Number of parallel runs [default: the number of CPU cores]
@@ -124,6 +136,7 @@ pub(crate) struct ExploreArgs {
 
     /// The directory to save the results in, or an output format such as `json` [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
+    #[arg(brief = "A directory for the results, or a format")]
     output: Option<PathBuf>,
 }
 
@@ -206,7 +219,7 @@ fn search_scenario(args: &ExploreArgs, console: &Console) -> Result<CommandOutpu
         share: args.job.share()?,
         jobs: args.jobs,
     };
-    let job = job::requested(args, &options);
+    let job = job::requested(args, &options, console);
     let request = SearchRequest {
         file: &file,
         directory: &path,

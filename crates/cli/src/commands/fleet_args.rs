@@ -86,7 +86,7 @@ impl FleetArgs {
 
 /// Lets `--context` select several clusters.
 pub(super) fn several_contexts(context: Arg) -> Arg {
-    context.action(ArgAction::Append).help(
+    context.action(ArgAction::Append).long_help(
         "The kubeconfig context to use. For several clusters, repeat it or pass a pattern such as 'prod-*'",
     )
 }

@@ -7,6 +7,7 @@ mod test;
 use super::programs::cache_directory;
 use crate::console::Console;
 use crate::outcome::CommandOutput;
+use crate::short_help::Brief;
 use clap::{Args, Subcommand};
 use guest::Library;
 use guest::go::{BuildError, Options, Program, Repair};
@@ -17,8 +18,10 @@ const EXAMPLES: &str = "\
 Examples:
   # Compile your Go operator for the simulation
   seaworthy guest build ./cmd -o operator.wasm
+
   # Generate a scenario from the operator's manifests in ./config
   seaworthy guest new
+
   # Run the operator's Go tests on a simulated cluster
   seaworthy guest test ./internal/controller";
 
@@ -26,10 +29,13 @@ const BUILD_EXAMPLES: &str = "\
 Examples:
   # Compile your Go operator
   seaworthy guest build ./cmd -o operator.wasm
+
   # Only check that it compiles, and list the stubs that it gets
   seaworthy guest build ./cmd --check
+
   # Compile kube-controller-manager and kube-scheduler (several minutes)
   seaworthy guest build kubernetes@1.36.3
+
   # Compile kube-controller-manager from your checkout, with your changes
   seaworthy guest build ~/src/kubernetes --only controller-manager";
 
@@ -37,6 +43,7 @@ const LIST_EXAMPLES: &str = "\
 Examples:
   # List the Kubernetes versions in ~/.cache/seaworthy/guests
   seaworthy guest list
+
   # Check whether a 1.36 version is built
   seaworthy guest list | grep @1.36";
 
@@ -72,14 +79,17 @@ struct BuildArgs {
     /// The Go main package to compile, such as ./cmd. To compile the Kubernetes controllers, pass a version such as
     /// `kubernetes@1.36.3` or `kubernetes@1.37.0-rc.0`, or the directory of a checkout of kubernetes/kubernetes
     #[arg(value_name = "PACKAGE", default_value = ".")]
+    #[arg(brief = "A Go main package, or kubernetes@VERSION")]
     package: String,
 
     /// The WebAssembly file to write [default: the package name with .wasm]
     #[arg(long, short, value_name = "FILE")]
+    #[arg(brief = "The WebAssembly file to write")]
     out: Option<PathBuf>,
 
     /// Stop after the type check, and list the packages that need repairs or stubs
     #[arg(long, conflicts_with = "out")]
+    #[arg(brief = "Only check that the package compiles")]
     check: bool,
 
     /// Compile only this component of Kubernetes [default: both]
@@ -95,6 +105,7 @@ struct BuildArgs {
 struct GoArgs {
     /// Build tags, separated by commas, as for `go build -tags` [default: those in GOFLAGS]
     #[arg(long, value_name = "TAGS")]
+    #[arg(brief = "Go build tags, separated by commas")]
     tags: Option<String>,
 
     /// Linker flags, as for `go build -ldflags` [default: those in GOFLAGS]

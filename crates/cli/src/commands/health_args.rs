@@ -1,6 +1,7 @@
 //! The flags of `check` and `trial` that select objects and health checks.
 
 use crate::flags::PipelineArgs;
+use crate::short_help::Brief;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
 use pipeline::Options;
@@ -50,6 +51,7 @@ pub(super) struct HealthArgs {
     /// Read the logs of containers. Findings quote the decisive lines, and a container that keeps logging infrastructure
     /// errors is a warning. This needs the RBAC verb get on pods/log
     #[arg(long, help_heading = "Checks")]
+    #[arg(brief = "Also read the logs of containers")]
     logs: bool,
 
     /// The pods whose volumes, memory and CPU throttling are read. Suspects are the pods that you select, the pods with a
@@ -102,6 +104,7 @@ struct SelectionArgs {
     /// Name the objects as you would for `kubectl get`, such as "deploy/cart svc/cart", "deploy cart checkout" or
     /// "deploy,sts". Seaworthy looks in all namespaces unless you pass --namespace.
     #[arg(value_name = "TYPE[/NAME]")]
+    #[arg(brief = "Report only on these objects")]
     objects: Vec<String>,
 
     /// Report only on objects that match this label selector, and on the objects that they own or use. Example: -l

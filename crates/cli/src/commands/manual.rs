@@ -8,10 +8,10 @@ use std::path::PathBuf;
 
 const VERSION_EXAMPLES: &str = "\
 Examples:
-  # Print the version
+  # Identify this build, as for a bug report
   seaworthy version
 
-  # The same, as a flag
+  # Print only the version
   seaworthy --version";
 
 const COMPLETION_EXAMPLES: &str = "\
@@ -28,7 +28,7 @@ Examples:
   # PowerShell: add this line to your profile
   seaworthy completion powershell | Out-String | Invoke-Expression";
 
-/// Print the version of Seaworthy
+/// Print the version, the commit and the default image
 #[derive(Args, Debug)]
 #[command(after_help = VERSION_EXAMPLES)]
 pub(crate) struct VersionArgs;
@@ -49,7 +49,10 @@ pub(crate) struct ManArgs {
 }
 
 pub(crate) fn version(root: &clap::Command) -> CommandOutput {
-    CommandOutput::Text(root.render_version())
+    let commit = env!("SEAWORTHY_COMMIT");
+    let image = crate::image::compiled_in();
+
+    CommandOutput::Text(format!("{}commit: {commit}\nimage: {image}\n", root.render_version()))
 }
 
 pub(crate) fn completion(args: &CompletionArgs, mut root: clap::Command) -> Result<CommandOutput, Failure> {

@@ -10,6 +10,7 @@ use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use crate::runtime::block_on;
+use crate::short_help::Brief;
 use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::{PolicyRule, Role};
 use clap::Args;
@@ -63,19 +64,23 @@ Examples:
 pub(crate) struct ProbeArgs {
     /// The URL of a server to test, such as postgres://app@db.shop/orders
     #[arg(value_name = "TARGET")]
+    #[arg(brief = "A URL, such as postgres://app@db.shop")]
     targets: Vec<String>,
 
     /// Read the servers to test from a YAML file with `kind: Probes`
     #[arg(long, value_name = "FILE", help_heading = "Targets")]
+    #[arg(brief = "Read the servers from a YAML file")]
     targets_from: Vec<PathBuf>,
 
     /// Probe every Service that has the annotation probe.seaworthy.dev/url
     #[arg(long, help_heading = "Targets")]
+    #[arg(brief = "Probe every annotated Service")]
     services: bool,
 
     /// Test every route of the Ingresses and HTTPRoutes. Requests go to the address in the status of the Ingress or
     /// Gateway, or to the address given with --connect-to
     #[arg(long, help_heading = "Targets")]
+    #[arg(brief = "Probe every Ingress and HTTPRoute")]
     ingresses: bool,
 
     /// Save the list of working servers in this file. A server that has never worked is then only a warning, unless it
@@ -89,19 +94,23 @@ pub(crate) struct ProbeArgs {
 
     /// List the supported protocols and their URL options, and exit
     #[arg(long, help_heading = "Targets")]
+    #[arg(brief = "List the protocols and their options")]
     list: bool,
 
     /// Read the server's password from an environment variable (env:NAME), a file (file:PATH) or a Secret
     /// (secret:NAMESPACE/NAME/KEY)
     #[arg(long, value_name = "REFERENCE", help_heading = "Queries")]
+    #[arg(brief = "Read the password from env:, file: or secret:")]
     password: Option<String>,
 
     /// A read-only query to run; --list shows the syntax for each protocol
     #[arg(long, value_name = "QUERY", help_heading = "Queries")]
+    #[arg(brief = "A read-only query to run")]
     query: Option<String>,
 
     /// The expected response to the query. For a partial match, add `~`, as in `~ok`
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
+    #[arg(brief = "The expected response to the query")]
     expect: Option<String>,
 
     /// A regular expression that the response to the query must match, such as `^(green|yellow)$`
@@ -124,6 +133,7 @@ pub(crate) struct ProbeArgs {
 
     /// Repeat the probes until all of them pass, for at most this long
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, conflicts_with = "from", help_heading = "Queries")]
+    #[arg(brief = "Repeat until all probes pass")]
     wait: Option<Duration>,
 
     /// Connect to this address, but keep the URL's host name for TLS and the Host header
@@ -212,7 +222,7 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         // Allow enough time for the servers to be probed one after another.
         let lasts = args.timeout.saturating_add(args.load.lasts()).saturating_mul(count);
         let files = ProbeSpec::export(specs, active_checks::FILES_DIRECTORY, &fetch).map_err(spec_failure)?;
-        let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source)?;
+        let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source, console)?;
         draft.source.name += &format!(", from namespace {namespace}");
         draft.chapters = report.chapters;
         draft.problems = report.problems;

@@ -1,13 +1,14 @@
 //! `seaworthy rehearse`: simulates an upgrade, or applies it to a live cluster.
 
-use super::canary;
 use super::change_args::ChangeArgs;
 use super::upgrade_args::UpgradeArgs;
 use crate::console::Console;
 use crate::flags::{PipelineArgs, SELECT_A_CLUSTER};
 use crate::help::EXIT_CODES;
+use crate::image::{self, Image};
 use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
+use crate::short_help::{Brief, BriefShared};
 use clap::Args;
 use pipeline::failure::Failure;
 use pipeline::upgrade::{AddOns, LiveUpgrade, Rehearsal, Upgrade};
@@ -50,25 +51,32 @@ const WITH_DETAILS: &str = "The add-on is upgraded and rolled back. With --to, K
 #[command(mut_arg("controllers", |kind| kind.default_value("real")))]
 #[command(mut_arg("with", |with| with.help(WITH).long_help(format!("{WITH}\n\n{WITH_DETAILS}"))))]
 #[command(mut_arg("plan", |plan| plan.conflicts_with_all(["with", "release", "values", "set"])))]
+#[command(brief_shared("with", "Upgrade an add-on from manifests or a chart"))]
+#[command(brief_shared("plan_only", "Print the upgrade plan and exit"))]
+#[command(brief_shared("run", "The plan's command that upgrades a node"))]
+#[command(brief_shared("plan", "Use the steps of this upgrade plan"))]
+#[command(brief_shared("controllers", "Use real or simulated (model) controllers"))]
 pub(crate) struct RehearseArgs {
     #[command(flatten)]
     upgrade: UpgradeArgs,
 
     /// Upgrade the real cluster instead of a simulated copy, by running the commands in the plan file (--plan)
     #[arg(long, requires_all = ["plan", "context"], conflicts_with_all = ["seeds", "baseline", "save_baseline", "runbook", "exit_zero", "rbac", "binaries", "require_go"], help_heading = "On a real cluster")]
+    #[arg(brief = "Drain and upgrade the real cluster")]
     live: bool,
 
     /// Do not ask for confirmation before a node drain deletes emptyDir data, or deletes pods that have no controller
     #[arg(long, short, requires = "live", help_heading = "On a real cluster")]
     yes: bool,
 
-    /// Run a plan that was made for a copy on a cluster that is not one. NAME is that cluster's context, or the UID of its
+    /// Run a plan that was made for a staging copy on a cluster that is not one. NAME is that cluster's context, or the UID of its
     /// namespace kube-system
     #[arg(long, value_name = "NAME", requires = "live", help_heading = "On a real cluster")]
     allow_cluster: Option<String>,
 
     /// Resume a stopped upgrade of a real cluster at step N of the upgrade plan
     #[arg(long, value_name = "N", requires = "live", help_heading = "On a real cluster")]
+    #[arg(brief = "Resume the real upgrade at this step")]
     start_at: Option<usize>,
 
     /// Roll back the upgrade of a real cluster: undo step N of the upgrade plan and all earlier steps
@@ -79,10 +87,11 @@ pub(crate) struct RehearseArgs {
         conflicts_with = "start_at",
         help_heading = "On a real cluster"
     )]
+    #[arg(brief = "Roll the real upgrade back from this step")]
     back_from: Option<usize>,
 
     /// The Seaworthy container image for the pods that probe the calls between workloads. The cluster's nodes must be
-    /// able to pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    /// able to pull the image [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME", requires = "live", help_heading = "On a real cluster")]
     image: Option<String>,
 
@@ -117,14 +126,19 @@ pub(crate) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
             Some(from) => Direction::Back { from },
             None => Direction::Forward { from: args.start_at.unwrap_or(1) },
         };
+
+        let image = Image::select(args.image.as_deref());
+        image.warn_if_unpublished(console);
+
         let live = LiveUpgrade {
             upgrade,
             direction,
             is_resumed: args.start_at.is_some(),
             is_confirmed: args.yes,
             allowed_cluster: args.allow_cluster.clone(),
-            image: canary::image(args.image.as_deref()),
-            pull_secrets: canary::pull_secrets(),
+            image: image.name,
+            is_image_named: image.is_named,
+            pull_secrets: image::pull_secrets(),
         };
         return args.shared.run(&pipeline, &live, console);
     }

@@ -9,6 +9,7 @@ use crate::help::EXIT_CODES;
 use crate::matches::GivenOption;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
+use crate::short_help::Brief;
 use clap::Args;
 use explore::campaign_report::{self, ReplayOutcome};
 use pipeline::failure::Failure;
@@ -29,8 +30,10 @@ const EXAMPLES: &str = "\
 Examples:
   # Repeat seed 1 of a built-in scenario
   seaworthy replay k8s-129795@1
+
   # Show every write to the ReplicaSet and its pods
   seaworthy replay k8s-129795@1 --trace --kind commit --object default/web
+
   # Repeat a bug that seaworthy explore -o results found
   seaworthy replay results/1-replicaset-pods-bounded-violated";
 
@@ -45,10 +48,12 @@ Examples:
 pub(crate) struct ReplayArgs {
     /// The ID of the simulated run to repeat, as printed by `seaworthy simulate`, or the directory of a bug
     #[arg(value_name = "KEY")]
+    #[arg(brief = "The run key that simulate or explore printed")]
     key: String,
 
     /// The scenario file that the original run used. Not needed for a built-in scenario
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "The scenario file of the run")]
     file: Option<String>,
 
     #[command(flatten)]
@@ -56,14 +61,17 @@ pub(crate) struct ReplayArgs {
 
     /// Print the trace, which is the log of all events in the simulated run
     #[arg(long, help_heading = "Trace")]
+    #[arg(brief = "Print every event of the run")]
     trace: bool,
 
     /// In the output of --trace, show only the events of processes whose names start with this prefix
     #[arg(long, value_name = "PROCESS", requires = "trace", help_heading = "Trace")]
+    #[arg(brief = "Trace only these processes")]
     process: Option<String>,
 
     /// In the output of --trace, show only the events that mention this object, such as default/web
     #[arg(long, value_name = "OBJECT", requires = "trace", help_heading = "Trace")]
+    #[arg(brief = "Trace only this object")]
     object: Option<String>,
 
     /// In the output of --trace, show only the events of this kind, such as commit or send

@@ -1,6 +1,7 @@
 //! `seaworthy rules`: writes and tests rule files.
 
 use crate::outcome::CommandOutput;
+use crate::short_help::Brief;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use pipeline::failure::Failure;
@@ -22,6 +23,7 @@ const NEW_EXAMPLES: &str = "\
 Examples:
   # Write rules.yaml with one example rule and its tests
   seaworthy rules new
+
   # Start from the built-in rules for cert-manager
   seaworthy rules new certificates.yaml --from cert-manager";
 
@@ -29,6 +31,7 @@ const TEST_EXAMPLES: &str = "\
 Examples:
   # Run the tests in rules.yaml
   seaworthy rules test
+
   # Run the tests of every rule file in a directory
   seaworthy rules test policies/
 
@@ -65,6 +68,7 @@ struct NewArgs {
 
     /// Copy Seaworthy's built-in rules for this operator, instead of the example rule
     #[arg(long, value_name = "OPERATOR", value_parser = PossibleValuesParser::new(operators().map(|(name, _)| name)))]
+    #[arg(brief = "Start from the built-in rules for this operator")]
     from: Option<String>,
 }
 
@@ -77,6 +81,7 @@ struct NewArgs {
 struct TestArgs {
     /// The rule files to test, or directories that contain rule files
     #[arg(value_name = "PATH", default_value = DEFAULT_FILE)]
+    #[arg(brief = "Rule files or directories")]
     paths: Vec<PathBuf>,
 }
 

@@ -3,6 +3,7 @@
 use crate::matches::parse_name;
 use crate::outcome::CommandOutput;
 use crate::runtime::block_on;
+use crate::short_help::Brief;
 use crate::sources;
 use clap::{ArgMatches, Args};
 use daemon::backup::{self, BackupError, Contents};
@@ -98,6 +99,7 @@ const RESERVED_OPTIONS: [&str; 12] = [
 pub(crate) struct ServeArgs {
     /// The tasks file, which lists the seaworthy commands to run and when to run them. The commands run in the
     /// directory of this file
+    #[arg(brief = "The tasks file: what to run, and when")]
     file: Option<PathBuf>,
 
     /// Read your own rules from this file or directory, and use them in every check, trial and rehearse task. Can be
@@ -107,6 +109,7 @@ pub(crate) struct ServeArgs {
 
     /// The directory in which the server stores its history of runs and findings
     #[arg(long, value_name = "DIR", default_value = "seaworthy-state")]
+    #[arg(brief = "The directory for the history")]
     state: PathBuf,
 
     /// The maximum disk space, in MiB, for the reports, output and artifacts of past runs. Above this limit, the oldest
@@ -116,11 +119,13 @@ pub(crate) struct ServeArgs {
 
     /// Validate the tasks file, which lists the commands to run on a schedule. Print the schedule and exit
     #[arg(long)]
+    #[arg(brief = "Validate the tasks file and exit")]
     dry_run: bool,
 
     /// Write a consistent copy of the history database to this file, or to standard output (-), and exit. The server can
     /// keep running. The reports, output and artifacts of runs are not included
     #[arg(long, value_name = "FILE", conflicts_with_all = ["restore", "dry_run", "show_token"])]
+    #[arg(brief = "Write a backup of the history and exit")]
     backup: Option<PathBuf>,
 
     /// Restore the history from a file of --backup, or from standard input (-), and exit. The server must be stopped.
@@ -130,6 +135,7 @@ pub(crate) struct ServeArgs {
 
     /// The kubeconfig context to use [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    #[arg(brief = "Use this kubeconfig context")]
     context: Option<String>,
 
     /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
@@ -138,6 +144,7 @@ pub(crate) struct ServeArgs {
 
     /// The IP address and port on which to serve the web UI and /metrics, over plain HTTP. Port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", help_heading = "Web UI")]
+    #[arg(brief = "The address of the web UI and /metrics")]
     listen: SocketAddr,
 
     /// The token for read-only access to the web UI. Pass the token in an environment variable (env:NAME) or a file
@@ -152,6 +159,7 @@ pub(crate) struct ServeArgs {
 
     /// Print the login token that the server generated for the web UI, and exit
     #[arg(long, conflicts_with = "token", help_heading = "Web UI")]
+    #[arg(brief = "Print the login token")]
     show_token: bool,
 
     /// A directory with additional HTML reports to show in the web UI. Can be repeated
@@ -180,6 +188,7 @@ pub(crate) struct ServeArgs {
     /// The namespaces in which Seaworthy runs Testkube TestTriggers and scheduled TestWorkflows. Separate the names
     /// with commas
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
+    #[arg(brief = "Run the Testkube triggers of these namespaces")]
     testkube: Vec<String>,
 
     /// Choose how the steps of Testkube workflows run: as local processes, in local containers, or as Kubernetes Jobs.
@@ -188,7 +197,7 @@ pub(crate) struct ServeArgs {
     runner: String,
 
     /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
-    /// must be able to pull the image [default: $SEAWORTHY_IMAGE, or seaworthy:VERSION]
+    /// must be able to pull the image [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME", requires = "testkube", help_heading = "Testkube")]
     image: Option<String>,
 }

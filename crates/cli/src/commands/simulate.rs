@@ -12,6 +12,7 @@ use crate::console::Console;
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
+use crate::short_help::{Brief, BriefShared};
 use crate::sources::parse_duration;
 use pipeline::failure::Failure;
 
@@ -29,14 +30,19 @@ const EXAMPLES: &str = "\
 Examples:
   # Reproduce kubernetes#129795 (seaworthy corpus lists all known bugs)
   seaworthy simulate k8s-129795 --seeds 3
+
   # Run the same scenario with its fix
   seaworthy simulate k8s-129795 --seeds 3 --fixed
+
   # Confirm the failure on real Kubernetes binaries
   seaworthy simulate k8s-129795 --control-plane real --binaries ~/k8s
+
   # Run your own scenario with 200 seeds and write an HTML report
   seaworthy simulate scenario.yaml --seeds 200 -o report.html
+
   # Find how far the load in two scrapes of /metrics can grow
   seaworthy simulate observed:before.txt,after.txt --find-limit scale
+
   # Find the cluster size at which an agent overloads the control plane
   seaworthy simulate overload-node-agent --find-limit nodes -o limit.html";
 
@@ -49,15 +55,21 @@ Examples:
 /// If the scenario runs your own controller, the command first checks that the controller works in a run without faults.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(brief_shared("param", "Set a parameter of the scenario"))]
+#[command(brief_shared("gate", "Set a Kubernetes feature gate"))]
+#[command(brief_shared("fixed", "Run a known bug with its fix"))]
+#[command(brief_shared("control_plane", "With real, confirm a failure on real binaries"))]
 pub(crate) struct SimulateArgs {
     /// A scenario file, or the name of a built-in scenario such as k8s-129795. To simulate the load of your own cluster,
     /// pass observed:FILE,FILE with two saved scrapes of /metrics, or with an audit log
     #[arg(value_name = "SCENARIO")]
+    #[arg(brief = "A scenario file, or a built-in scenario")]
     file: String,
 
     /// How many times to run the simulation, each time with a different random seed. 5..8 means the seeds 5 to 7
     /// [default: 20, or 2 with --find-limit or an observed load]
     #[arg(long, value_name = "N|A..B", value_parser = seeds)]
+    #[arg(brief = "How many runs, each with another seed")]
     seeds: Option<Range<u64>>,
 
     #[command(flatten)]
@@ -90,11 +102,13 @@ pub(crate) struct SimulateArgs {
     /// Plot how one scenario parameter affects the results. For example, replicas=10,100,1000 repeats the simulation
     /// with `replicas` set to 10, 100 and 1000
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["twin", "binaries"])]
+    #[arg(brief = "Plot the results over a parameter")]
     over: Option<String>,
 
     /// Search for the value of a scenario parameter at which a property first fails, and for the value to which the load
     /// must then drop until the control plane recovers. Add a range, as in period=5m..10s, if a lower value is worse
     #[arg(long, value_name = "NAME[=A..B]", conflicts_with_all = ["twin", "over", "load", "fork_at", "binaries"])]
+    #[arg(brief = "Find the value at which the scenario fails")]
     find_limit: Option<String>,
 
     #[command(flatten)]

@@ -6,6 +6,7 @@ use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use crate::runtime::block_on;
+use crate::short_help::Brief;
 use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::Role;
 use clap::Args;
@@ -41,10 +42,12 @@ Examples:
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct StepsArgs {
     /// The YAML file (`kind: Steps`) that lists the steps to run
+    #[arg(brief = "The YAML file with the steps")]
     file: PathBuf,
 
     /// Print the minimal RBAC roles needed to run the steps in the YAML file, and exit
     #[arg(long)]
+    #[arg(brief = "Print the roles that the steps need")]
     rbac: bool,
 
     /// Read your own rules from this file or directory, so that `check` steps can name their codes. Can be repeated
@@ -58,6 +61,7 @@ pub(crate) struct StepsArgs {
 
     /// Write to the database at this URL while the steps run, and check that no acknowledged write is lost
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
+    #[arg(brief = "Write to this database while the steps run")]
     writes_to: Option<String>,
 
     /// The longest time for which the database may stop accepting writes, for example during a failover. Select the

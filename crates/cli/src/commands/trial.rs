@@ -9,6 +9,7 @@ use crate::flags::{PipelineArgs, SELECT_A_CLUSTER};
 use crate::help::EXIT_CODES;
 use crate::outcome::CommandOutput;
 use crate::output::{Format, Output, OutputArgs, parse_runbook_path};
+use crate::short_help::{Brief, BriefShared};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use pipeline::change::Change;
@@ -147,6 +148,11 @@ Examples:
 #[command(mut_arg("context", several_contexts))]
 #[command(mut_arg("seeds", |seeds| seeds.conflicts_with("seed")))]
 #[command(mut_arg("list", |list| list.conflicts_with_all(["plan_only", "require_go", "runbook", "fixes"])))]
+#[command(brief_shared("current_cluster", "Use the current kubeconfig context"))]
+#[command(brief_shared("manifests", "Read a dump, an archive or manifests"))]
+#[command(brief_shared("with", "Test these manifests or this chart"))]
+#[command(brief_shared("require_go", "Exit with code 3 if the decision is Undecided"))]
+#[command(brief_shared("rbac", "Print the ClusterRole that the command needs"))]
 pub(crate) struct TrialArgs {
     #[command(flatten)]
     pub shared: PipelineArgs,
@@ -167,6 +173,7 @@ pub(crate) struct TrialArgs {
     /// failures and the upgrade are simulated only with --to or --plan, and report files are written only with -o.
     #[arg(long, value_name = "REV", group = "change", help_heading = "Change")]
     #[arg(conflicts_with_all = ["plan_only", "list", "without", "runbook"])]
+    #[arg(brief = "Test the working tree against a Git revision")]
     base: Option<String>,
 
     #[command(flatten)]
@@ -179,6 +186,7 @@ pub(crate) struct TrialArgs {
     ///
     /// If -f, --with or --base reads your manifests, source.diff edits those files.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["binaries", "plan_only"], help_heading = "Output")]
+    #[arg(brief = "Write tested patches to this directory")]
     fixes: Option<PathBuf>,
 
     #[command(flatten)]
@@ -193,9 +201,12 @@ pub(crate) struct TrialArgs {
 /// The demo is also a self-test: it exits with 0 if every injected problem is found and nothing else is reported.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{DEMO_EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(brief_shared("seed", "The random seed of the demo cluster"))]
+#[command(brief_shared("without", "Leave out one of the injected problems"))]
 pub(crate) struct DemoArgs {
     /// Write the runbook for the demo cluster's upgrade to this .html or .md file. Can be repeated
     #[arg(long, value_name = "FILE", value_parser = parse_runbook_path, help_heading = "Output")]
+    #[arg(brief = "Write the runbook to a .html or .md file")]
     runbook: Vec<PathBuf>,
 
     #[command(flatten)]
@@ -223,6 +234,7 @@ struct RunArgs {
     /// The file extension selects the format: .json, .yaml, .xml (JUnit), .html, .md, .sarif, .prom or .txt. Any other path is
     /// a directory for report.html, report.json and report.junit.xml. Without a path, that directory is seaworthy-report.
     #[arg(long, short, value_name = "FORMAT|PATH", help_heading = "Output")]
+    #[arg(brief = "Print a format, or write a file or directory")]
     output: Vec<PathBuf>,
 }
 

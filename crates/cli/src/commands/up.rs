@@ -5,6 +5,7 @@ mod recorded_run;
 use crate::console::{Console, print_stderr};
 use crate::outcome::CommandOutput;
 use crate::output::print;
+use crate::short_help::Brief;
 use crate::sources::{RepositoryArgs, parse_duration};
 use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
@@ -23,8 +24,10 @@ const EXAMPLES: &str = "\
 Examples:
   # Start a cluster; then run kubectl --kubeconfig sim.yaml in another terminal
   seaworthy up --kubeconfig sim.yaml
+
   # Start from a dump of a real cluster
   seaworthy up --manifests dump/ --kubeconfig sim.yaml
+
   # Inspect a simulated run as it was after six minutes
   seaworthy up --run k8s-129795@1 --at 6m --kubeconfig sim.yaml";
 
@@ -37,14 +40,17 @@ Examples:
 pub(crate) struct UpArgs {
     /// The Kubernetes version to simulate, from 1.29 to 1.37 [default: from the scenario file or cluster dump, or 1.36]
     #[arg(long, value_name = "VERSION", value_parser = KubernetesVersion::parse)]
+    #[arg(brief = "The version to simulate")]
     kubernetes_version: Option<KubernetesVersion>,
 
     /// Address to listen on; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:6443", value_parser = address)]
+    #[arg(brief = "The address of the API server")]
     listen: SocketAddr,
 
     /// When the cluster is ready, add the context "seaworthy" to this kubeconfig file and make it the current context
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "Add the cluster to this kubeconfig file")]
     kubeconfig: Option<PathBuf>,
 
     /// A CSV file with the bearer tokens that the simulated API server accepts, besides client certificates from its CA
@@ -54,6 +60,7 @@ pub(crate) struct UpArgs {
 
     /// The number of nodes to create [default: the nodes in the manifests or scenario file, or 3]
     #[arg(long, value_name = "N", help_heading = "Cluster")]
+    #[arg(brief = "The number of nodes")]
     nodes: Option<usize>,
 
     /// Do not simulate these components (comma-separated), so that you can run the real components or your own test
@@ -68,6 +75,7 @@ pub(crate) struct UpArgs {
     /// Create the objects from this file or directory in the simulated cluster. Those with a UID keep their status,
     /// and CronJobs do not catch up on missed runs. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
+    #[arg(brief = "Start with these objects")]
     manifests: Vec<PathBuf>,
 
     #[command(flatten, next_help_heading = "Cluster")]
@@ -75,6 +83,7 @@ pub(crate) struct UpArgs {
 
     /// Save the cluster's objects in this directory, and restore them at the next start
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
+    #[arg(brief = "Keep the objects in this directory")]
     state: Option<PathBuf>,
 
     /// The time at which the simulated cluster's clock starts
@@ -95,6 +104,7 @@ pub(crate) struct UpArgs {
 
     /// Run the steps and injected failures of a scenario. Pass a file or the name of a built-in scenario
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
+    #[arg(brief = "Run the steps and faults of a scenario")]
     scenario: Option<String>,
 
     /// Fast-forward the simulated cluster by this duration, such as 10m, and then accept clients
@@ -103,6 +113,7 @@ pub(crate) struct UpArgs {
 
     /// The speed of the simulated clock. For example, `10x` is ten times faster than real time
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
+    #[arg(brief = "The speed of the clock, such as 10x")]
     speed: Speed,
 
     #[command(flatten)]

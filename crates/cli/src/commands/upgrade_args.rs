@@ -3,6 +3,7 @@
 use super::real_control_plane::RealControlPlaneArgs;
 use super::simulate::seeds;
 use crate::output::parse_runbook_path;
+use crate::short_help::Brief;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use pipeline::failure::Failure;
@@ -15,6 +16,7 @@ use std::path::PathBuf;
 pub(super) struct UpgradeArgs {
     /// Kubernetes version to upgrade to, such as 1.37 or 1.36.3 [default: the next minor version]
     #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
+    #[arg(brief = "Version to upgrade to [default: the next one]")]
     to: Option<String>,
 
     /// Kubernetes version to start from [default: the version of the cluster]
@@ -52,6 +54,7 @@ pub(super) struct UpgradeArgs {
     /// The runbook has the decision, the blockers, the expected downtime, and each step with the commands of your
     /// platform, its checks and its rollback. HTML and Markdown reports (-o) also contain the runbook.
     #[arg(long, value_name = "FILE", value_parser = parse_runbook_path, help_heading = "Upgrade")]
+    #[arg(brief = "Write the runbook to a .html or .md file")]
     pub runbook: Vec<PathBuf>,
 
     /// Print the upgrade plan as YAML and exit

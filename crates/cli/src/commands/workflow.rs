@@ -7,6 +7,7 @@ mod show;
 use crate::console::Console;
 use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
+use crate::short_help::Brief;
 use clap::{Args, Subcommand};
 use document::DocumentError;
 use object::{OrderBy, Value};
@@ -75,6 +76,7 @@ pub(super) struct FilesArgs {
     /// Load the templates, ConfigMaps, Secrets or helper workflows that your workflows need from this path. Can be
     /// repeated
     #[arg(long, value_name = "PATH")]
+    #[arg(brief = "Also load the templates in these files")]
     with: Vec<PathBuf>,
 }
 
@@ -83,10 +85,12 @@ pub(super) struct FilesArgs {
 pub(super) struct ChoiceArgs {
     /// Select only the workflow with this name (repeatable)
     #[arg(long, value_name = "NAME")]
+    #[arg(brief = "Select only this workflow")]
     only: Vec<String>,
 
     /// Set a parameter of the workflow (repeatable)
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_pair)]
+    #[arg(brief = "Set a parameter")]
     config: Vec<(String, String)>,
 }
 

@@ -1,5 +1,6 @@
 //! The report formats, and what the values of `-o` mean.
 
+use crate::console::Console;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, ValueEnum};
 use pipeline::failure::Failure;
@@ -52,6 +53,11 @@ impl Format {
         Self::from_str(value.to_str()?, true).ok()
     }
 
+    fn names() -> Vec<String> {
+        let values = Self::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+        values.map(|value| value.get_name().to_owned()).collect()
+    }
+
     pub(super) fn of_file(path: &Path) -> Self {
         match path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase().as_str() {
             "json" => Self::Json,
@@ -88,6 +94,32 @@ pub(super) fn is_folder(value: &Path) -> bool {
     Format::named(value).is_none() && (!is_report || value.is_dir() || value.to_string_lossy().ends_with('/'))
 }
 
+/// Warns of a value of `-o` that resembles a format. It remains a path, because a script may mean that.
+pub(crate) fn warn_of_misspelled_format(matches: &ArgMatches, console: &Console) {
+    if matches.subcommand_name() == Some("copy") {
+        return;
+    }
+
+    let names = Format::names();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+
+    for value in crate::matches::leaf(matches).try_get_raw("output").ok().flatten().into_iter().flatten() {
+        let word = value.to_string_lossy();
+        if word.contains(['.', '/']) || Format::named(Path::new(value)).is_some() {
+            continue;
+        }
+
+        // Without the first letter, `tmp` would resemble `html`.
+        if let Some(meant) = document::nearest(&word, &names).filter(|meant| meant.get(..1) == word.get(..1))
+        {
+            console.warn(
+                &format!("-o {word} is not a format, so the report is written to a path with that name"),
+                &format!("did you mean -o {meant}? For the path, pass -o ./{word}"),
+            );
+        }
+    }
+}
+
 /// Rejects values of `-o` that are ambiguous, or that would write a file although a format was meant.
 pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
     let leaf = crate::matches::leaf(matches);
@@ -114,10 +146,8 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
         KUBECTL_FORMATS.contains(&value.to_string_lossy().split('=').next().unwrap_or_default())
     };
     if let Some(value) = values.iter().find(is_kubectl_format) {
-        let names = Format::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-        let names: Vec<String> = names.map(|name| name.get_name().to_owned()).collect();
         return Err(Failure::usage(format!("unsupported output format {:?}", value.to_string_lossy()))
-            .hint(format!("use one of: {}", names.join(", ")))
+            .hint(format!("use one of: {}", Format::names().join(", ")))
             .hint("to select fields, use -o json and pipe the output into jq"));
     }
 

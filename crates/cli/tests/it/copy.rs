@@ -66,7 +66,7 @@ fn a_renamed_copy_loads_into_another_cluster() {
         cli.run(["copy", "load", "prod.tar.gz", "--kubeconfig", "prod.yaml", "--context", "seaworthy"]);
     assert_eq!(back.code, Some(2));
     assert!(
-        back.stderr.contains("cannot load a copy into the cluster that it was taken from"),
+        back.stderr.contains("cannot load an archive into the cluster that it was taken from"),
         "{}",
         back.stderr
     );

@@ -238,7 +238,8 @@ fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
             fault(format!("the summary is too long or ends with a full stop: {}", page.summary()));
         }
         let short = cli.run(page.path.iter().map(String::as_str).chain(["-h"])).stdout;
-        if short.lines().count() > 24 {
+        // The top level describes every command, which takes more room.
+        if !page.path.is_empty() && short.lines().count() > 24 {
             fault("-h does not fit on a screen".to_owned());
         }
         for help in [&page.text, &short] {
@@ -260,22 +261,50 @@ fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
 }
 
 #[test]
-fn help_and_version_are_commands() {
+fn help_is_a_command() {
     let cli = cli();
-    for (command, flag) in [
-        ("help", "--help"),
-        ("help check", "check --help"),
-        ("help copy take", "copy take --help"),
-        ("version", "--version"),
-    ] {
+    for (command, flag) in
+        [("help", "--help"), ("help check", "check --help"), ("help copy take", "copy take --help")]
+    {
         assert_eq!(cli.run(command.split(' ')).exits(0), cli.run(flag.split(' ')).exits(0), "{command}");
     }
 }
 
 #[test]
-fn the_short_help_shows_what_sets_the_main_commands_apart() {
-    for (command, flag) in [("check", "--probe"), ("trial", "--fixes"), ("rehearse", "--live")] {
-        assert!(cli().run([command, "-h"]).exits(0).contains(&format!("\n  {flag}")), "{command}");
+fn the_short_help_shows_the_marked_flags_and_no_others() {
+    for (command, flag) in [
+        ("check", "--probe"),
+        ("trial", "--fixes"),
+        ("rehearse", "--live"),
+        ("simulate", "--seeds"),
+        ("probe", "--from"),
+        ("serve", "--listen"),
+        ("up", "--nodes"),
+    ] {
+        let help = cli().run([command, "-h"]).stdout;
+        assert!(help.contains(&format!("\n  {flag}")) && !help.contains("--color"), "{help}");
+    }
+}
+
+#[test]
+fn internal_commands_are_neither_listed_nor_suggested() {
+    let cli = cli();
+    assert!(!cli.run(["workflow", "-h"]).exits(0).contains("inside"));
+
+    for (typed, has_suggestion) in [("scan", false), ("workflow insde", false), ("chek", true)] {
+        let ran = cli.run(typed.split(' '));
+        assert_eq!(ran.stderr.contains("similar"), has_suggestion, "{}", ran.transcript());
+    }
+}
+
+#[test]
+fn a_misspelled_format_is_a_path_with_a_warning() {
+    let cli = cli();
+    for (path, warns) in [("jsno", true), ("./jsno", false), ("tmp", false)] {
+        let ran = cli.run(["catalog", "list", "-o", path]);
+
+        assert_eq!(ran.stderr.contains("did you mean"), warns, "{}", ran.transcript());
+        assert!(cli.read(path).contains("pod-health"));
     }
 }
 

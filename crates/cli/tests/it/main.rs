@@ -71,6 +71,7 @@ mod up;
 mod upgrade_data;
 mod usage;
 mod verdicts;
+mod version;
 mod waivers;
 mod webhooks;
 mod workflow;

@@ -88,7 +88,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
 
     let missing = record.as_ref().map_or(0, |record| record.missing_objects(kept.len()));
     if missing > 0 {
-        notes.push(format!("the copy lacks {} that it had when it was taken", plural(missing, "object")));
+        notes.push(format!("the archive lacks {} that it had when it was taken", plural(missing, "object")));
     }
 
     // Determine the time before filtering: the last event of a quiet namespace may be old.

@@ -206,7 +206,7 @@ impl fmt::Display for NowFrom {
         f.write_str(match self {
             Self::Caller => "set by --at",
             Self::Server => "the API server's clock",
-            Self::Copy => "the time at which the copy was taken",
+            Self::Copy => "the time at which the archive was taken",
             Self::Objects => "the newest timestamp in the objects",
             Self::Renewals => "the newest Lease renewal or node heartbeat",
             Self::MustGather => "the must-gather's timestamp file",

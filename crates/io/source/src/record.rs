@@ -128,7 +128,7 @@ impl Record {
         Ok(record)
     }
 
-    /// Returns the time at which the copy was taken.
+    /// Returns the time at which the archive was taken.
     pub fn taken(&self) -> Option<Time> {
         Time::parse(&self.taken).ok()
     }

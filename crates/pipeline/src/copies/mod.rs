@@ -54,7 +54,7 @@ pub fn show(archive: &Path, frontend: &dyn Frontend) -> Result<Report, Failure> 
     let mut draft = draft("copy", &loaded, &source, &[]);
     let chapter = copy::describe(&loaded);
     draft.headline =
-        Headline::default().passed(format!("The copy contains {}", plural(loaded.objects, "object")));
+        Headline::default().passed(format!("The archive contains {}", plural(loaded.objects, "object")));
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }

@@ -97,7 +97,7 @@ impl Pipeline {
             draft.gaps.push(gap);
         } else if let Some(namespace) = loaded.view.namespace() {
             let subject = format!("all namespaces but {namespace}");
-            draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the copy was taken with --namespace"));
+            draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the archive was taken with --namespace"));
         }
 
         let is_custom = |unread: &Unread| unread.is_not_given && source::is_read_as_custom(&unread.resource);
@@ -109,6 +109,8 @@ impl Pipeline {
 
         if let Some(reason) = views[0].requested_deprecated_apis().err().filter(|_| needs.releases) {
             let kind = if input.live().is_some() { GapKind::Unreadable } else { GapKind::NotInInput };
+            let reason = format!("could not check whether clients still call removed APIs: {reason}");
+
             // Claims are about pods and objects, and not about the clients of the API.
             draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason).affecting_no_claim());
         }

@@ -35,6 +35,8 @@ pub struct LiveUpgrade {
     /// The image of the pods that probe the calls, and the Secrets with which it is pulled.
     pub image: String,
     pub pull_secrets: Vec<String>,
+    /// Whether the user has chosen the image, so that a command that resumes must repeat it.
+    pub is_image_named: bool,
 }
 
 impl LiveUpgrade {
@@ -71,7 +73,7 @@ impl LiveUpgrade {
             self.allowed_cluster.iter().map(|name| format!("--allow-cluster {}", redact::shell_word(name))),
         );
         words.extend(cluster.pipeline.options.command_line());
-        if !self.image.starts_with("seaworthy:") {
+        if self.is_image_named {
             words.push(format!("--image {}", redact::shell_word(&self.image)));
         }
         let again = words.join(" ");

@@ -9,8 +9,8 @@ report::define_codes! {
         example: "Deployment shop/orders: calls db.prod.example.com:5432, which is outside the cluster",
         causes: &["The copy has the configuration of the original cluster, which names its database or mail server."],
         advice: &[
-            "Replace the address with `seaworthy copy rename` before you load the copy.",
-            "Load the copy with `--block-egress`, which denies the calls with a NetworkPolicy.",
+            "Replace the address with `seaworthy copy rename` before you load the archive.",
+            "Load the archive with `--block-egress`, which denies the calls with a NetworkPolicy.",
         ],
     }
 
@@ -76,11 +76,11 @@ report::define_codes! {
     COPY_SECRETS_REDACTED {
         outcome: Warn,
         meaning: "Secrets were copied to a cluster with dummy values, because the real values were not exported",
-        example: "Secret shop/login: the copy has no secret values, so 3 Secrets got the placeholder \"redacted\"",
-        causes: &["The copy was taken without `--secrets`, or it was anonymized."],
+        example: "Secret shop/login: the archive has no secret values, so 3 Secrets got the placeholder \"redacted\"",
+        causes: &["The archive was taken without `--secrets`, or it was anonymized."],
         advice: &[
             "Set values for the target cluster with `kubectl edit secret -n NAMESPACE NAME`.",
-            "Or take the copy with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.",
+            "Or take the archive with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.",
         ],
     }
 

@@ -82,7 +82,7 @@ impl Anonymised {
     pub fn chapter(&self, written: &WrittenArchive) -> Chapter {
         let mut chapter = written.chapter("Anonymized copy");
         chapter.prose.push(format!(
-            "Replaced {} with pseudonyms, and verified that none remains in the copy.",
+            "Replaced {} with pseudonyms, and verified that none remains in the archive.",
             plural(self.replaced, "word")
         ));
         chapter.prose.extend((self.dropped_rules > 0).then(|| {
@@ -152,12 +152,13 @@ impl LoadResult {
 
         if let Some(first) = self.redacted_secrets.first() {
             let count = plural(self.redacted_secrets.len(), "Secret");
-            let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
+            let title =
+                format!("the archive has no secret values, so {count} got the placeholder \"redacted\"");
             let finding =
                 Finding::new(codes::COPY_SECRETS_REDACTED, report::Outcome::Warn, first.clone(), title)
                     .affecting(self.redacted_secrets.iter().cloned())
                     .because("logins, image pulls and TLS that use these Secrets fail")
-                    .remedy("set the values in the target cluster, or take the copy with --secrets");
+                    .remedy("set the values in the target cluster, or take the archive with --secrets");
             chapter.findings.push(finding);
         }
 

@@ -4,6 +4,7 @@ use crate::commands::workflow::{display_paths, usage};
 use crate::console::{Console, print_stderr};
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
+use crate::short_help::Brief;
 use api::rbac::Role;
 use clap::Args;
 use object::Value;
@@ -33,10 +34,12 @@ Examples:
 pub(super) struct VerifyArgs {
     /// The workflow files to verify, or directories that contain workflow files
     #[arg(value_name = "PATH", default_value = "catalog")]
+    #[arg(brief = "Workflow files or directories")]
     paths: Vec<PathBuf>,
 
     /// Verify only the workflow with this name (repeatable)
     #[arg(long, value_name = "NAME")]
+    #[arg(brief = "Verify only this workflow")]
     only: Vec<String>,
 
     #[command(flatten)]

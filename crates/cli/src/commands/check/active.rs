@@ -1,5 +1,6 @@
 //! `seaworthy check --active` and `--probe`: checks that create test resources in a live cluster.
 
+use crate::short_help::Brief;
 use crate::sources::parse_duration;
 use active_checks::dependencies::Reach;
 use active_checks::{CHECKS, Check};
@@ -22,6 +23,7 @@ pub(super) struct ActiveArgs {
         value_delimiter = ',',
         conflicts_with_all = ["manifests", "watch", "list", "objects", "selector"]
     )]
+    #[arg(brief = "Test DNS, network and storage with test pods")]
     active: Vec<String>,
 
     /// Also probe every route, and every server that a workload is configured to call. Calls are made from temporary pods
@@ -36,6 +38,7 @@ pub(super) struct ActiveArgs {
             .map(|reach| if reach == "external" { Reach::External } else { Reach::Cluster }),
         conflicts_with_all = ["watch", "list"]
     )]
+    #[arg(brief = "Test dependencies from temporary pods")]
     pub probe: Option<Reach>,
 
     /// Create probe pods only in these namespaces, separated by commas [default: all namespaces]
@@ -47,7 +50,7 @@ pub(super) struct ActiveArgs {
     pub dry_run: bool,
 
     /// The Seaworthy container image for the pods that --active and --probe create. The cluster's nodes must be able to
-    /// pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    /// pull the image [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME")]
     pub image: Option<String>,
 

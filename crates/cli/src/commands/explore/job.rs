@@ -1,6 +1,9 @@
 //! The options that distribute a search over pods or machines.
 
 use super::ExploreArgs;
+use crate::console::Console;
+use crate::image::Image;
+use crate::short_help::Brief;
 use clap::Args;
 use explore::search::{SearchOptions, Share};
 use pipeline::failure::Failure;
@@ -13,6 +16,7 @@ use std::path::PathBuf;
 pub(super) struct JobArgs {
     /// Print the manifest of a Kubernetes Job that runs the bug search on several pods
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
+    #[arg(brief = "Print a Job that searches on several pods")]
     pub(super) job: bool,
 
     /// The number of parallel pods in the Kubernetes Job that --job prints
@@ -20,8 +24,9 @@ pub(super) struct JobArgs {
     pods: u32,
 
     /// The Seaworthy container image for the Kubernetes Job that --job prints
-    #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
-    image: String,
+    /// [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
+    #[arg(long, value_name = "IMAGE", requires = "job")]
+    image: Option<String>,
 
     /// The user ID of the pods in the Kubernetes Job that --job prints. On OpenShift, choose one from the range of the
     /// namespace [default: 65532]
@@ -55,10 +60,17 @@ impl JobArgs {
 }
 
 /// Returns the Job that `--job` asks for.
-pub(super) fn requested(args: &ExploreArgs, options: &SearchOptions) -> Option<SearchJob> {
-    args.job.job.then(|| SearchJob {
+pub(super) fn requested(args: &ExploreArgs, options: &SearchOptions, console: &Console) -> Option<SearchJob> {
+    if !args.job.job {
+        return None;
+    }
+
+    let image = Image::select(args.job.image.as_deref());
+    image.warn_if_unpublished(console);
+
+    Some(SearchJob {
         pods: args.job.pods,
-        image: args.job.image.clone(),
+        image: image.name,
         user: args.job.run_as_user,
         options: options.clone(),
         limits: args.limits(),

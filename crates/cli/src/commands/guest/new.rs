@@ -3,6 +3,7 @@
 use crate::commands::operator_args::{OperatorArgs, scaffold_failure};
 use crate::commands::scenario_input;
 use crate::outcome::CommandOutput;
+use crate::short_help::{Brief, BriefShared};
 use clap::Args;
 use pipeline::failure::Failure;
 use pipeline::files;
@@ -12,12 +13,16 @@ const EXAMPLES: &str = "\
 Examples:
   # In a kubebuilder project, read ./config and write scenario.yaml
   seaworthy guest new
+
   # Read a single install file, and create the objects in sample.yaml
   seaworthy guest new dist/install.yaml --sample sample.yaml
+
   # Test two kinds, whose CRDs are not among the manifests
   seaworthy guest new deploy --include crds --kind Cluster --kind Backup
+
   # Read a Helm chart with other values than its defaults
   helm template --include-crds ./chart --set replicas=2 | seaworthy guest new -
+
   # Write the skeleton of a program that plays the container redis
   seaworthy guest new --skeleton redis:6379";
 
@@ -27,17 +32,21 @@ Examples:
 /// The scenario creates a custom resource, injects faults into the operator, and checks general rules (properties).
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
+#[command(brief_shared("sample", "Objects for the operator to reconcile"))]
 pub(super) struct NewArgs {
     /// The file or directory with the operator's manifests, or `-` for stdin. The same as --config
     #[arg(value_name = "PATH", conflicts_with = "config")]
+    #[arg(brief = "The operator's manifests")]
     manifests: Option<PathBuf>,
 
     /// Your operator, compiled to a WebAssembly file. To create the file, run `seaworthy guest build`
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
+    #[arg(brief = "The operator, compiled to WebAssembly")]
     program: String,
 
     /// The scenario file to write. Seaworthy saves a copy of the operator's manifests next to this file
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
+    #[arg(brief = "The scenario file to write")]
     out: PathBuf,
 
     /// Instead of a scenario, write the skeleton of a Go program that plays a container to which the operator connects

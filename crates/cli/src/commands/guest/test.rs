@@ -6,6 +6,7 @@ use crate::commands::simulate::seeds;
 use crate::commands::time_limit::TimeLimit;
 use crate::console::Console;
 use crate::outcome::CommandOutput;
+use crate::short_help::Brief;
 use clap::Args;
 use controlplane::{Hosting, Placeholder};
 use guest::go::Program;
@@ -23,8 +24,10 @@ const EXAMPLES: &str = "\
 Examples:
   # Run the controller tests with 100 seeds
   seaworthy guest test ./internal/controller --seeds 100
+
   # Run them as envtest does, without the Kubernetes controllers
   seaworthy guest test ./internal/controller --no-controllers
+
   # Run one test under the faults of a scenario
   seaworthy guest test ./internal/controller --run TestSync --scenario f.yaml";
 
@@ -42,19 +45,23 @@ pub(super) struct TestArgs {
 
     /// Run only the Go tests whose names match this pattern, like `go test -run`
     #[arg(long, value_name = "PATTERN", default_value = "")]
+    #[arg(brief = "Run only the tests that match this pattern")]
     run: String,
 
     /// Run the Go tests this many times, each time with a different random seed
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
+    #[arg(brief = "Run the tests with this many seeds")]
     seeds: Range<u64>,
 
     /// The scenario file that defines the simulated cluster and the failures to inject during the Go tests
     #[arg(long, value_name = "FILE")]
+    #[arg(brief = "The simulated cluster and its faults")]
     scenario: Option<String>,
 
     /// Run without nodes, the scheduler and the Kubernetes controllers, as envtest does. Use this if your tests write the
     /// status of Pods, Deployments or StatefulSets themselves
     #[arg(long, conflicts_with = "scenario")]
+    #[arg(brief = "Run without nodes and controllers")]
     no_controllers: bool,
 
     #[command(flatten)]

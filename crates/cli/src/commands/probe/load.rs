@@ -2,6 +2,7 @@
 
 use crate::console::Console;
 use crate::runtime::block_on;
+use crate::short_help::Brief;
 use crate::sources::parse_duration;
 use clap::Args;
 use pipeline::failure::Failure;
@@ -20,6 +21,7 @@ pub(super) struct LoadArgs {
     /// Run a load test with this many requests per second. Each request is sent on schedule, even if earlier requests
     /// have no response yet
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    #[arg(brief = "Send this many requests per second")]
     load: Option<f64>,
 
     /// Duration of the load test for each server

@@ -1,7 +1,9 @@
 //! `seaworthy probe --from`: runs the probes from a pod in the cluster.
 
-use crate::commands::canary;
+use crate::console::Console;
+use crate::image::{self, Image};
 use crate::runtime::block_on;
+use crate::short_help::Brief;
 use crate::sources::SourceArgs;
 use active_checks::{FILES_DIRECTORY, Options};
 use clap::Args;
@@ -18,6 +20,7 @@ const START_MAX: Duration = Duration::from_mins(2);
 pub(super) struct RemoteArgs {
     /// Run the probes from a temporary pod in this namespace, so that cluster DNS and NetworkPolicies apply
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
+    #[arg(brief = "Probe from a temporary pod in this namespace")]
     from: Option<String>,
 
     /// Add labels, such as `app=checkout`, to the temporary pod that runs the probes. Requires --from
@@ -25,7 +28,7 @@ pub(super) struct RemoteArgs {
     labels: Vec<(String, String)>,
 
     /// The Seaworthy container image for the temporary pod that the option --from creates. The cluster's nodes must be
-    /// able to pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    /// able to pull the image [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME")]
     image: Option<String>,
 }
@@ -49,15 +52,18 @@ impl RemoteArgs {
         options: Vec<String>,
         lasts: Duration,
         source: &SourceArgs,
+        console: &Console,
     ) -> Result<Report, Failure> {
         let probes = format!("{FILES_DIRECTORY}/{EXPORT_FILE}");
         let arguments = ["probe", "--format", "json", "--targets-from", &probes].map(str::to_owned);
         let arguments = [&arguments[..], &options].concat();
 
-        let image = canary::image(self.image.as_deref());
-        let pull_secrets = canary::pull_secrets();
+        let image = Image::select(self.image.as_deref());
+        image.warn_if_unpublished(console);
+
+        let pull_secrets = image::pull_secrets();
         let options = Options {
-            image: &image,
+            image: &image.name,
             pull_secrets: &pull_secrets,
             step_timeout: START_MAX.saturating_add(lasts),
         };

@@ -3,6 +3,7 @@
 use crate::commands::{programs, scenario_input};
 use crate::console::{Console, print_stderr};
 use crate::output::print;
+use crate::short_help::Brief;
 use clap::Args;
 use object::Time;
 use pipeline::failure::Failure;
@@ -18,6 +19,7 @@ pub(super) struct RecordedRunArgs {
     /// Replay a finished simulation, so that you can inspect it with kubectl. Pass the run ID that `seaworthy simulate`
     /// printed
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
+    #[arg(brief = "Inspect a finished run with kubectl")]
     pub(super) run: Option<String>,
 
     /// Start the replay at this simulated time, such as `6m`. Requires --run [default: the beginning]

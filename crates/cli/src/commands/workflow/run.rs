@@ -3,8 +3,10 @@
 use super::{ChoiceArgs, FilesArgs, display_paths, parse_pair, usage};
 use crate::console::{Console, print_stderr, print_stderr_with_label};
 use crate::help::EXIT_CODES;
+use crate::image::{self, Image};
 use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
+use crate::short_help::Brief;
 use crate::sources;
 use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
@@ -25,8 +27,6 @@ use workflow::run::{
 const RUNNER_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of a request for a Secret or ConfigMap.
 const CONFIG_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-
-const DEFAULT_IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
 
 const EXAMPLES: &str = "\
 Examples:
@@ -55,10 +55,12 @@ pub(in crate::commands) struct RunArgs {
     /// Set a workflow parameter to a secret value from an environment variable (NAME=env:VARIABLE) or a file
     /// (NAME=file:PATH). Can be repeated
     #[arg(long, value_name = "NAME=REF", value_parser = parse_pair)]
+    #[arg(brief = "Set a secret parameter from env: or file:")]
     config_from: Vec<(String, String)>,
 
     /// Where the steps of the workflows run [default: $SEAWORTHY_RUNNER or process]
     #[arg(long, value_name = "WHERE", help_heading = "Runner")]
+    #[arg(brief = "Where steps run: process, container or cluster")]
     runner: Option<RunnerKind>,
 
     /// Set an environment variable for the workflow steps, as NAME=VALUE. Pass only NAME to copy the value from your
@@ -68,11 +70,13 @@ pub(in crate::commands) struct RunArgs {
 
     /// The directory in which to save the artifacts (output files) of the workflow steps
     #[arg(long, value_name = "DIR", default_value = "seaworthy-artifacts", help_heading = "Runner")]
+    #[arg(brief = "The directory for the files of the steps")]
     artifacts: PathBuf,
 
     /// The kubeconfig context that the workflows use. With `--runner cluster`, this context also selects the cluster in
     /// which the workflows run [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    #[arg(brief = "Use this kubeconfig context")]
     context: Option<String>,
 
     /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
@@ -83,13 +87,13 @@ pub(in crate::commands) struct RunArgs {
     /// the workflows' Jobs in this namespace [default: $SEAWORTHY_NAMESPACE or default]
     #[arg(long, short, value_name = "NAME", help_heading = "Cluster")]
     #[arg(default_value = default_from("SEAWORTHY_NAMESPACE", "default"), hide_default_value = true)]
+    #[arg(brief = "The namespace of Jobs, Secrets and ConfigMaps")]
     namespace: String,
 
     /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
-    /// must be able to pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    /// must be able to pull the image [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
-    #[arg(default_value = default_from("SEAWORTHY_IMAGE", DEFAULT_IMAGE), hide_default_value = true)]
-    image: String,
+    image: Option<String>,
 
     /// The ServiceAccount of workflow pods that do not set `pod.serviceAccountName` (`--runner cluster`) [default:
     /// $SEAWORTHY_SERVICE_ACCOUNT or the namespace's default]
@@ -160,6 +164,16 @@ pub(in crate::commands) fn run_workflows(
     let temp_dir = host::files::temporary_directory("run")
         .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
     let runner = args.runner(temp_dir.path())?;
+
+    // With any runner, some workflows of the catalog create pods from their parameter `image`.
+    let image = args.image();
+    let is_parameter = chosen.iter().any(|(workflow, overrides)| {
+        workflow.value["spec"]["config"]["image"]["default"].str() == image.name
+            && overrides.iter().all(|(name, _)| name != "image")
+    });
+    if is_parameter || matches!(args.runner_kind()?, RunnerKind::Cluster) {
+        image.warn_if_unpublished(console);
+    }
 
     let current_step = Mutex::new(String::new());
     let on_event = |event: RunEvent<'_>| {
@@ -266,13 +280,24 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String, is_coloured: bool
 
 impl RunArgs {
     /// Returns the Seaworthy image.
-    pub(in crate::commands) fn image(&self) -> &str {
-        &self.image
+    pub(in crate::commands) fn image(&self) -> Image {
+        Image::select(self.image.as_deref())
     }
 
     /// Returns the positional arguments: paths, or the names of catalog entries.
     pub(in crate::commands) fn files(&self) -> &[PathBuf] {
         &self.files.files
+    }
+
+    fn runner_kind(&self) -> Result<RunnerKind, Failure> {
+        match (self.runner, variable("SEAWORTHY_RUNNER")) {
+            (Some(kind), _) => Ok(kind),
+            (None, None) => Ok(RunnerKind::Process),
+            (None, Some(name)) => RunnerKind::from_str(&name, false).map_err(|_| {
+                Failure::usage(format!("invalid SEAWORTHY_RUNNER {name:?}"))
+                    .hint("use process, container or cluster")
+            }),
+        }
     }
 
     fn runner(&self, temp_dir: &Path) -> Result<Arc<dyn Runner>, Failure> {
@@ -292,17 +317,8 @@ impl RunArgs {
         host_env.extend(self.step_kubeconfig(temp_dir)?.map(|path| ("KUBECONFIG".to_owned(), path)));
 
         let temp_dir = temp_dir.to_owned();
-        let kind = match (self.runner, variable("SEAWORTHY_RUNNER")) {
-            (Some(kind), _) => kind,
-            (None, None) => RunnerKind::Process,
-            (None, Some(name)) => RunnerKind::from_str(&name, false).map_err(|_| {
-                Failure::usage(format!("invalid SEAWORTHY_RUNNER {name:?}"))
-                    .hint("use process, container or cluster")
-            })?,
-        };
-        let pull_secrets = variable("SEAWORTHY_IMAGE_PULL_SECRETS").unwrap_or_default();
         let step_image = variable("SEAWORTHY_STEP_IMAGE").unwrap_or_else(|| DEFAULT_STEP_IMAGE.to_owned());
-        let runner: Arc<dyn Runner> = match kind {
+        let runner: Arc<dyn Runner> = match self.runner_kind()? {
             RunnerKind::Process => Arc::new(ProcessRunner::new(temp_dir, host_env).map_err(usage)?),
             RunnerKind::Container => {
                 Arc::new(ContainerRunner::new(temp_dir, host_env, step_image).map_err(usage)?)
@@ -315,18 +331,13 @@ impl RunArgs {
             RunnerKind::Cluster => Arc::new(ClusterRunner {
                 client_config: self.client_config(RUNNER_REQUEST_TIMEOUT),
                 namespace: self.namespace.clone(),
-                image: self.image.clone(),
+                image: self.image().name,
                 step_image,
                 service_account: self
                     .service_account
                     .clone()
                     .or_else(|| variable("SEAWORTHY_SERVICE_ACCOUNT")),
-                pull_secrets: pull_secrets
-                    .split(',')
-                    .map(str::trim)
-                    .filter(|name| !name.is_empty())
-                    .map(str::to_owned)
-                    .collect(),
+                pull_secrets: image::pull_secrets(),
                 job_records: std::env::var_os(JOB_RECORDS_VARIABLE).map(PathBuf::from),
                 runtime: crate::runtime::handle().clone(),
                 opened: Mutex::default(),

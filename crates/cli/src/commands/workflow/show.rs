@@ -2,6 +2,7 @@
 
 use super::{ChoiceArgs, FilesArgs};
 use crate::outcome::CommandOutput;
+use crate::short_help::Brief;
 use clap::Args;
 use object::{Value, yaml};
 use pipeline::failure::Failure;
@@ -30,6 +31,7 @@ pub(super) struct ShowArgs {
 
     /// Print the whole workflow as YAML, with its templates expanded
     #[arg(long)]
+    #[arg(brief = "Print YAML, with the templates expanded")]
     yaml: bool,
 }
 

@@ -96,7 +96,7 @@ fn a_changed_mask_or_an_unsafe_refresh_is_refused_before_any_write() {
         ("{claim: shop/*, mask: 'true', patterns: {id: C}}", "--data-from prod", json!([]), "pass --refresh"),
         ("", refresh, json!([]), "with unmasked ones"),
         ("", "--refresh", json!([]), "no data to copy again"),
-        (same, refresh, json!([]), "it is not in the copy"),
+        (same, refresh, json!([]), "it is not in the archive"),
         (same, refresh, operator, "its controller would create it again"),
     ] {
         let pod = json!({

@@ -44,7 +44,7 @@ const LISTED_MAX: usize = 5;
 
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "--include {pattern} matches no custom resource of the copy; expected KIND/NAMESPACE/NAME, or KIND/NAME without a namespace"
+    "--include {pattern} matches no custom resource of the archive; expected KIND/NAMESPACE/NAME, or KIND/NAME without a namespace"
 )]
 pub struct UnmatchedInclude {
     pattern: String,

@@ -141,7 +141,7 @@ pub enum LoadError {
     UnknownTarget(#[source] Box<RequestError>),
     /// The target is the cluster from which the copy was taken.
     #[error(
-        "cannot load a copy into the cluster that it was taken from; select another cluster with --context"
+        "cannot load an archive into the cluster that it was taken from; select another cluster with --context"
     )]
     SameCluster,
     #[error(transparent)]

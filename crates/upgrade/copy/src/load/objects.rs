@@ -209,7 +209,7 @@ pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> 
             Some("objects that controllers recreate")
         }
         "pods" | "replicasets.apps" if owner.is_some_and(|_| !has_owner(view, object)) => {
-            Some("objects whose owner is not in the copy")
+            Some("objects whose owner is not in the archive")
         }
         _ => None,
     }

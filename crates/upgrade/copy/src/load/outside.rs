@@ -188,7 +188,7 @@ pub(crate) fn findings(calls: &[OutsideCall], is_blocking: bool) -> Vec<Finding>
             Some(reason) => {
                 title.push_str(&format!("; --block-egress may not prevent that, because {reason}"))
             }
-            None => remedy.push_str(", or load the copy with --block-egress"),
+            None => remedy.push_str(", or load the archive with --block-egress"),
         }
 
         Finding::new(codes::COPY_CALLS_OUTSIDE, Outcome::Warn, caller.clone(), title)

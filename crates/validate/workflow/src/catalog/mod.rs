@@ -89,7 +89,8 @@ impl Entry {
     /// Returns the entry's YAML with a reference to the Seaworthy image, for its own container and for its test pods. The
     /// digest in the source is a placeholder.
     pub fn text_with_image(&self, image: &str) -> String {
-        let text = self.text.replace(r#"default: "seaworthy:0.1.0""#, &format!("default: {image:?}"));
+        let in_source = concat!("default: \"seaworthy:", env!("CARGO_PKG_VERSION"), "\"");
+        let text = self.text.replace(in_source, &format!("default: {image:?}"));
         let line = |line: &str| {
             let head = line.split_once("image: seaworthy@sha256:").map(|(head, _)| head);
             head.map_or_else(|| format!("{line}\n"), |head| format!("{head}image: {image}\n"))

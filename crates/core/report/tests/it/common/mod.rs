@@ -90,7 +90,11 @@ pub fn whole() -> Report {
         .problems
         .push(Problem::new(ProblemKind::CouldNotLook, "archive ends early").hint("take the copy again"));
     draft.next.push("seaworthy replay k8s-129795:7".to_owned());
-    draft.conclude()
+
+    // The golden files stay the same in each release.
+    let mut report = draft.conclude();
+    report.tool.version = "1.2.3".to_owned();
+    report
 }
 
 fn withstand() -> Chapter {

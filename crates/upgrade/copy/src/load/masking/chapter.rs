@@ -41,7 +41,7 @@ impl Untested {
             }
             Self::EarlierData => (
                 "the PVC already existed, and only the new dump was searched",
-                "if it may hold original values, delete the PVC and its workload, and load the copy again",
+                "if it may hold original values, delete the PVC and its workload, and load the archive again",
             ),
         };
 

@@ -13,13 +13,13 @@ pub enum SelectionError {
     NoSource(String),
     #[error("--data-from has nothing to copy, because {0}")]
     NothingSelected(&'static str),
-    #[error("no PVC of the copy matches {0} in the --data file")]
+    #[error("no PVC of the archive matches {0} in the --data file")]
     NoMatch(String),
-    #[error("context {0} is not the cluster that the copy was taken from; name that one with --data-from")]
+    #[error("context {0} is not the cluster that the archive was taken from; name that one with --data-from")]
     OtherSource(String),
     #[error("copying the files of PVCs needs Kubernetes 1.30 or later in the target cluster, which runs {0}")]
     OldTarget(String),
-    #[error("PVC {0} no longer exists in the source cluster; take a new copy")]
+    #[error("PVC {0} no longer exists in the source cluster; take a new archive")]
     GoneFromSource(String),
     #[error("PVC {0} is a block device, which has no files; list only the other PVCs in a --data file")]
     Block(String),

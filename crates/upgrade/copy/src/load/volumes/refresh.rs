@@ -38,7 +38,7 @@ pub(super) fn paths_to_delete(
                 && original.full_name() == object.full_name()
                 && objects::skipped(copy, resource, original).is_none()
         });
-        let (resource, original) = in_copy.ok_or_else(|| refusal("it is not in the copy"))?;
+        let (resource, original) = in_copy.ok_or_else(|| refusal("it is not in the archive"))?;
         paths.push(object_path(resource, original));
     }
     Ok(paths)

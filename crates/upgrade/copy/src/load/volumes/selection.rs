@@ -227,7 +227,7 @@ fn wanted(
         let reason = if data.is_from_file {
             "the --data file has no entry without `dump`"
         } else {
-            "the copy has no PVCs"
+            "the archive has no PVCs"
         };
         return Err(SelectionError::NothingSelected(reason));
     }
