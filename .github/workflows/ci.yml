@@ -11,6 +11,10 @@ on:
         description: Run the tests at full size instead of the usual suite
         type: boolean
         default: false
+      linux-only:
+        description: Skip the jobs on macOS
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -55,7 +59,7 @@ jobs:
 
   # These jobs also show that `cargo test` needs neither root nor installed servers.
   macos:
-    if: ${{ !inputs.sweeps }}
+    if: ${{ !inputs.sweeps && !inputs.linux-only }}
     strategy:
       fail-fast: false
       matrix:

@@ -1,10 +1,10 @@
-# Publishes the tarballs, the krew manifest, the image and the Helm chart of a tag. docs/project/releasing.md lists the
-# settings that the repository needs.
+# Publishes the release of a tag. Started by hand, it is a dry run that publishes nothing. See docs/project/releasing.md.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -14,50 +14,50 @@ concurrency:
 
 env:
   CARGO_TERM_COLOR: always
+  REGISTRY_HOST: ${{ vars.REGISTRY_HOST || 'ghcr.io' }}
 
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 5
+    timeout-minutes: 20
+    outputs:
+      version: ${{ steps.check.outputs.version }}
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Check the tag and the settings
-        env:
-          REGISTRY_HOST: ${{ vars.REGISTRY_HOST }}
+      - uses: ./.github/setup
+      - name: Check the tag and the changelog
+        id: check
         run: |
-          : "${REGISTRY_HOST:?set the repository variable REGISTRY_HOST}"
-          version=${GITHUB_REF_NAME#v}
-          expect() { grep -qFx "$2" "$1" || { echo "::error file=$1::The tag needs the line: $2"; exit 1; }; }
-          expect Cargo.toml "version = \"$version\""
-          expect chart/Chart.yaml "version: $version"
-          expect chart/Chart.yaml "appVersion: $version"
+          version=$(cargo xtask dist --check "$GITHUB_REF")
+          echo "version=$version" >>"$GITHUB_OUTPUT"
 
   ci:
     needs: check
     uses: ./.github/workflows/ci.yml
-
-  weekly:
-    needs: check
-    uses: ./.github/workflows/weekly.yml
+    with:
+      linux-only: true
 
   build:
     needs: check
     strategy:
+      fail-fast: false
       matrix:
         # The container decides which glibc the Linux binaries need, and which packages go into the image.
         include:
-          - { runner: ubuntu-24.04, container: "rust:bookworm" }
-          - { runner: ubuntu-24.04-arm, container: "rust:bookworm" }
-          - { runner: macos-26, container: "" }
-          - { runner: macos-26-intel, container: "" }
+          - { artifact: required, runner: ubuntu-24.04, container: "rust:bookworm" }
+          - { artifact: optional-linux-arm, runner: ubuntu-24.04-arm, container: "rust:bookworm" }
+          - { artifact: optional-macos-arm, runner: macos-26, container: "" }
+          - { artifact: optional-macos-intel, runner: macos-26-intel, container: "" }
+    continue-on-error: ${{ matrix.artifact != 'required' }}
     runs-on: ${{ matrix.runner }}
     container: ${{ matrix.container }}
     timeout-minutes: 180
     env:
       # Otherwise the C libraries in the binary would need the runner's version of macOS.
       MACOSX_DEPLOYMENT_TARGET: "11.0"
+      SEAWORTHY_BUILD_COMMIT: ${{ github.sha }}
     defaults:
       run:
         shell: bash
@@ -73,10 +73,13 @@ jobs:
           apt-get update
           apt-get install --yes git openssh-client curl busybox-static libnss-wrapper
           apt-get upgrade --yes
-      - run: cargo xtask dist
-      - name: Run the binary from the tarball
+      - name: Build and package
         run: |
-          tar -xzf target/dist/seaworthy-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
+          owner=$(tr '[:upper:]' '[:lower:]' <<<"$GITHUB_REPOSITORY_OWNER")
+          SEAWORTHY_BUILD_IMAGE="$REGISTRY_HOST/$owner/seaworthy" cargo xtask dist
+      - name: Install the tarball and run the binary
+        run: |
+          sh target/dist/install.sh --url "file://$PWD/target/dist" --to "$RUNNER_TEMP"
           cd "$RUNNER_TEMP"
           ./seaworthy demo
       - name: Check that the binary needs at most glibc 2.35, as the manual says
@@ -87,11 +90,15 @@ jobs:
           test "$minor" -le 35
       - uses: actions/upload-artifact@v7
         with:
-          name: build-${{ matrix.runner }}
+          name: ${{ matrix.artifact }}
+          if-no-files-found: error
           path: target/dist/seaworthy-*
 
+  # A build uploads its files only after all its steps have passed. This job takes whatever is there, even if an optional
+  # build timed out, and fails without the required one.
   assemble:
-    needs: build
+    needs: [check, build]
+    if: ${{ !cancelled() && needs.check.result == 'success' }}
     runs-on: ubuntu-24.04
     container: rust:bookworm
     timeout-minutes: 30
@@ -105,10 +112,14 @@ jobs:
       - uses: ./.github/setup
       - uses: actions/download-artifact@v8
         with:
-          pattern: build-*
+          pattern: optional-*
           merge-multiple: true
           path: target/dist
-      - run: cargo xtask dist --krew-only --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+      - uses: actions/download-artifact@v8
+        with:
+          name: required
+          path: target/dist
+      - run: cargo xtask dist --assemble --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - name: Download the source of the packages in the image, as their licenses require
         run: |
           sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.sources
@@ -119,27 +130,36 @@ jobs:
       - uses: actions/upload-artifact@v7
         with:
           name: release
-          path: |
-            target/dist/seaworthy-*
-            target/dist/seaworthy.krew.yaml
+          path: target/dist
+          overwrite: true
 
   publish:
-    needs: [ci, weekly, assemble]
+    needs: [check, ci, assemble]
+    if: ${{ !cancelled() && needs.ci.result == 'success' && needs.assemble.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
+      attestations: write
       contents: write
+      id-token: write
       packages: write
     env:
-      REGISTRY_HOST: ${{ vars.REGISTRY_HOST }}
+      VERSION: ${{ needs.check.outputs.version }}
     steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
       - uses: actions/download-artifact@v8
         with:
           name: release
           path: release
+      - name: Check the files and combine the images
+        run: |
+          mv release/release-notes.md .
+          cat release-notes.md >>"$GITHUB_STEP_SUMMARY"
+          (cd release && sha256sum --check ./*.sha256)
+          helm lint "release/seaworthy-$VERSION.tgz"
+          podman manifest create seaworthy-list
+          for archive in release/*.oci.tar; do
+            podman manifest add seaworthy-list "oci-archive:$archive"
+          done
       - name: Log in to the registry
         env:
           REGISTRY_USER: ${{ secrets.REGISTRY_USER || github.actor }}
@@ -147,20 +167,33 @@ jobs:
         run: |
           podman login "$REGISTRY_HOST" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
           helm registry login "$REGISTRY_HOST" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
+
+      # A dry run ends here.
       - name: Push the image and the chart
+        id: push
+        if: github.event_name == 'push'
         run: |
           registry="$REGISTRY_HOST/${GITHUB_REPOSITORY_OWNER,,}"
-          version=${GITHUB_REF_NAME#v}
-          podman manifest create seaworthy-list
-          for archive in release/*.oci.tar; do
-            podman manifest add seaworthy-list "oci-archive:$archive"
-          done
-          podman manifest push --all seaworthy-list "docker://$registry/seaworthy:$version"
-          # The published chart uses the published image by default.
-          sed -i "s|^  registry: \"\"|  registry: \"$registry\"|" chart/values.yaml
-          helm package chart --destination release
-          helm push "release/seaworthy-$version.tgz" "oci://$registry/charts"
+          podman manifest push --all --digestfile digest seaworthy-list "docker://$registry/seaworthy:$VERSION"
+          helm push "release/seaworthy-$VERSION.tgz" "oci://$registry/charts"
+          echo "image=$registry/seaworthy" >>"$GITHUB_OUTPUT"
+          echo "digest=$(cat digest)" >>"$GITHUB_OUTPUT"
+      # Most of GitHub's plans have attestations only for public repositories.
+      - name: Attest the files
+        if: github.event_name == 'push' && !github.event.repository.private
+        uses: actions/attest@v4
+        with:
+          subject-path: release/*
+      - name: Attest the image
+        if: github.event_name == 'push' && !github.event.repository.private
+        uses: actions/attest@v4
+        with:
+          subject-name: ${{ steps.push.outputs.image }}
+          subject-digest: ${{ steps.push.outputs.digest }}
       - name: Create the release
+        if: github.event_name == 'push'
         env:
+          GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" release/* --verify-tag --notes-file docs/project/changelog.md
+          PRERELEASE: ${{ contains(needs.check.outputs.version, '-') }}
+        run: gh release create "v$VERSION" release/* --verify-tag --title "Seaworthy $VERSION" --notes-file release-notes.md --prerelease="$PRERELEASE"

@@ -6,7 +6,6 @@ on:
   schedule:
     - cron: "17 3 * * 1"
   workflow_dispatch:
-  workflow_call:
 
 permissions:
   contents: read

@@ -1,15 +1,22 @@
-//! `cargo xtask dist`: builds the release tarball, the container image and the krew manifest.
+//! `cargo xtask dist`: builds the files of a release.
 //!
 //! The output is reproducible: files are sorted by name, owned by root and dated with the commit time, and
 //! the binary contains no build paths. docs/project/releasing.md describes the release process.
 
+mod binary;
+mod chart;
+mod downloads;
+mod homebrew;
 mod image;
+mod installer;
 mod krew;
+mod notes;
 mod notices;
 mod system;
 mod tree;
 
 use crate::{Failure, root, steps};
+use downloads::Downloads;
 use object::Time;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,16 +25,35 @@ use tree::{Tree, digest, zipped};
 const USAGE: &str = "\
 usage: cargo xtask dist [OPTION]...
 
-Builds seaworthy for this machine's target, and writes a tarball with completions and man pages, its checksum and a
-krew manifest. On Linux it also writes a container image and the list of the image's source packages.
+Builds seaworthy for this machine's target, and writes a tarball with completions and man pages, its checksum, an
+installer and a krew manifest. On Linux it also writes a container image and the Helm chart.
 
-  --binary PATH    package this binary instead of building one
-  --out DIRECTORY  write to this directory [default: target/dist]
-  --url URL        the directory from which krew downloads the tarballs
-  --krew-only      only write the krew manifest, for the tarballs that are already in the directory";
+  --binary PATH     package a stripped copy of this binary instead of building one
+  --out DIRECTORY   write to this directory [default: target/dist]
+  --repository URL  the repository on GitHub; adds the home page, the release notes and a default for --url
+  --url URL         the directory from which users download the tarballs; adds the Homebrew formula
+  --assemble        package nothing, and write the other files for the tarballs that are already in the directory
+  --check REF       only check that a Git reference such as refs/tags/v1.2.3 and the changelog match the version";
+
+/// xtask has the version of the workspace.
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+const SUMMARY: &str = "Find what is broken and rehearse upgrades";
+
+#[derive(Default)]
+struct Options {
+    binary: Option<PathBuf>,
+    out: PathBuf,
+    repository: Option<String>,
+    url: Option<String>,
+    is_assemble_only: bool,
+    reference_to_check: Option<String>,
+}
 
 struct Release {
     version: String,
+    /// The image that the binary uses by default, without the tag, which is the version.
+    image_repository: String,
     /// The Rust target triple.
     target: String,
     /// The commit, with `-dirty` if there are uncommitted changes.
@@ -44,42 +70,95 @@ impl Release {
 }
 
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let mut binary = None;
-    let mut url = None;
-    let mut out = root().join("target/dist");
-    let mut is_krew_only = false;
+    let options = parse(arguments)?;
+    if let Some(reference) = &options.reference_to_check {
+        check_tag(reference, VERSION)?;
+        notes::top_section(&read_text(&root().join(notes::CHANGELOG))?, VERSION)?;
+        println!("{VERSION}");
+        return Ok(());
+    }
+
+    if options.is_assemble_only {
+        return assemble(VERSION, &options);
+    }
+    let release = package(options.binary.as_deref(), &options.out)?;
+    assemble(&release.version, &options)
+}
+
+fn parse(arguments: &[String]) -> Result<Options, Failure> {
+    let mut options = Options { out: root().join("target/dist"), ..Options::default() };
 
     let usage = || Failure::new(USAGE, "");
     let mut arguments = arguments.iter().map(String::as_str);
     while let Some(argument) = arguments.next() {
         match argument {
-            "--binary" => binary = Some(Path::new(arguments.next().ok_or_else(usage)?)),
-            "--out" => out = arguments.next().ok_or_else(usage)?.into(),
-            "--url" => url = Some(arguments.next().ok_or_else(usage)?),
-            "--krew-only" => is_krew_only = true,
+            "--binary" => options.binary = Some(arguments.next().ok_or_else(usage)?.into()),
+            "--out" => options.out = arguments.next().ok_or_else(usage)?.into(),
+            "--repository" => options.repository = Some(parse_url(arguments.next().ok_or_else(usage)?)?),
+            "--url" => options.url = Some(parse_url(arguments.next().ok_or_else(usage)?)?),
+            "--assemble" | "--krew-only" => options.is_assemble_only = true,
+            "--check" => options.reference_to_check = Some(arguments.next().ok_or_else(usage)?.into()),
             _ => return Err(usage()),
         }
     }
-    if is_krew_only && binary.is_some() {
-        return Err(Failure::new("--krew-only packages no binary", "remove --binary"));
-    }
 
-    // xtask has the version of the workspace.
-    let version =
-        if is_krew_only { env!("CARGO_PKG_VERSION").to_owned() } else { package(binary, &out)?.version };
-    write(&out.join("seaworthy.krew.yaml"), krew::manifest(&version, &out, url)?.as_bytes())
+    if options.is_assemble_only && options.binary.is_some() {
+        return Err(Failure::new("--assemble packages no binary", "remove --binary"));
+    }
+    Ok(options)
 }
 
-/// Writes the files of this machine's target to `out`. Without a `binary`, it builds one.
-fn package(binary: Option<&Path>, out: &Path) -> Result<Release, Failure> {
-    std::fs::create_dir_all(out).map_err(|error| unwritable(out, &error))?;
-    let binary = match binary {
-        Some(path) => path.canonicalize().map_err(|error| unreadable(path, &error))?,
-        None => split_debug_info(&build(&out.join("build"))?, out)?,
-    };
+/// Removes a trailing slash, and rejects characters that would need escaping in a string of the shell or of Ruby.
+fn parse_url(text: &str) -> Result<String, Failure> {
+    let is_plain = text.chars().all(|letter| letter.is_ascii_alphanumeric() || ":/.-_~%+[]".contains(letter));
+    if !is_plain || !text.contains("://") {
+        let help = "write it as https://HOST/PATH, and percent-encode special characters";
+        return Err(Failure::new(format!("{text:?} is not the URL of a directory"), help));
+    }
+    Ok(text.trim_end_matches('/').to_owned())
+}
 
-    let release = describe(&binary)?;
+/// Rejects a tag of another version. A dry run may start from any branch.
+fn check_tag(reference: &str, version: &str) -> Result<(), Failure> {
+    if reference.starts_with("refs/heads/") || reference == format!("refs/tags/v{version}") {
+        return Ok(());
+    }
+    let message = format!("{reference} is not refs/tags/v{version}");
+    Err(Failure::new(message, "change the tag, or the version in Cargo.toml"))
+}
+
+/// Writes the files that cover all platforms.
+fn assemble(version: &str, options: &Options) -> Result<(), Failure> {
+    let out = &options.out;
+    let downloads = Downloads::find(version, options)?;
+
+    write_with_checksum(out, "install.sh", installer::script(&downloads).as_bytes())?;
+    write(&out.join("seaworthy.krew.yaml"), krew::manifest(&downloads).as_bytes())?;
+    if downloads.base_url.is_some() {
+        write(&out.join("seaworthy.rb"), homebrew::formula(&downloads).as_bytes())?;
+    }
+
+    if let Some(repository) = &options.repository {
+        let changelog = read_text(&root().join(notes::CHANGELOG))?;
+        write(&out.join("release-notes.md"), notes::render(&changelog, repository, &downloads)?.as_bytes())?;
+    }
+    Ok(())
+}
+
+/// Writes the files of this machine's target to `out`. Without a `prebuilt` binary, it builds one.
+fn package(prebuilt: Option<&Path>, out: &Path) -> Result<Release, Failure> {
+    let original = match prebuilt {
+        Some(path) => path.canonicalize().map_err(|error| unreadable(path, &error))?,
+        None => binary::build(&out.join("build"))?,
+    };
+    let release = binary::describe(&original)?;
     let name = release.name();
+
+    let staging = out.join("stripped");
+    std::fs::create_dir_all(&staging).map_err(|error| unwritable(&staging, &error))?;
+    let binary = staging.join("seaworthy");
+    binary::strip(&original, &binary, &out.join(format!("{name}.debug")))?;
+
     let documents = [
         ("LICENSE", read(&root().join("LICENSE"))?),
         ("README.md", read(&root().join("README.md"))?),
@@ -94,83 +173,12 @@ fn package(binary: Option<&Path>, out: &Path) -> Result<Release, Failure> {
 
         let image = image::archive(&release, read(&binary)?, &documents, system.files)?;
         write_with_checksum(out, &format!("{name}.oci.tar"), &image)?;
+        write_with_checksum(out, &format!("seaworthy-{}.tgz", release.version), &chart::archive(&release)?)?;
     }
+
+    drop(std::fs::remove_file(&binary));
+    drop(std::fs::remove_dir(&staging));
     Ok(release)
-}
-
-/// Builds the binary with source paths remapped to `cargo/` and `seaworthy/`. It has its own target
-/// directory, because these flags would invalidate other builds.
-fn build(directory: &Path) -> Result<PathBuf, Failure> {
-    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let home = home.ok_or_else(|| Failure::new("cannot find cargo's home directory", "set CARGO_HOME"))?;
-
-    let renamed = [(home, "cargo"), (root(), "seaworthy")]
-        .map(|(directory, name)| format!("--remap-path-prefix={}={name}", directory.display()));
-
-    let mut command = steps::cargo(&["build", "--profile", "dist", "--locked", "--package", "seaworthy"]);
-    // Flags from `--config` are added to those in .cargo/config.toml. The environment variables would
-    // override both.
-    command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
-    command.arg("--config").arg(format!("build.rustflags={renamed:?}")).arg("--target-dir").arg(directory);
-    steps::run(&mut command, "fix the errors above")?;
-    Ok(directory.join("dist/seaworthy"))
-}
-
-/// Moves the line tables of the `dist` profile to `seaworthy.debug` in `out`, and returns the binary without them.
-///
-/// The binary keeps its symbols. Backtraces have line numbers again if `seaworthy.debug` is put next to it.
-fn split_debug_info(binary: &Path, out: &Path) -> Result<PathBuf, Failure> {
-    let stripped = binary.with_file_name("seaworthy-stripped");
-    if cfg!(target_os = "macos") {
-        // Apple's linker leaves the line tables in the object files, so only the paths of those files are removed.
-        let mut strip = Command::new("strip");
-        steps::run(strip.args(["-S", "-o"]).args([&stripped, binary]), "xcode-select --install")?;
-        return Ok(stripped);
-    }
-
-    let debug = out.join("seaworthy.debug");
-    let help = "install binutils";
-    steps::run(Command::new("objcopy").arg("--only-keep-debug").args([binary, &debug]), help)?;
-    let link = format!("--add-gnu-debuglink={}", debug.display());
-    steps::run(Command::new("objcopy").args(["--strip-debug", &link]).args([binary, &stripped]), help)?;
-    Ok(stripped)
-}
-
-/// Reads the version from the binary, the target from rustc and the commit from git.
-fn describe(binary: &Path) -> Result<Release, Failure> {
-    let version = steps::capture(Command::new(binary).arg("--version"))?;
-    let rustc = steps::capture(Command::new("rustc").current_dir(root()).arg("-vV"))?;
-
-    let git = |arguments: &[&str]| {
-        steps::capture(
-            Command::new("git").current_dir(root()).args(["-c", "safe.directory=*"]).args(arguments),
-        )
-    };
-    let revision = git(&["describe", "--always", "--abbrev=40", "--exclude=*", "--dirty"])?;
-    if revision.trim().ends_with("-dirty") {
-        println!("    warning: the working tree has uncommitted changes");
-    }
-
-    let seconds = match std::env::var("SOURCE_DATE_EPOCH") {
-        Ok(seconds) => seconds,
-        Err(_) => git(&["log", "-1", "--format=%ct"])?,
-    };
-    let seconds = seconds.trim().parse().map_err(|_| {
-        Failure::new(format!("{seconds:?} is not a number of seconds since 1970"), "unset SOURCE_DATE_EPOCH")
-    })?;
-
-    let word = |text: &str, before: &str| {
-        let found =
-            text.lines().find_map(|line| line.strip_prefix(before)).map(|rest| rest.trim().to_owned());
-        found.ok_or_else(|| Failure::new(format!("{before:?} was not found in {text:?}"), ""))
-    };
-    Ok(Release {
-        version: word(&version, "seaworthy ")?,
-        target: word(&rustc, "host: ")?,
-        revision: revision.trim().to_owned(),
-        time: Time::from_unix_seconds(seconds),
-    })
 }
 
 /// Each shell, and the file name of its completion script.
@@ -216,6 +224,10 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(path).map_err(|error| unreadable(path, &error))
 }
 
+fn read_text(path: &Path) -> Result<String, Failure> {
+    std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))
+}
+
 fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     std::fs::write(path, bytes).map_err(|error| unwritable(path, &error))?;
     println!("    {}", path.display());
@@ -237,4 +249,25 @@ fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
         format!("{} could not be written: {error}", path.display()),
         "choose another directory with --out",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tag_must_match_the_version() {
+        assert!(check_tag("refs/tags/v1.2.3", "1.2.3").is_ok());
+        assert!(check_tag("refs/heads/main", "1.2.3").is_ok());
+        assert!(check_tag("refs/tags/v1.2.30", "1.2.3").is_err());
+        assert!(check_tag("v1.2.4", "1.2.3").is_err());
+    }
+
+    #[test]
+    fn urls_that_need_quoting_are_rejected() {
+        assert_eq!(parse_url("http://127.0.0.1:80/a%20b/").unwrap(), "http://127.0.0.1:80/a%20b");
+        for url in ["owner/name", "https://example.com/it's", "https://example.com/#top"] {
+            assert!(parse_url(url).is_err(), "{url}");
+        }
+    }
 }

@@ -137,7 +137,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "dist",
-        about: "build the release tarball, container image and krew manifest",
+        about: "build the release tarball, installer, container image and Helm chart (see --help)",
         run: dist::run,
     },
     Command {

@@ -5,7 +5,7 @@
 
 mod accessors;
 mod code;
-mod docs;
+pub(crate) mod docs;
 mod layers;
 mod manifests;
 mod repo;

@@ -66,7 +66,17 @@ pub(super) fn archive(
         "history": [{"created": created, "created_by": "cargo xtask dist"}],
     });
 
-    Ok(layout(&format!("seaworthy:{}", release.version), &config, layer)?.tar(release.time))
+    let name = format!("{}:{}", release.image_repository, release.version);
+    Ok(layout(&name, &config, layer)?.tar(release.time))
+}
+
+/// Returns the name under which containerd looks for the image of a pod.
+fn qualified(name: &str) -> String {
+    match name.split_once('/') {
+        Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => name.to_owned(),
+        Some(_) => format!("docker.io/{name}"),
+        None => format!("docker.io/library/{name}"),
+    }
 }
 
 /// Returns the files of an OCI layout that holds one image with one layer.
@@ -97,7 +107,7 @@ fn layout(name: &str, config: &Value, layer: Vec<u8>) -> Result<Tree, Failure> {
     // Podman takes the name from the first, containerd and Docker from the second.
     manifest["annotations"] = json!({
         "org.opencontainers.image.ref.name": name,
-        "io.containerd.image.name": format!("docker.io/library/{name}"),
+        "io.containerd.image.name": qualified(name),
     });
     let index = json!({
         "schemaVersion": 2,
@@ -129,4 +139,18 @@ fn authorities() -> String {
         format!("-----BEGIN CERTIFICATE-----\n{}-----END CERTIFICATE-----\n", lines.collect::<String>())
     };
     webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter().map(|certificate| pem(certificate)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_without_a_registry_get_the_default_one() {
+        assert_eq!(qualified("seaworthy:1.2.3"), "docker.io/library/seaworthy:1.2.3");
+        assert_eq!(qualified("team/seaworthy:1.2.3"), "docker.io/team/seaworthy:1.2.3");
+        for name in ["example.com/team/seaworthy:1", "registry:5000/seaworthy:1", "localhost/seaworthy:1"] {
+            assert_eq!(qualified(name), name);
+        }
+    }
 }

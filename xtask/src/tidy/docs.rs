@@ -60,7 +60,7 @@ fn anchors(page: &str) -> impl Iterator<Item = String> {
 }
 
 /// Resolves the link `target` in the file `from` to a path relative to the root.
-fn resolve(from: &str, target: &str) -> String {
+pub(crate) fn resolve(from: &str, target: &str) -> String {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
     for part in target.split('/') {

@@ -1,7 +1,9 @@
 //! Tests the tarball and the image that `cargo xtask dist` builds, outside the checkout.
 
+mod installer;
+
 use crate::external::git::{GitServers, TOKEN};
-use crate::external::tools::debian_program;
+use crate::external::tools::{conda_program, debian_program};
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -44,9 +46,7 @@ fn succeed(command: &mut Command) {
 /// Packages the binary under test into a new directory.
 fn pack(mut xtask: Command, directory: &Path) {
     std::fs::create_dir(directory).expect("a new directory");
-    // Compressing the debug information would take longer than the rest of the test.
-    tool(directory, &["strip", "-o", "seaworthy", testkit::binary("seaworthy")]);
-    succeed(xtask.args(["dist", "--out"]).arg(directory).arg("--binary").arg(directory.join("seaworthy")));
+    succeed(xtask.args(["dist", "--out"]).arg(directory).arg("--binary").arg(testkit::binary("seaworthy")));
 }
 
 /// Returns the files of a directory whose names end with `suffix`.
@@ -81,6 +81,20 @@ fn a_release_is_complete_and_runs_without_the_checkout() {
         scope.spawn(|| from_the_image(&test_dir, &image));
     });
     with_tools(|| clones_and_filters_as_any_user(&test_dir));
+    with_tools(|| the_chart_and_the_image_match_the_binary(&release, &image));
+}
+
+fn the_chart_and_the_image_match_the_binary(release: &Path, image: &Path) -> Result<(), Unavailable> {
+    let version = tool(release, &[testkit::binary("seaworthy"), "version"]);
+    let name = version.split_whitespace().skip_while(|word| *word != "image:").nth(1).expect("an image");
+
+    let index = tool(release, &["tar", "-xOf", &image.display().to_string(), "index.json"]);
+    assert!(index.contains(&format!("\"{name}\"")), "{index}");
+
+    let helm = conda_program("helm", "kubernetes-helm")?.display().to_string();
+    let rendered = tool(release, &[&helm, "template", &format!("seaworthy-{VERSION}.tgz")]);
+    assert!(rendered.replace('"', "").contains(&format!("image: {name}\n")), "{rendered}");
+    Ok(())
 }
 
 #[test]
@@ -144,6 +158,27 @@ fn the_krew_manifest_has_a_platform_for_each_tarball() {
     }
 }
 
+#[test]
+#[ignore = "needs packaging tools"]
+fn a_partial_release_names_only_the_platforms_that_were_built() {
+    let Some(mut xtask) = xtask() else { return };
+    let release = TestDir::new();
+    let tarball = format!("seaworthy-{VERSION}-x86_64-unknown-linux-gnu.tar.gz");
+    release.write(&tarball, "content");
+
+    let repository = "https://example.com/team/seaworthy";
+    succeed(xtask.args(["dist", "--assemble", "--repository", repository, "--out"]).arg(release.path()));
+    assert_eq!(krew_manifest(release.path())["spec"]["homepage"].str(), repository);
+
+    let checksum = tool(release.path(), &["sha256sum", &tarball]);
+    for file in ["install.sh", "seaworthy.rb", "seaworthy.krew.yaml", "release-notes.md"] {
+        let text = std::fs::read_to_string(release.path().join(file)).expect(file);
+        assert!(text.contains(&format!("{repository}/releases/download/v{VERSION}")), "{text}");
+        assert!(text.contains(&checksum[..64]), "{text}");
+        assert!(!text.contains("aarch64") && !text.contains("darwin"), "{text}");
+    }
+}
+
 fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
     let here = test_dir.path().join("unpacked");
     std::fs::create_dir(&here).expect("a folder");
@@ -154,6 +189,7 @@ fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
         assert!(here.join(file).is_file(), "{file} is missing");
     }
 
+    assert!(!tool(&here, &["readelf", "--sections", "seaworthy"]).contains(".symtab"));
     assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("13 of 13 injected problems"));
     assert!(tool(&here, &["env", "-i", "./seaworthy", "explain", "OOMKilled"]).contains("How to fix:"));
 
