@@ -72,10 +72,9 @@ fn the_readme_states_how_many_recordings_match() {
 
     let readme = read_page("README.md").replace('\n', " ");
     for claim in [
-        format!(" {total} scenarios "),
-        format!(" {} seeds", SEEDS.len()),
-        format!(" {} match without fast paths", matching(Mode::Exact)),
-        format!(" {} match with them", matching(Mode::FastPaths)),
+        format!(" {total} recordings "),
+        format!(" {} match in its exact mode", matching(Mode::Exact)),
+        format!(" {} match, and most of the others", matching(Mode::FastPaths)),
     ] {
         assert!(readme.contains(&claim), "README.md must say {claim:?}");
     }
