@@ -157,11 +157,22 @@ fn usage_error(mut error: clap::Error) -> Failure {
         // clap would suggest `up`, which starts a simulated cluster.
         error.insert(ContextKind::SuggestedSubcommand, ContextValue::String("trial".to_owned()));
     }
+
+    let owner = match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => owner_hint(flag),
+        _ => None,
+    };
+    if owner.is_some() {
+        // The usage would repeat the suggestion.
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
+    }
+
     let usage = error.remove(ContextKind::Usage).map(|usage| usage.to_string());
     let text = error.render().to_string();
     let lines = text.trim_start_matches("error: ").lines().filter(|line| !line.is_empty());
     let mut message = Vec::new();
-    let mut hints = Vec::new();
+    let mut hints = Vec::from_iter(owner);
     for line in lines.filter(|line| !line.starts_with("For more information")) {
         match line.strip_prefix("  tip: ") {
             // clap suggests `--` for every unknown flag of a command that has positional arguments.
@@ -178,6 +189,16 @@ fn usage_error(mut error: clap::Error) -> Failure {
     }
     hints.extend(usage.map(|usage| usage.replacen("Usage:", "usage:", 1)));
     Failure::usage(message.join("\n")).with_hints(hints).hint("add --help to see all options and examples")
+}
+
+/// Names the command of a flag that changes a cluster, since `trial` has all the others of `check` and `rehearse`.
+fn owner_hint(flag: &str) -> Option<String> {
+    let owner = match flag {
+        "--probe" | "--active" => "check",
+        "--live" => "rehearse",
+        _ => return None,
+    };
+    Some(format!("{flag} writes to the cluster, and only `seaworthy {owner}` has it"))
 }
 
 /// Returns whether a command with this name, at any depth, is internal.

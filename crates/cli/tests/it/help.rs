@@ -309,6 +309,14 @@ fn a_misspelled_format_is_a_path_with_a_warning() {
 }
 
 #[test]
+fn a_flag_that_writes_to_the_cluster_leads_to_its_command() {
+    let stderr = cli().run(["trial", "--probe"]).stderr;
+    assert!(stderr.contains("`seaworthy check`") && !stderr.contains("--prometheus"), "{stderr}");
+
+    assert!(cli().run(["trial", "--promethes"]).stderr.contains("--prometheus"));
+}
+
+#[test]
 fn upgrade_suggests_trial() {
     let ran = cli().run(["upgrade"]);
     ran.exits(2);

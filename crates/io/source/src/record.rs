@@ -111,7 +111,7 @@ pub enum RecordError {
     #[error(transparent)]
     Malformed(#[from] serde_json::Error),
     #[error(
-        "the saved copy of the cluster has a newer format (version {format}) than Seaworthy supports (up to \
+        "the archive has a newer format (version {format}) than Seaworthy supports (up to \
          {}); upgrade Seaworthy",
         RECORD_FORMAT
     )]

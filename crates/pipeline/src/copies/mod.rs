@@ -207,8 +207,5 @@ fn write<'a>(
 fn announce(draft: &mut Draft, archive: &Path) {
     draft.headline = Headline::default().passed(format!("Wrote {}", archive.display()));
     let archive = files::quoted(archive);
-    draft.next = vec![
-        format!("seaworthy check -f {archive}"),
-        format!("seaworthy rehearse --to VERSION --controllers model -f {archive}"),
-    ];
+    draft.next = vec![format!("seaworthy check -f {archive}"), format!("seaworthy trial -f {archive}")];
 }

@@ -57,7 +57,7 @@ impl WrittenArchive {
 impl Renamed {
     /// Returns the chapter that counts the replacements and lists the names that could not be replaced.
     pub fn chapter(&self, names: &NameMap, written: &WrittenArchive) -> Chapter {
-        let mut chapter = written.chapter("Renamed copy");
+        let mut chapter = written.chapter("Renamed archive");
         let mut table = Table::new("Names", ["from", "to", "replacements"]);
         for (name, &count) in names.names().iter().zip(&self.counts) {
             let count = if count == 0 { "0 (not found)".to_owned() } else { count.to_string() };
@@ -80,7 +80,7 @@ impl Renamed {
 impl Anonymised {
     /// Returns the chapter that counts the pseudonyms and lists what was removed or kept.
     pub fn chapter(&self, written: &WrittenArchive) -> Chapter {
-        let mut chapter = written.chapter("Anonymized copy");
+        let mut chapter = written.chapter("Anonymized archive");
         chapter.prose.push(format!(
             "Replaced {} with pseudonyms, and verified that none remains in the archive.",
             plural(self.replaced, "word")
