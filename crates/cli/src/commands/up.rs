@@ -58,7 +58,9 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
-    /// The number of nodes to create [default: the nodes in the manifests or scenario file, or 3]
+    /// The number of nodes to create [default: the nodes of a dump or of the scenario file, or 3]
+    ///
+    /// A Node in the manifests gets a kubelet only if it was exported from a cluster, and so has a UID.
     #[arg(long, value_name = "N", help_heading = "Cluster")]
     #[arg(brief = "The number of nodes")]
     nodes: Option<usize>,
