@@ -20,6 +20,7 @@ global:
   imageRegistry: ""
 image:
   registry: ""
+  # The default registry does not apply to a repository that contains a slash.
   repository: seaworthy
   # Defaults to the chart's appVersion. A digest takes precedence over the tag.
   tag: ""

@@ -103,9 +103,13 @@ metadata:
   labels: {{- include "seaworthy.labels" . | nindent 4 }}
 {{- end }}
 
+{{/* A repository with a path, such as registry.example/seaworthy, is the user's own and is not in the release's registry. */}}
 {{- define "seaworthy.image" -}}
 {{- with .Values.image -}}
-{{ with ($.Values.global | default dict).imageRegistry | default .registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- $registry := .registry | default "" -}}
+{{- $isDefault := eq $registry (index $.Chart.Annotations "seaworthy.dev/default-registry") -}}
+{{- if and $isDefault (contains "/" .repository) }}{{ $registry = "" }}{{ end -}}
+{{ with ($.Values.global | default dict).imageRegistry | default $registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -20,7 +20,7 @@ pub(super) fn archive(release: &Release) -> Result<Vec<u8>, Failure> {
             let name = path.strip_prefix(&chart).expect("it is in the chart").display().to_string();
             let text = read_text(&path)?;
             let text = match name.as_str() {
-                "Chart.yaml" => with_version(&text, &release.version)?,
+                "Chart.yaml" => with_release(&text, &release.version, &release.image_repository)?,
                 "values.yaml" => with_image(&text, &release.image_repository)?,
                 _ => text,
             };
@@ -31,14 +31,20 @@ pub(super) fn archive(release: &Release) -> Result<Vec<u8>, Failure> {
     zipped(&tree.tar(release.time))
 }
 
-fn with_version(chart: &str, version: &str) -> Result<String, Failure> {
-    set(&set(chart, "version:", version)?, "appVersion:", version)
+fn with_release(chart: &str, version: &str, image_repository: &str) -> Result<String, Failure> {
+    let (registry, _) = split_image(image_repository);
+    let chart = set(chart, "  seaworthy.dev/default-registry:", registry)?;
+    set(&set(&chart, "version:", version)?, "appVersion:", version)
+}
+
+fn with_image(values: &str, image_repository: &str) -> Result<String, Failure> {
+    let (registry, repository) = split_image(image_repository);
+    set(&set(values, "  registry:", registry)?, "  repository:", repository)
 }
 
 /// The owner goes into `registry`, so that a user's `image.registry` means the same as with the chart of a clone.
-fn with_image(values: &str, image_repository: &str) -> Result<String, Failure> {
-    let (registry, repository) = image_repository.rsplit_once('/').unwrap_or(("", image_repository));
-    set(&set(values, "  registry:", registry)?, "  repository:", repository)
+fn split_image(image_repository: &str) -> (&str, &str) {
+    image_repository.rsplit_once('/').unwrap_or(("", image_repository))
 }
 
 /// Replaces the value of the only line that starts with `key`. It edits the text to keep the comments, which
@@ -66,11 +72,15 @@ mod tests {
     #[test]
     fn the_default_image_is_that_of_the_binary() {
         let values = read_text(&root().join("chart/values.yaml")).unwrap();
+        let chart = read_text(&root().join("chart/Chart.yaml")).unwrap();
         for (image, registry) in [("example.com:5000/team/checker", "example.com:5000/team"), ("checker", "")]
         {
             let edited = object::yaml::parse(&with_image(&values, image).unwrap()).unwrap();
             assert_eq!(edited["image"]["registry"].str(), registry);
             assert_eq!(edited["image"]["repository"].str(), "checker");
+
+            let edited = object::yaml::parse(&with_release(&chart, "1.2.3", image).unwrap()).unwrap();
+            assert_eq!(edited["annotations"]["seaworthy.dev/default-registry"].str(), registry);
         }
     }
 

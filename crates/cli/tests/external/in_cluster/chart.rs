@@ -197,6 +197,33 @@ fn rule_files_and_api_groups_reach_the_pod_and_the_role() {
 
 #[test]
 #[ignore = "needs real servers"]
+fn the_registry_of_a_release_is_not_added_to_the_users_own_repository() {
+    with_tools(|| {
+        let cli = cli();
+        let packaged = cli.directory().join("packaged");
+        assert!(Command::new("cp").args(["-R", CHART.as_str()]).arg(&packaged).status().unwrap().success());
+        for name in ["Chart.yaml", "values.yaml"] {
+            let path = packaged.join(name);
+            let text = std::fs::read_to_string(&path).unwrap();
+            std::fs::write(&path, text.replace("registry: \"\"", "registry: public.example/owner")).unwrap();
+        }
+
+        for (values, expected) in [
+            ("", "public.example/owner/seaworthy"),
+            ("image.registry=own.example", "own.example/seaworthy"),
+            ("image.repository=own.example/seaworthy", "own.example/seaworthy"),
+            ("image.registry=own.example,image.repository=team/checker", "own.example/team/checker"),
+        ] {
+            let words = ["template", "./packaged", "--kube-version=1.36.0", "--set", values];
+            let text = helm(&cli, &words)?.unwrap();
+            assert!(text.contains(&format!("image: \"{expected}:")), "{values}: {text}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs real servers"]
 fn the_usual_values_take_effect() {
     with_tools(|| {
         let values = "mode=serve,nameOverride=health,fullnameOverride=hc,commonLabels.team=sre,image.registry=own.example,\
