@@ -10,7 +10,7 @@ const FACTOR: f64 = 2.0;
 /// A range is too wide if its width exceeds both this number of seconds and `FACTOR` times the measured duration.
 const WIDTH_ALWAYS_ALLOWED: f64 = 60.0;
 /// A client that polls once a second cannot tell a shorter outage from a slow response.
-const SHORTEST_OUTAGE: Duration = Duration::from_secs(2);
+pub const SHORTEST_OUTAGE: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub struct Comparison {

@@ -2,7 +2,7 @@
 
 mod canary;
 
-use super::comparison::Comparison;
+use super::comparison::{Comparison, SHORTEST_OUTAGE};
 use super::in_place::{assert_version, device_class};
 use super::json::{full_name, items};
 use super::outcome::{self, Names, RunningPods, condition, names, owner_kind};
@@ -90,8 +90,14 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             [stopped, resumed].into_iter().flat_map(|chapter| chapter.with_code("UPGRADE_SERVICE_SILENT"));
         let reported: Names =
             outages.flat_map(|finding| items(&finding["affected"])).map(full_name).collect();
-        let down = downtimes.iter().filter(|(_, downtime)| !downtime.outages.is_empty());
-        let down = down.map(|(service, _)| service.clone()).collect();
+
+        let mut down = Names::new();
+        for (service, downtime) in &downtimes {
+            println!("{service}: {downtime:.1?}");
+            if downtime.is_still_down || downtime.outages.iter().any(|outage| *outage >= SHORTEST_OUTAGE) {
+                down.insert(service.clone());
+            }
+        }
         comparison.objects(
             "Services with an outage",
             &reported,
