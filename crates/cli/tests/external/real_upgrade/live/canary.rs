@@ -2,7 +2,7 @@
 
 use crate::external::cluster_workflows::build_image;
 use crate::external::real_cluster::{CONTEXT, RealCluster, succeed};
-use crate::external::real_upgrade::json::items;
+use crate::external::real_upgrade::json::{full_name, items};
 use crate::external::real_upgrade::outcome::{self, names};
 use crate::external::real_upgrade::prediction::Report;
 use crate::external::real_upgrade::traffic;
@@ -88,13 +88,23 @@ fn run_live(cluster: &RealCluster, name: &str, plan: &Value, arguments: &[&str])
     report
 }
 
+/// The only pod of `reports` may run on the drained node, in which case its short outage is real.
+fn is_eviction_of_reports(finding: &Value) -> bool {
+    finding["code"] == "UPGRADE_WORKLOAD_DOWN"
+        && finding["outcome"] == "warn"
+        && full_name(&finding["object"]) == "default/reports"
+        && items(&finding["affected"]).iter().all(|object| full_name(object) == "default/reports")
+}
+
 fn assert_prices_are_caught(cluster: &RealCluster, report: &Report) {
     let upgrade = report.upgrade();
     assert_eq!(upgrade.headline(), "stopped at step 3 of 4");
     assert_eq!(upgrade.objects("UPGRADE_CANARY_FAILED"), ["default/prices".to_owned()].into());
     assert!(upgrade.mentions("CreateContainerError"));
-    assert_eq!(upgrade.findings().filter(|finding| finding["caused_by"].is_null()).count(), 1, "one cause");
     assert_eq!(upgrade.with_code("UPGRADE_SERVICE_SILENT").count(), 0);
+
+    let causes = upgrade.findings().filter(|finding| finding["caused_by"].is_null());
+    assert_eq!(causes.filter(|finding| !is_eviction_of_reports(finding)).count(), 1, "one cause");
 
     assert_eq!(upgrade.cell("Canary", "ready", "workloads"), Some("Deployment default/web"));
     assert_eq!(
