@@ -19,6 +19,13 @@ fn files_that_need_the_version_have_the_current_one() {
         files.push(format!("catalog/{}/{}.yaml", entry.layer, entry.name));
     }
 
+    for entry in std::fs::read_dir(testkit::in_workspace("docs/guides")).unwrap() {
+        let entry = entry.unwrap();
+        if std::fs::read_to_string(entry.path()).is_ok_and(|text| mention.is_match(&text)) {
+            files.push(format!("docs/guides/{}", entry.file_name().display()));
+        }
+    }
+
     for file in files {
         let text = std::fs::read_to_string(testkit::in_workspace(&file)).unwrap();
         assert!(mention.is_match(&text), "{file} has no version");
