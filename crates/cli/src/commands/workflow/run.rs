@@ -161,10 +161,6 @@ pub(in crate::commands) fn run_workflows(
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
 
-    let temp_dir = host::files::temporary_directory("run")
-        .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
-    let runner = args.runner(temp_dir.path())?;
-
     // With any runner, some workflows of the catalog create pods from their parameter `image`.
     let image = args.image();
     let is_parameter = chosen.iter().any(|(workflow, overrides)| {
@@ -174,6 +170,10 @@ pub(in crate::commands) fn run_workflows(
     if is_parameter || matches!(args.runner_kind()?, RunnerKind::Cluster) {
         image.warn_if_unpublished(console);
     }
+
+    let temp_dir = host::files::temporary_directory("run")
+        .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
+    let runner = args.runner(temp_dir.path())?;
 
     let current_step = Mutex::new(String::new());
     let on_event = |event: RunEvent<'_>| {
