@@ -116,7 +116,9 @@ impl Fixes {
             let place = self
                 .directory
                 .as_ref()
-                .map_or("The patches are only in the report".to_owned(), |directory| format!("Written to {directory}"));
+                .map_or("The patches are only in the report".to_owned(), |directory| {
+                    format!("Written to {directory}")
+                });
             let need = if deciding == 1 { "needs" } else { "need" };
             sentences.push(if deciding == 0 {
                 format!("{place}.")
