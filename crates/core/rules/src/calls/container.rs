@@ -9,6 +9,7 @@ use view::{PodSpec, Reference, ReferenceKind, View};
 
 use super::address::UNKNOWN;
 use super::configuration::{Found, TEXT_BYTES_MAX, Tree, Variables, holds_host, is_configuration};
+use super::file_cache::{self, File};
 
 /// What `source` leaves of a Secret's value that has no address.
 const REDACTED: &str = "redacted";
@@ -106,23 +107,17 @@ struct Environment<'a> {
     unread: BTreeSet<Holder<'a>>,
 }
 
-/// Reads containers. It remembers the files, because many workloads may mount the same ones.
+/// Reads containers.
 pub(super) struct Reader<'a> {
     view: &'a View,
-    files: BTreeMap<(&'a str, Holder<'a>, &'a str), Vec<Found>>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(view: &'a View) -> Self {
-        Self { view, files: BTreeMap::new() }
+        Self { view }
     }
 
-    pub(super) fn read(
-        &mut self,
-        namespace: &'a str,
-        spec: &'a Value,
-        container: &'a Value,
-    ) -> Addresses<'a> {
+    pub(super) fn read(&self, namespace: &'a str, spec: &'a Value, container: &'a Value) -> Addresses<'a> {
         let Environment { variables, holders, unread } = self.environment(namespace, container);
         let mut addresses = Addresses { found: Vec::new(), unread_files: BTreeSet::new(), unread };
 
@@ -152,7 +147,7 @@ impl<'a> Reader<'a> {
             };
 
             for key in keys(object).filter(|key| is_configuration(key) && mount.path_of(key).is_some()) {
-                for found in self.file(namespace, holder, key, &variables) {
+                for found in addresses_in_file(object, key, &variables) {
                     addresses.found.push((found, Origin::File { holder, key: key.to_owned() }));
                 }
             }
@@ -221,28 +216,22 @@ impl<'a> Reader<'a> {
         self.view.readable_in(holder.resource(), namespace).is_err()
             || self.view.get(holder.resource(), namespace, holder.name).is_some()
     }
+}
 
-    fn file(
-        &mut self,
-        namespace: &'a str,
-        holder: Holder<'a>,
-        key: &'a str,
-        variables: &Variables,
-    ) -> Vec<Found> {
-        if let Some(found) = self.files.get(&(namespace, holder, key)) {
-            return found.clone();
-        }
-
-        let content = self.object(namespace, holder).and_then(|object| text(object, key)).unwrap_or_default();
-        let tree = Tree::of_file(key, &content, variables);
-        let found = tree.addresses();
-
-        // What a file with variables means depends on the container.
-        if !tree.has_references {
-            self.files.insert((namespace, holder, key), found.clone());
-        }
-        found
+fn addresses_in_file(object: &Value, key: &str, variables: &Variables) -> Vec<Found> {
+    let file = File::of(object, key);
+    if let Some(found) = file_cache::get(&file) {
+        return found;
     }
+
+    let tree = Tree::of_file(key, &text(object, key).unwrap_or_default(), variables);
+    let found = tree.addresses();
+
+    // What a file with variables means depends on the container.
+    if !tree.has_references {
+        file_cache::insert(file, found.clone());
+    }
+    found
 }
 
 impl<'a> Environment<'a> {

@@ -7,6 +7,7 @@ mod address;
 mod affected;
 mod configuration;
 mod container;
+mod file_cache;
 mod resolve;
 mod table;
 
@@ -219,9 +220,9 @@ impl<'a> CallGraph<'a> {
             reverse: OnceCell::new(),
         };
 
-        let mut reader = Reader::new(view);
+        let reader = Reader::new(view);
         for caller in callers(view) {
-            graph.add(&mut reader, &caller);
+            graph.add(&reader, &caller);
             graph.by_workload.insert(caller.workload.clone(), graph.callers.len());
             graph.callers.push(caller);
         }
@@ -327,7 +328,7 @@ impl<'a> CallGraph<'a> {
         (is_declared || is_plausible(&call, found) && !caller.ignores(&call.address, key)).then_some(call)
     }
 
-    fn add(&mut self, reader: &mut Reader<'a>, caller: &Caller<'a>) {
+    fn add(&mut self, reader: &Reader<'a>, caller: &Caller<'a>) {
         let spec = caller.spec;
         let Some(first) = caller.containers().next() else { return };
         let mut calls = Vec::new();

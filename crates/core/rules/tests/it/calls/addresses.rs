@@ -163,6 +163,16 @@ fn in_program_code_only_strings_are_addresses() {
 }
 
 #[test]
+fn a_changed_file_is_read_again() {
+    let first = of_file("app.yaml", "upstream: db:5432");
+    let changed = of_file("app.yaml", "upstream: web:80");
+
+    assert!(!first.contains("shop/web:80"), "{first}");
+    assert!(changed.contains("shop/web:80"), "{changed}");
+    assert_eq!(of_file("app.yaml", "upstream: db:5432"), first);
+}
+
+#[test]
 fn an_unread_mounted_secret_may_hide_an_address_unless_it_has_only_certificates() {
     let is_unread = |items: &str| {
         let volumes = format!("[{{name: etc, secret: {{secretName: login, items: [{items}]}}}}]");
