@@ -111,7 +111,7 @@ impl ProgramErrors {
 
     /// Returns the ports of connections that fell silent after some bytes of a response.
     ///
-    /// Without knowing the protocol, a response that stalls cannot be told from a connection that is kept for reuse.
+    /// Without knowing the protocol, a response that stalls looks the same as a connection that is kept for reuse.
     pub fn silent_ports(&self) -> BTreeSet<i64> {
         let idle = self.open.values().filter(|request| request.waits_since.is_none());
         idle.map(|request| request.port).chain(self.closed_in_silence.iter().copied()).collect()

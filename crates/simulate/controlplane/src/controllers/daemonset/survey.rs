@@ -41,7 +41,8 @@ pub(super) struct Survey {
     /// The settled nodes with a pod, and whether that pod is of the current template.
     serving: Map<Text, bool>,
     outdated: i64,
-    open: BTreeSet<Text>,
+    /// The open nodes, each with its placement if it exists.
+    open: BTreeMap<Text, Option<Placement>>,
 }
 
 /// The open nodes with their pods, and counts for the others.
@@ -104,7 +105,7 @@ impl Survey {
         }
         if ds["spec"]["minReadySeconds"].int() > 0 {
             // Time alone makes a pod available.
-            for name in self.open.clone() {
+            for name in self.open.clone().into_keys() {
                 self.evaluate(sync, &name);
             }
         }
@@ -114,7 +115,8 @@ impl Survey {
         self.open.remove(name);
         self.outdated -= i64::from(self.serving.swap_remove(name) == Some(false));
         let node = self.nodes.get_key_value(&ObjectKey::new("", name));
-        let wanting = node.filter(|(_, node)| placement(sync.ds, node).should_run);
+        let placement = node.map(|(_, node)| placement(sync.ds, node));
+        let wanting = node.filter(|_| placement.is_some_and(|placement| placement.should_run));
         let is_rolling = sync.ds["spec"]["updateStrategy"]["type"] == "RollingUpdate";
         match (wanting, self.pods_by_node.get(name).map_or(&[][..], Vec::as_slice)) {
             (None, []) => {}
@@ -128,7 +130,7 @@ impl Survey {
                 self.serving.insert(key.name.clone(), is_updated);
                 self.outdated += i64::from(!is_updated);
             }
-            _ => drop(self.open.insert(name.into())),
+            _ => _ = self.open.insert(name.into(), placement),
         }
     }
 }
@@ -155,19 +157,28 @@ impl DaemonSetController {
         let mut names: BTreeSet<&str> = orphans.iter().filter_map(target_node).collect();
         let reopened: Vec<bool> =
             names.iter().filter_map(|name| survey.serving.get(*name).copied()).collect();
-        names.extend(survey.open.iter().map(|name| &**name));
-        let mut candidates: Vec<Value> =
-            names.iter().filter_map(|name| survey.pods_by_node.get(*name)).flatten().cloned().collect();
-        candidates.order_by(|a, b| (a.namespace(), a.name()).cmp(&(b.namespace(), b.name())));
-        let nodes = names.iter().filter_map(|name| sync.nodes.get_key_value(&ObjectKey::new("", name)));
+        names.extend(survey.open.keys().map(|name| &**name));
+
+        let mut candidates: Vec<&Value> =
+            names.iter().filter_map(|name| survey.pods_by_node.get(*name)).flatten().collect();
+        candidates.order_by_key(|&pod| (pod.namespace(), pod.name()));
+
+        let mut nodes = BTreeMap::new();
+        for name in names {
+            if let Some((name, known)) = survey.open.get_key_value(name) {
+                nodes.extend(known.map(|known| (name.clone(), known)));
+            } else if let Some((key, node)) = sync.nodes.get_key_value(&ObjectKey::new("", name)) {
+                nodes.insert(key.name.clone(), placement(sync.ds, node));
+            }
+        }
+
         let all = survey.serving.len() as i64;
         let found = OpenNodes {
-            nodes: nodes.map(|(key, node)| (key.name.clone(), placement(sync.ds, node))).collect(),
+            nodes,
             by_node: ByNode::new(),
             serving: all - reopened.len() as i64,
             updated: all - survey.outdated - reopened.iter().filter(|is_updated| **is_updated).count() as i64,
         };
-        candidates.extend(orphans);
-        (found, candidates)
+        (found, candidates.into_iter().cloned().chain(orphans).collect())
     }
 }

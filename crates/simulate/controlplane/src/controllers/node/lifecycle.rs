@@ -434,9 +434,10 @@ impl Lifecycle {
             .iter()
             .any(|key| has_taint(node, key, "NoExecute") && wanted != Some(*key));
         let is_missing = wanted.is_some_and(|key| !has_taint(node, key, "NoExecute"));
-        let is_queued = zone.nodes.iter().any(|name| name == node.name());
-        if (is_missing || has_other) && !is_queued {
-            zone.nodes.push(node.name().to_owned());
+
+        let name = node.name();
+        if (is_missing || has_other) && !zone.nodes.iter().any(|queued| queued == name) {
+            zone.nodes.push(name.to_owned());
             self.taint_planned.notify_all();
         }
         is_missing || has_other
