@@ -3,7 +3,7 @@
 use super::artifacts::{Artifacts, EMPTY_TAR};
 use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
 use super::error::{ResumeError, StepError};
-use super::missing::{NAMES_MAX, NOT_FOUND, is_called, missing_command};
+use super::missing::{NAMES_MAX, NOT_FOUND, is_called, missing_command, runs_script};
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
 use super::shell;
@@ -376,9 +376,13 @@ impl<'f> Executor<'f> {
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
 
         // The message may be quoted from a log, so it counts only together with the exit code or the script.
-        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) =
-            (reported.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter())
-                .partition(|program| outcome == ExitOutcome::Exited(NOT_FOUND) || is_called(program, &task));
+        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) = (reported
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner)
+            .into_iter())
+        .partition(|program| {
+            outcome == ExitOutcome::Exited(NOT_FOUND) || is_called(program, &task) || runs_script(&task)
+        });
         result.notes.extend(quoted.iter().map(|program| {
             format!("the output says that the command {program} was not found, but the step's script does not call it")
         }));
