@@ -65,4 +65,11 @@ fn record_untested(checks: &[CheckResult], draft: &mut Draft) {
         draft.omission = Some(format!("{} without a result{earlier}", plural(count, "probe")));
         draft.is_partial = true;
     }
+
+    // A probe can pass and still leave something open, such as the server's certificate.
+    let mut gaps = checks.iter().filter(|check| !check.probes.is_empty()).flat_map(|check| &check.gaps);
+    if !draft.is_partial && gaps.any(|gap| gap.kind == GapKind::NotVerified && !gap.objects().is_empty()) {
+        draft.omission.get_or_insert_with(|| "partly probed".to_owned());
+        draft.is_partial = true;
+    }
 }

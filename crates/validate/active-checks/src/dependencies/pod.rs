@@ -7,7 +7,7 @@ pub(super) use source::Source;
 
 use super::quota;
 use crate::pod::{CanaryPod, NEVER_READY};
-use identity::Identity;
+use identity::{Identity, may_be_in_mesh};
 use object::{GroupResource, ObjectExt, Quantity, Selector, Value, value};
 use rules::calls::Caller;
 use std::time::Duration;
@@ -65,6 +65,7 @@ pub(super) struct Template {
     identity: Option<Identity>,
     /// The node of one of the caller's pods.
     pub node: Option<String>,
+    pub may_be_in_mesh: bool,
 }
 
 impl Template {
@@ -128,7 +129,13 @@ impl Template {
 
         let run_as = RunAs::in_namespace(view.get("namespaces", "", namespace));
         let node = running.filter(|pod| pod.is_ready()).map(|pod| pod.node_name().to_owned());
-        Ok(Self { pod, run_as, identity: Identity::of(view, caller, running), node })
+        Ok(Self {
+            pod,
+            run_as,
+            identity: Identity::of(view, caller, running),
+            node,
+            may_be_in_mesh: may_be_in_mesh(view, caller, running),
+        })
     }
 
     /// Returns whether the network treats the pods of both templates alike.
@@ -259,6 +266,16 @@ fn has_other_policies(view: &View) -> bool {
 
 fn is_other_policy(resource: &GroupResource) -> bool {
     resource.resource.ends_with("networkpolicies") && &*resource.group != "networking.k8s.io"
+}
+
+/// Returns whether a mesh has injected its sidecar into a pod of a Service.
+pub(super) fn has_sidecars(view: &View, service: &Value) -> bool {
+    let labels = &service["spec"]["selector"];
+    let selector = Selector::from_map(labels);
+    let is_injected = |pod: &Value| INJECTED.into_iter().any(|key| pod.annotation(key).is_some());
+
+    let mut pods = view.list_in("pods", service.namespace());
+    !labels.is_empty() && pods.any(|pod| selector.matches(&pod["metadata"]["labels"]) && is_injected(pod))
 }
 
 fn is_of_mesh(key: &str) -> bool {

@@ -3,15 +3,19 @@
 use super::findings::{NOT_ARRIVING, is_suspicion_of};
 use super::memory::{Memory, is_same_call};
 use super::plan::{Plan, Probe, server_name};
+use super::pod::has_sidecars;
 use super::runner::Visited;
 use object::{ObjectExt, OrderBy};
 use probe::caller::CallResult;
 use probe::codes::{SERVER_LOGIN, SERVER_NAME_UNKNOWN};
 use report::{CheckResult, Gap, GapKind, Impact, ObjectRef, Outcome, ProbeProblem, ProbeRecord, ProbeStatus};
 use rules::calls::{Call, Origin, Server};
+use std::collections::BTreeSet;
 use view::View;
 
 const NO_SESSION: &str = "the login works, but the workload may not read the password's key: the server shows no session from its newest pod";
+const ONLY_PROXY: &str =
+    "the proxy of a service mesh may have accepted the TCP connection instead of the server";
 
 /// Records, and the gaps of those that were not tested.
 #[derive(Clone, Default)]
@@ -40,6 +44,7 @@ impl Records {
             records.skip_caller(&visit.caller.workload, &visit.probes, kind, &miss.reason, &plan.memory);
         }
 
+        records.gaps.extend(unverified_certificates(&records.calls));
         records.calls.order_by(|a, b| (&a.object, &a.server, a.port).cmp(&(&b.object, &b.server, b.port)));
         records
     }
@@ -109,7 +114,8 @@ impl Records {
 
         record.rejected_logins = result.has_logged_in.then_some(0);
 
-        match &result.untested {
+        let is_inconclusive = probe.callee.scheme == "tcp" && !result.is_down && may_reach_proxy(plan, call);
+        match result.untested.as_deref().or(is_inconclusive.then_some(ONLY_PROXY)) {
             Some(reason) => {
                 let subject = format!("part of the probe of {}", server_name(call));
                 self.gaps.push(Gap::new(
@@ -117,7 +123,7 @@ impl Records {
                     subject,
                     format!("from {}: {reason}", record.object),
                 ));
-                record.reason = reason.clone();
+                record.reason = reason.to_owned();
             }
             None if result
                 .clients
@@ -179,6 +185,34 @@ impl Records {
         }
         record
     }
+}
+
+/// Returns whether either end of a call may have a proxy that accepts every connection.
+fn may_reach_proxy(plan: &Plan<'_>, call: &Call<'_>) -> bool {
+    let mut in_mesh = plan.visits.iter().filter(|visit| visit.template.may_be_in_mesh);
+
+    in_mesh.any(|visit| visit.caller.workload == call.caller.workload)
+        || matches!(call.server, Server::Service(service) if has_sidecars(plan.view, service))
+}
+
+/// Returns a gap for each caller or route whose probe has passed without verifying the server's certificate.
+pub(super) fn unverified_certificates(records: &[ProbeRecord]) -> Vec<Gap> {
+    let mut objects = BTreeSet::new();
+    for record in records {
+        let is_encrypted = record.url.starts_with("https://") || record.url.starts_with("grpcs://");
+        if is_encrypted && record.status == ProbeStatus::Passed {
+            objects.insert(&record.object);
+        }
+    }
+
+    let mut gaps = Vec::new();
+    for object in objects {
+        let subject = format!("server certificates for {object}");
+        let reason =
+            "the probe does not know which CAs the clients trust; use `seaworthy probe URL --ca FILE`";
+        gaps.push(Gap::new(GapKind::NotVerified, subject, reason).about(object.clone()));
+    }
+    gaps
 }
 
 /// Returns whether the newest pod of a workload is among a server's clients. An older pod may have another configuration.

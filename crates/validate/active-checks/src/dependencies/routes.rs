@@ -1,6 +1,7 @@
 //! The check `route-probes`.
 
 use super::plan::Plan;
+use super::records::unverified_certificates;
 use object::Value;
 use probe::{RouteAddress, Routes, UnverifiedRoute};
 use report::{CheckResult, Code, EdgeKind, Finding, Gap, GapKind, Impact, ObjectRef, ResourceCount, plural};
@@ -63,6 +64,7 @@ pub(super) async fn check(routes: &Routes, plan: &Plan<'_>) -> CheckResult {
         return check.with_errors([error.to_string()]);
     }
 
+    check.gaps.extend(unverified_certificates(&check.probes));
     for finding in &mut check.findings {
         name_backends(plan, finding);
     }

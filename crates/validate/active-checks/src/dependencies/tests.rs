@@ -340,3 +340,44 @@ fn the_session_of_another_pod_does_not_show_that_a_workload_logs_in() {
     assert!(records::has_session(&view, &cart, &["10.8.0.7".to_owned()]));
     assert!(!records::has_session(&view, &cart, &["10.8.0.8".to_owned()]));
 }
+
+/// Returns the status of a call to `queue` whose probe finds no problem, and the subjects of all gaps.
+fn call_queue(scheme: &str, more: &str) -> (ProbeStatus, Vec<String>) {
+    let objects = [workload("queue", ""), workload("worker", "http://queue"), more.to_owned()];
+    let view = shop(0, &objects.concat());
+    let worker = object("Deployment", "worker");
+
+    let mut plan = plan(&view, Settings::default());
+    let visit = plan.visits.iter_mut().find(|visit| visit.caller.workload == worker).unwrap();
+    scheme.clone_into(&mut visit.probes[0].callee.scheme);
+
+    let mut visited = Visited::default();
+    visited.results.push((visit.probes[0].clone(), CallResult::default()));
+
+    let check = findings::check(&plan, visited, &mut []);
+    let record = check.probes.iter().find(|record| record.object == worker).unwrap();
+    (record.status, check.gaps.iter().map(|gap| gap.subject.clone()).collect())
+}
+
+#[test]
+fn a_tcp_connection_through_a_mesh_is_not_a_pass() {
+    let of_caller =
+        "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {istio-injection: enabled}}}";
+    let of_server =
+        "---\n{apiVersion: v1, kind: Pod, metadata: {name: queue, namespace: shop, labels: {app: queue},
+        annotations: {linkerd.io/proxy-version: stable}}}";
+
+    for mesh in [of_caller, of_server] {
+        assert_eq!(call_queue("tcp", mesh).0, ProbeStatus::NotTested);
+        assert_eq!(call_queue("http", mesh).0, ProbeStatus::Passed);
+    }
+    assert_eq!(call_queue("tcp", "").0, ProbeStatus::Passed);
+}
+
+#[test]
+fn a_certificate_that_was_not_verified_is_a_gap() {
+    let subject = "server certificates for Deployment shop/worker".to_owned();
+
+    assert!(call_queue("https", "").1.contains(&subject));
+    assert!(!call_queue("http", "").1.contains(&subject));
+}

@@ -49,7 +49,7 @@ impl Identity {
     }
 }
 
-fn may_be_in_mesh(view: &View, caller: &Caller<'_>, running: Option<&Value>) -> bool {
+pub(super) fn may_be_in_mesh(view: &View, caller: &Caller<'_>, running: Option<&Value>) -> bool {
     let count = |spec: &Value| PodSpec::new(spec).all_containers().count();
     let has_injected_container = running.is_some_and(|pod| count(&pod["spec"]) > count(caller.spec));
 
