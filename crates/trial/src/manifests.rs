@@ -94,7 +94,9 @@ pub fn validate_manifests<'a>(
         }
     }
 
-    findings.extend(crate::references::unmatched_selectors(view, &|object| !was_stored(object)));
+    let unmatched = crate::references::unmatched_selectors(view, &|object| !was_stored(object));
+    findings.extend(unmatched.findings);
+    notes.extend(unmatched.notes);
 
     // A manifest may be in the input twice.
     let mut identities = BTreeSet::new();

@@ -119,4 +119,5 @@ pub use upgrade::{
     must_admit, needs_releases, parse_upgrade_version, release_of,
 };
 pub use usage::{kubelets_max, usage_suspects};
-pub use workload::of_pod as workload_of;
+pub use workload::{has_all_pods_and_templates, of_pod as workload_of};
+pub use workloads::planned_budgets::{blocks_eviction, desired_healthy};

@@ -35,13 +35,13 @@ pub(crate) const AUTOSCALERS: [&str; 2] = ["horizontalpodautoscalers.autoscaling
 pub(crate) fn autoscaler(view: &View, workload: &Value) -> Option<ObjectRef> {
     let mut all = AUTOSCALERS.iter().flat_map(|resource| view.list_in(*resource, workload.namespace()));
 
-    let found = all.find(|autoscaler| {
-        let target = &autoscaler["spec"]["scaleTargetRef"];
-        // The kind is optional in a ScaledObject.
-        target["kind"].as_str().unwrap_or("Deployment") == workload.kind()
-            && target["name"] == workload.name()
-    });
-    found.map(ObjectRef::of)
+    all.find(|autoscaler| scale_target(autoscaler) == (workload.kind(), workload.name())).map(ObjectRef::of)
+}
+
+/// Returns the kind and the name of what an autoscaler scales. The kind is optional in a ScaledObject.
+pub(crate) fn scale_target(autoscaler: &Value) -> (&str, &str) {
+    let target = &autoscaler["spec"]["scaleTargetRef"];
+    (target["kind"].as_str().unwrap_or("Deployment"), target["name"].str())
 }
 
 /// Whether a workload currently desires pods.
@@ -108,6 +108,11 @@ macro_rules! with_templates {
 pub(crate) use with_templates;
 
 pub(crate) const WITH_TEMPLATES: [&str; 7] = with_templates![];
+
+/// Returns whether a view has everything in a namespace that a pod selector could match.
+pub fn has_all_pods_and_templates(view: &View, namespace: &str) -> bool {
+    ["pods"].iter().chain(&WITH_TEMPLATES).all(|resource| view.readable_in(*resource, namespace).is_ok())
+}
 
 /// Returns all pod templates, except those of workloads that another workload controls.
 pub(crate) fn templates(view: &View) -> impl Iterator<Item = Template<'_>> {

@@ -59,7 +59,7 @@ impl Attempt {
             find(search.view, &ObjectRef::of(object)).is_some_and(|given| !apiserver::was_stored(given))
         };
         if findings_of(&search.draft.chapters).any(|it| it.code == rules::codes::MANIFEST_SELECTS_NOTHING) {
-            run.hidden.extend(crate::references::unmatched_selectors(&patched.view, &is_manifest));
+            run.hidden.extend(crate::references::unmatched_selectors(&patched.view, &is_manifest).findings);
         }
 
         let problems = Problems::of(findings_of(&run.chapters).chain(&run.hidden));

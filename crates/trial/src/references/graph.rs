@@ -7,6 +7,12 @@ use object::{ObjectExt, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::{BackendPort, PodSpec};
 
+/// The labels that say which application a pod belongs to. They come from its template, and are not set at run time.
+///
+/// Source: `concepts/overview/working-with-objects/common-labels`, and the names that older Helm charts use.
+const APPLICATION_LABELS: [&str; 5] = ["app", "chart", "heritage", "helm.sh/chart", "release"];
+const APPLICATION_LABEL_PREFIX: &str = "app.kubernetes.io/";
+
 /// What a reference leads to.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Resolution<'a> {
@@ -42,6 +48,8 @@ type ByName<'a> = BTreeMap<String, Vec<Node<'a>>>;
 pub(crate) struct Graph<'a> {
     /// By kind and namespace.
     nodes: BTreeMap<&'a str, BTreeMap<&'a str, ByName<'a>>>,
+    /// The names of the nodes of any kind and namespace, by the key and the value of a label.
+    labeled: BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<String>>>,
     /// The custom resources, by the namespace in which they act.
     custom: BTreeMap<&'a str, Vec<&'a Value>>,
 }
@@ -70,6 +78,16 @@ impl<'a> Graph<'a> {
     }
 
     fn insert(&mut self, kind: &'a str, namespace: &'a str, name: String, node: Node<'a>) {
+        let content: &'a Value = node.content;
+        for (key, value) in content.labels().entries() {
+            self.labeled
+                .entry(key.as_str())
+                .or_default()
+                .entry(value.str())
+                .or_default()
+                .insert(name.clone());
+        }
+
         self.nodes.entry(kind).or_default().entry(namespace).or_default().entry(name).or_default().push(node);
     }
 
@@ -87,8 +105,14 @@ impl<'a> Graph<'a> {
             match &target.by {
                 By::Name(name) => matching.extend(nodes.get(*name).into_iter().flatten()),
                 By::Labels(selector) => {
+                    let candidates: Vec<&Node<'a>> = match self.with_rarest_label(selector) {
+                        Some(names) if names.len() < nodes.len() => {
+                            names.iter().filter_map(|name| nodes.get(name)).flatten().collect()
+                        }
+                        _ => nodes.values().flatten().collect(),
+                    };
                     matching.extend(
-                        nodes.values().flatten().filter(|node| selector.matches(node.content.labels())),
+                        candidates.into_iter().filter(|node| selector.matches(node.content.labels())),
                     );
                 }
             }
@@ -97,6 +121,13 @@ impl<'a> Graph<'a> {
         let (products, objects): (Vec<_>, Vec<_>) =
             matching.into_iter().partition(|node| node.content.is_null());
         [objects, products].concat()
+    }
+
+    /// Returns some names that include those of all the nodes that a selector matches.
+    fn with_rarest_label(&self, selector: &Selector) -> Option<&BTreeSet<String>> {
+        let requirements = selector.requirements().iter();
+        let sets = requirements.filter_map(|it| self.labeled.get(it.key())?.get(selector.exact(it.key())?));
+        sets.min_by_key(|names| names.len())
     }
 
     pub(crate) fn find(&self, target: &Target<'_>) -> Option<&'a Value> {
@@ -211,17 +242,23 @@ impl<'a> Graph<'a> {
         referrer: &Value,
     ) -> Option<&'a Value> {
         let requirements = selector.requirements();
-        let is_namesake = |node: &Node<'_>| node.source.name() == referrer.name();
+        let is_own = |node: &Node<'_>| belongs_to(referrer, node.source);
 
         // A label that no template has may be set at run time, as the role of a database pod is.
         let has_keys = |node: &Node<'_>| requirements.iter().all(|it| node.content.label(it.key()).is_some());
         let matches =
             |node: &Node<'_>| requirements.iter().filter(|it| it.matches(node.content.labels())).count();
 
+        let lacks_only_application_labels = |node: &Node<'_>| {
+            let mut unmet = requirements.iter().filter(|it| !it.matches(node.content.labels()));
+            matches(node) > 0
+                && unmet.all(|it| is_application_label(it.key()) && node.content.label(it.key()).is_none())
+        };
+        let is_close = |node: &Node<'_>| has_keys(node) || lacks_only_application_labels(node);
+
         let nodes = self.around(target).into_iter().flat_map(BTreeMap::values).flatten();
-        let candidates =
-            nodes.filter(|node| is_namesake(node) || has_keys(node) && !target.namespace.is_empty());
-        candidates.max_by_key(|node| (is_namesake(node), matches(node))).map(|node| node.source)
+        let candidates = nodes.filter(|node| is_own(node) || is_close(node) && !target.namespace.is_empty());
+        candidates.max_by_key(|node| (is_own(node), matches(node))).map(|node| node.source)
     }
 }
 
@@ -266,6 +303,18 @@ impl Node<'_> {
         };
         all.filter(is_it).collect()
     }
+}
+
+/// Returns whether an object has the name of another, or is the Service that governs that StatefulSet.
+pub(super) fn belongs_to(object: &Value, other: &Value) -> bool {
+    let governs = object.kind() == "Service"
+        && other.kind() == "StatefulSet"
+        && other["spec"]["serviceName"] == object.name();
+    governs || object.name() == other.name()
+}
+
+fn is_application_label(key: &str) -> bool {
+    key.starts_with(APPLICATION_LABEL_PREFIX) || APPLICATION_LABELS.contains(&key)
 }
 
 /// Returns the keys of a ConfigMap or Secret. One without any is filled at run time, or was read without its data.

@@ -1,31 +1,62 @@
 //! The selectors in manifests that match nothing, where there is no earlier revision to compare with.
 
 use super::built_in::template_of;
-use super::{By, Edge, Graph, Need};
+use super::graph::belongs_to;
+use super::{By, Edge, Graph, Need, Resolution};
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, Finding, ObjectRef};
+use report::{Evidence, Finding, Note, ObjectRef};
 use rules::manifests::CHECK;
 use view::View;
 
-/// Reports each such selector for which the input has an object that it was probably meant for.
-pub(crate) fn unmatched_selectors(view: &View, is_manifest: &dyn Fn(&Value) -> bool) -> Vec<Finding> {
+#[derive(Default)]
+pub(crate) struct UnmatchedSelectors {
+    /// Those for which the input has an object that they were probably meant for.
+    pub(crate) findings: Vec<Finding>,
+    /// Those that only a cluster can settle.
+    pub(crate) notes: Vec<Note>,
+}
+
+pub(crate) fn unmatched_selectors(view: &View, is_manifest: &dyn Fn(&Value) -> bool) -> UnmatchedSelectors {
     // What the input lacks leads to no finding here, so it is no gap either.
     let view = view.recording();
     let objects: Vec<&Value> = view.snapshot().iter().map(|(_, object)| object).collect();
     let graph = Graph::of(objects.iter().copied());
-    let mut findings = Vec::new();
+    let mut unmatched = UnmatchedSelectors::default();
 
     for object in objects.iter().filter(|object| is_manifest(object)) {
         // With the pods of a cluster, `service-health` judges these.
         let is_checked = matches!(object.kind(), "NetworkPolicy" | "Service")
-            && view.readable_in("pods", object.namespace()).is_ok();
+            && rules::has_all_pods_and_templates(&view, object.namespace());
+        if is_checked {
+            continue;
+        }
 
-        if !is_checked {
-            let mut edges = Edge::all_of(object).into_iter();
-            findings.extend(edges.find_map(|edge| judge(&graph, object, &edge)));
+        let edges = Edge::all_of(object);
+        match edges.iter().find_map(|edge| judge(&graph, object, edge)) {
+            Some(finding) => unmatched.findings.push(finding),
+            None => unmatched.notes.extend(edges.iter().find_map(|edge| not_verified(&graph, object, edge))),
         }
     }
-    findings
+    unmatched
+}
+
+/// The selected objects may be created elsewhere, and a pod may get a label or a container at run time.
+fn not_verified(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Note> {
+    if edge.target.name().is_some() || edge.need == Need::Optional {
+        return None;
+    }
+
+    let reason = match (graph.resolve(edge), edge.part) {
+        (Resolution::Missing, None) => format!("the input has no {}", edge.target),
+        (Resolution::LacksPart(target), Some(part)) => {
+            format!("{} does not declare {part}", ObjectRef::of(target))
+        }
+        _ => return None,
+    };
+
+    let object = ObjectRef::of(object);
+    let text = format!("not verified: {object}: {reason}");
+    Some(Note::about([object], text))
 }
 
 fn judge(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Finding> {
@@ -38,7 +69,7 @@ fn judge(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Finding> 
     // An operator or the platform may run pods beside those of the input.
     let meant = graph.similar(target, object)?;
     let has_other_pods = target.namespace == "kube-system" || !graph.operated_in(target.namespace).is_empty();
-    if has_other_pods && meant.name() != object.name() {
+    if has_other_pods && !belongs_to(object, meant) {
         return None;
     }
 
@@ -57,7 +88,7 @@ fn judge(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Finding> 
         .at_field(&edge.pointer)
         .evidence(Evidence::new(&edge.pointer, selector.to_string()))
         .remedy("correct the selector, or delete the object if it is no longer needed");
-    if meant.name() == object.name() {
+    if belongs_to(object, meant) {
         let labels =
             Selector::from_map(template_of(meant).map_or(meant.labels(), |template| template.labels()));
         finding

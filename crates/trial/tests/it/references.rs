@@ -7,6 +7,7 @@ use trial::{Change, ChangeUnit};
 use view::{Unread, View};
 
 mod evidence;
+mod selectors;
 
 const APPLICATION: &str = include_str!("../fixtures/references.yaml");
 

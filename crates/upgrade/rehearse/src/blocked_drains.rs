@@ -5,10 +5,10 @@ pub(crate) mod crash_loops;
 use crate::codes;
 use crate::platform::after_blocked_drain;
 use crate::simulated::runner::drain_of;
-use object::{ObjectExt, Value, int_or_percent};
+use object::{ObjectExt, Value};
 use redact::shell_word;
 use report::{Finding, Impact, ObjectRef, Outcome};
-use rules::NodePlatforms;
+use rules::{NodePlatforms, desired_healthy};
 use scenario::Run;
 use std::collections::{BTreeMap, BTreeSet};
 use steps::DrainBlocker;
@@ -157,13 +157,4 @@ fn missing_replicas(budget: &Value) -> Option<i64> {
 /// Returns the PDBs that select a pod.
 pub(crate) fn budgets_of<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
     view.budgets_selecting(pod.namespace(), pod.labels()).into_iter()
-}
-
-/// Returns how many of the `expected` pods a PDB keeps healthy, or `None` if it sets no limit.
-pub(crate) fn desired_healthy(budget: &Value, expected: i64) -> Option<i64> {
-    match (&budget["spec"]["maxUnavailable"], &budget["spec"]["minAvailable"]) {
-        (Value::Null, Value::Null) => None,
-        (Value::Null, min) => Some(int_or_percent(min, expected, true)),
-        (max, _) => Some((expected - int_or_percent(max, expected, true)).max(0)),
-    }
 }

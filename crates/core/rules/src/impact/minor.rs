@@ -21,6 +21,7 @@ const DAY: Duration = Duration::from_hours(24);
 /// Removes the impact of the warnings that need no action.
 pub(super) fn clear<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mut [&mut Finding]) {
     let mut unselected = BTreeMap::new();
+    let mut governing = BTreeMap::new();
 
     for finding in findings.iter_mut().filter(|finding| finding.outcome == Outcome::Warn) {
         let Some(code) = Code::parse(&finding.code) else { continue };
@@ -49,6 +50,12 @@ pub(super) fn clear<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mu
                 let service = view.get("services", &finding.object.namespace, &finding.object.name);
                 service.is_some_and(|service| {
                     let namespace = service.namespace();
+                    let needed =
+                        governing.entry(namespace).or_insert_with(|| governing_services(view, namespace));
+                    if needed.contains(service.name()) {
+                        return false;
+                    }
+
                     let keys = unselected
                         .entry(namespace)
                         .or_insert_with(|| label_keys_without_service(view, indexes, namespace));
@@ -62,6 +69,13 @@ pub(super) fn clear<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mu
             finding.impact = None;
         }
     }
+}
+
+/// Returns the names of the Services from which the pods of StatefulSets get their DNS names.
+fn governing_services<'a>(view: &'a View, namespace: &'a str) -> BTreeSet<&'a str> {
+    let running =
+        view.list_in("statefulsets.apps", namespace).filter(|set| view::Replicas::of(set).desired > 0);
+    running.map(|set| set["spec"]["serviceName"].str()).collect()
 }
 
 /// Returns whether a pod's restarts are over.

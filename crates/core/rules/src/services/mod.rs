@@ -17,7 +17,7 @@ use crate::format::cause;
 use crate::parameters::Parameter;
 use crate::routes::endpoints::{self, EndpointState};
 use crate::workload::is_live;
-use crate::workload::{DesiredState, WITH_TEMPLATES, with_templates};
+use crate::workload::{DesiredState, has_all_pods_and_templates, with_templates};
 use crate::{condition, events};
 
 pub(crate) const CHECK: Check = Check {
@@ -122,6 +122,10 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     stale::judge(context, service, &pods);
     ports::judge(context, service, &pods);
 
+    if service["spec"]["ports"].is_empty() && service["spec"]["clusterIP"] == "None" {
+        return check_addresses(context, service, &pods);
+    }
+
     for (at, port) in service["spec"]["ports"].items().iter().enumerate() {
         match endpoints::behind(context, service, port["name"].str()) {
             Some(EndpointState::Nothing { changed }) => {
@@ -144,6 +148,19 @@ fn check_endpoints(context: &mut CheckContext<'_>, service: &Value) {
             }
             _ => {}
         }
+    }
+}
+
+/// Checks a headless Service without ports, which only publishes the addresses of its pods in DNS.
+fn check_addresses(context: &mut CheckContext<'_>, service: &Value, pods: &[&Value]) {
+    let has_only_unready = !pods.is_empty() && !pods.iter().any(|pod| pod.is_ready());
+
+    match endpoints::behind(context, service, "") {
+        Some(EndpointState::Nothing { changed }) => without_endpoints(context, service, pods, changed),
+        Some(_) if has_only_unready && service["spec"]["publishNotReadyAddresses"].bool() => {
+            outage::judge_pods(context, service, pods);
+        }
+        _ => {}
     }
 }
 
@@ -180,7 +197,7 @@ fn without_endpoints(
     }
     let consequence = || format!("cannot check which pods Service {name} selects");
     if !context.knows("pods", namespace, consequence)
-        || WITH_TEMPLATES.iter().any(|resource| context.view().readable_in(*resource, namespace).is_err())
+        || !has_all_pods_and_templates(context.view(), namespace)
     {
         return;
     }
@@ -217,10 +234,7 @@ fn selects_pods(context: &mut CheckContext<'_>, policy: &Value) {
         || context.age(policy).is_within(context.duration(&GRACE))
         || !context.indexes().pods(namespace, &selects).is_empty()
         || !context.indexes().templates(namespace, &selects).is_empty()
-        || ["pods"]
-            .iter()
-            .chain(&WITH_TEMPLATES)
-            .any(|resource| context.view().readable_in(*resource, namespace).is_err())
+        || !has_all_pods_and_templates(context.view(), namespace)
     {
         return;
     }

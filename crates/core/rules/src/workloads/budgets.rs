@@ -1,12 +1,13 @@
 //! PDBs that block drains.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef, count_of};
+use report::{Evidence, ObjectRef, Outcome, count_of};
 use view::externally_managed::{OnCordon, known_operator, on_cordon};
 use view::operators::{OperatorSearch, Presence};
 
+use super::planned_budgets;
 use crate::codes;
 use crate::context::CheckContext;
 use crate::format::{kubectl, quoted_names};
@@ -15,10 +16,17 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
     // Only an operator that is seen to be stopped counts, so the resources that were not read are no gap of this check.
     let unrecorded = context.view().recording();
     let mut operators = OperatorSearch::new(unrecorded.snapshot(), Vec::new());
+    let mut autoscalers = None;
 
     let mut by_namespace: BTreeMap<&str, Vec<(&Value, Selector)>> = BTreeMap::new();
     for budget in context.view().list("poddisruptionbudgets.policy") {
-        blocks(context, budget, &mut operators);
+        if planned_budgets::is_manifest(budget) {
+            let autoscalers = autoscalers.get_or_insert_with(|| planned_budgets::autoscalers(&unrecorded));
+            planned_budgets::judge(context, budget, autoscalers);
+        } else {
+            blocks(context, budget, &mut operators);
+        }
+
         if let Ok(selector) = Selector::from_label_selector(&budget["spec"]["selector"]) {
             by_namespace.entry(budget.namespace()).or_default().push((budget, selector));
         }
@@ -34,7 +42,14 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value, operators: &mut Operat
     let desired = status["desiredHealthy"].int();
     let is_observed = status["observedGeneration"].int() >= budget.generation();
     let pods = status["expectedPods"].int();
-    if !is_observed || pods == 0 || status["disruptionsAllowed"].int() > 0 {
+    if !is_observed || status.is_empty() {
+        let name = budget.full_name();
+        return context.note_on(
+            budget,
+            format!("not verified: PodDisruptionBudget {name} has no status for its current spec"),
+        );
+    }
+    if pods == 0 || status["disruptionsAllowed"].int() > 0 {
         return;
     }
 
@@ -135,33 +150,66 @@ fn is_unblocked_by_operator(context: &CheckContext<'_>, budget: &Value) -> bool 
     on_cordon(budget).is_some_and(|action| action == OnCordon::Release || has_replica() == Some(true))
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Selected<'a> {
+    Pod(&'a str),
+    /// The future pods of a workload.
+    Template(ObjectRef),
+}
+
 /// The API server refuses to evict a pod that two PDBs select (`pkg/registry/core/pod/storage/eviction.go`).
 fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
     let consequence =
         || format!("could not check whether two PDBs in namespace {namespace} select the same pod");
-    context.knows("pods", namespace, consequence);
-    let mut selecting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let has_pods = context.knows("pods", namespace, consequence);
+
+    let mut selecting: BTreeMap<Selected<'_>, Vec<&str>> = BTreeMap::new();
+    let mut uncertain = BTreeSet::new();
     for (budget, selector) in budgets {
         for pod in context.indexes().pods(namespace, selector) {
-            selecting.entry(pod.name()).or_default().push(budget.name());
+            selecting.entry(Selected::Pod(pod.name())).or_default().push(budget.name());
+        }
+        if has_pods || !planned_budgets::is_manifest(budget) {
+            continue;
+        }
+
+        for template in planned_budgets::templates(context, budget, selector) {
+            let workload = ObjectRef::of(template.workload);
+            selecting.entry(Selected::Template(workload)).or_default().push(budget.name());
+
+            // A label that the selector excludes may be set at run time.
+            if selector.requirements().iter().any(|it| template.labels[it.key()].is_null()) {
+                uncertain.insert(budget.name());
+            }
         }
     }
-    let mut found: BTreeMap<Vec<&str>, &str> = BTreeMap::new();
-    for (pod, names) in selecting.into_iter().filter(|(_, names)| names.len() > 1) {
-        found.entry(names).or_insert(pod);
+
+    let mut found: BTreeMap<Vec<&str>, Selected<'_>> = BTreeMap::new();
+    for (selected, names) in selecting.into_iter().filter(|(_, names)| names.len() > 1) {
+        found.entry(names).or_insert(selected);
     }
-    for (names, pod) in found {
+
+    for (names, selected) in found {
         let Some((budget, _)) = budgets.iter().find(|(budget, _)| budget.name() == names[0]) else {
             continue;
         };
         let all =
             names.iter().map(|name| ObjectRef::new("policy/v1", "PodDisruptionBudget", namespace, name));
-        let title =
-            format!("{} select the same pod, {pod}, so it cannot be evicted", quoted_names("PDB", &names));
-        let finding = context
+        let quoted = quoted_names("PDB", &names);
+        let title = match selected {
+            Selected::Pod(pod) => format!("{quoted} select the same pod, {pod}, so it cannot be evicted"),
+            Selected::Template(workload) => {
+                format!("{quoted} select the pods of {workload}, so they cannot be evicted")
+            }
+        };
+
+        let mut finding = context
             .finding(codes::BUDGETS_OVERLAP, budget, title)
             .affecting(all)
             .evidence(Evidence::new("/spec/selector", object::json::to_string(&budget["spec"]["selector"])));
+        if names.iter().filter(|name| !uncertain.contains(**name)).count() < 2 {
+            finding.outcome = Outcome::Warn;
+        }
         context.report(finding);
     }
 }

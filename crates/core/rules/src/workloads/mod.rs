@@ -6,6 +6,7 @@ mod autoscalers;
 mod budgets;
 mod invariants;
 mod jobs;
+pub(crate) mod planned_budgets;
 mod probes;
 pub(crate) mod rejected;
 mod rollout;

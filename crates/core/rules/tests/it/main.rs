@@ -27,6 +27,7 @@ mod remedies;
 mod rule_files;
 mod rule_mistakes;
 mod rule_needs;
+mod selectors;
 mod shop;
 mod stages;
 mod traffic;

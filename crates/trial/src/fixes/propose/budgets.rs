@@ -2,7 +2,7 @@
 
 use super::{Alternatives, Proposal, Proposer};
 use crate::fixes::edit::{Edit, Operation, find};
-use object::{ObjectExt, Selector, Value, int_or_percent, value};
+use object::{ObjectExt, Selector, Value, value};
 use report::ObjectRef;
 use std::cmp::Reverse;
 use view::managed_by;
@@ -140,17 +140,8 @@ fn selector_of(budget: &Value) -> Selector {
     Selector::from_label_selector(&budget["spec"]["selector"]).unwrap_or_else(|_| Selector::nothing())
 }
 
-/// Returns whether a PDB allows no eviction from this many Ready pods. Kubernetes rounds both percentages up.
 fn blocks(budget: &Value, pods: usize) -> bool {
-    let spec = &budget["spec"];
-    let pods = i64::try_from(pods).unwrap_or(i64::MAX);
-
-    let allowed = if spec["maxUnavailable"].is_null() {
-        pods - int_or_percent(&spec["minAvailable"], pods, true)
-    } else {
-        int_or_percent(&spec["maxUnavailable"], pods, true)
-    };
-    pods > 0 && allowed < 1
+    rules::blocks_eviction(budget, i64::try_from(pods).unwrap_or(i64::MAX))
 }
 
 /// Excludes the pods that a PDB shares with `kept` from its selector, by a label that none of its own pods has.

@@ -17,7 +17,7 @@ use super::results::Results;
 use crate::references::{Edge, Graph, Need, Resolution, Target, is_custom, is_idle, namespace_of};
 use object::{ObjectExt, Value};
 use report::claims::Assumption;
-use report::{ObjectRef, Outcome};
+use report::{Gap, GapKind, ObjectRef, Outcome};
 use std::collections::BTreeSet;
 use view::{View, Workload};
 
@@ -105,7 +105,12 @@ impl<'a> References<'a> {
                     continue;
                 }
 
-                match self.outcome(&unresolved) {
+                let outcome = self.outcome(&unresolved);
+                if outcome != Some(Outcome::Fail) {
+                    self.doubt_new_service(&unresolved, results);
+                }
+
+                match outcome {
                     Some(outcome) => describe::report(&unresolved, outcome, results),
                     None => self.assume(&unresolved, results),
                 }
@@ -278,6 +283,32 @@ impl<'a> References<'a> {
 
         (has_rival && is_named || is_required && is_own_kind && (is_added || is_listed))
             .then_some(Outcome::Warn)
+    }
+
+    /// A new Service that leads nowhere is no failure, because its pods or their labels may come later. It is no pass either.
+    fn doubt_new_service(&self, unresolved: &Unresolved<'a>, results: &mut Results) {
+        let Unresolved { referrer, edge, .. } = unresolved;
+        let is_new_service =
+            referrer.kind() == "Service" && !is_custom(referrer) && self.revisions.is_new(referrer);
+        if !is_new_service || edge.target.kind != "Pod" || edge.need != Need::Required {
+            return;
+        }
+
+        let service = ObjectRef::of(referrer);
+        let has_failed =
+            results.findings.iter().any(|it| it.object == service && it.outcome == Outcome::Fail);
+        if has_failed || results.is_unverified(&service) {
+            return;
+        }
+
+        let reason = match edge.part {
+            Some(part) => format!("the pods that it selects do not declare {part}"),
+            None => "its selector matches no pod or pod template".to_owned(),
+        };
+        let gap = Gap::new(GapKind::NotVerified, service.to_string(), reason).about(service);
+        results.gaps.push(
+            gap.remedy("correct the Service, or accept this gap if matching pods appear only at run time"),
+        );
     }
 
     /// Makes a new reference to something outside the input a condition of the decision.

@@ -54,7 +54,7 @@ fn blocked_by(view: &View, budget: &Value, nodes: &[&str]) -> Option<Finding> {
 fn first_blocked_node<'n>(budget: &Value, pods: &[&Value], nodes: &[&'n str]) -> Option<&'n str> {
     let spec = &budget["spec"];
     let expected = i64::try_from(pods.len()).ok()?;
-    let desired = super::desired_healthy(budget, expected)?;
+    let desired = rules::desired_healthy(budget, expected)?;
 
     // A pod that is not Ready for another reason may still become Ready.
     let mut healthy = pods.iter().map(|pod| i64::from(!crashes_before_ready(pod))).sum::<i64>();

@@ -13,7 +13,7 @@ use crate::policies::dns::server;
 pub(super) use crate::policies::other_kinds::CILIUM as CILIUM_POLICIES;
 use crate::routes::endpoints;
 use crate::workload::is_live;
-use crate::workload::{DesiredState, WITH_TEMPLATES};
+use crate::workload::{DesiredState, has_all_pods_and_templates};
 
 /// Checks a Service of the cluster DNS that has no pods. Returns whether this says all about the Service.
 ///
@@ -39,10 +39,7 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
         return false;
     }
 
-    let is_complete = ["pods"]
-        .iter()
-        .chain(&WITH_TEMPLATES)
-        .all(|kind| context.view().readable_in(*kind, namespace).is_ok());
+    let is_complete = has_all_pods_and_templates(view, namespace);
     let workload = templates.first().map(|template| (ObjectRef::of(template.workload), template.wants));
     let reason = match &workload {
         Some((workload, wants)) => format!("{workload} {}", wants.words()),

@@ -2,11 +2,12 @@
 //!
 //! A simulation lets the pods settle after each step, and has no load balancers. A provider's pool waits only for PDBs.
 
-use crate::blocked_drains::{budgets_of, desired_healthy};
+use crate::blocked_drains::budgets_of;
 use crate::simulated::runner::Runner;
 use object::{ObjectExt, Value, value};
 use report::claims::{Assumption, ClaimResult, Claims};
 use report::{Gap, GapKind, ObjectRef};
+use rules::desired_healthy;
 use rules::harm::{RunningWorkload, belongs_to_node};
 use std::collections::BTreeSet;
 use std::time::Duration;

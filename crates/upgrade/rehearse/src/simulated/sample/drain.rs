@@ -3,10 +3,10 @@
 use super::deployments::Deployment;
 use super::replacement::Replacement;
 use super::waves::Waves;
-use crate::blocked_drains::desired_healthy;
 use crate::pod_times::WorkloadTimes;
 use object::Value;
 use report::ObjectRef;
+use rules::desired_healthy;
 use rules::harm::Subject;
 use std::time::Duration;
 use view::externally_managed::on_cordon;
