@@ -101,6 +101,51 @@ fn a_cluster_has_a_default_storage_class_and_its_server_has_endpoints() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_new_pvc_passes_a_trial_unless_its_driver_is_missing() {
+    let cli = cli();
+    let claim = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data, namespace: default}\n\
+                 spec: {storageClassName: standard, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n";
+    let class = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nmetadata: {name: standard}\n\
+                 provisioner: storage.seaworthy.dev\n";
+    cli.write("claim.yaml", claim);
+    cli.write("class.yaml", class);
+    let trial = ["trial", "--kubeconfig", "ship.yaml", "--with", "claim.yaml"];
+
+    let running = up(&cli, &[]);
+    cli.run(trial).exits(0);
+    running.terminate().exits(0);
+
+    let running = up(&cli, &["--without", "provisioner", "-f", "class.yaml"]);
+    assert!(cli.run(trial).exits(1).contains("CLAIM_DRIVER_MISSING"));
+    running.terminate().exits(0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_archive_loads_into_a_new_cluster_but_not_into_its_restarted_source() {
+    let cli = cli();
+    cli.write(
+        "map.yaml",
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, namespace: default}\n",
+    );
+    let load = ["copy", "load", "first.tar.gz", "--kubeconfig", "ship.yaml", "--context", "seaworthy"];
+
+    let first = up(&cli, &["--state", "state", "-f", "map.yaml"]);
+    cli.run(["copy", "take", "--kubeconfig", "ship.yaml", "-o", "first.tar.gz"]).exits(0);
+    first.terminate().exits(0);
+
+    let restarted = up(&cli, &["--state", "state"]);
+    let refused = cli.run(load);
+    assert!(refused.stderr.contains("the cluster that it was taken from"), "{}", refused.transcript());
+    restarted.terminate().exits(0);
+
+    let second = up(&cli, &[]);
+    cli.run(load).exits(0);
+    second.terminate().exits(0);
+}
+
+#[test]
 fn a_port_in_use_is_reported_with_a_hint() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = taken.local_addr().expect("an address").to_string();

@@ -2,7 +2,7 @@
 
 use report::Source;
 
-/// How the UID of `kube-system` ends in every simulated cluster.
+/// How the UID of `kube-system` ends in every simulated cluster. Those of version 0.1.0 share the whole UID.
 const SIMULATED_UID: &str = "-0000-4000-8000-000000000000";
 
 /// Returns the kubeconfig context, unless the report is from a pod or about files.

@@ -6,7 +6,7 @@ use crate::websocket::WebSocketUpgrade;
 use apiserver::{BODY_BYTES_MAX, HttpRequest, User};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Body, Incoming};
-use hyper::header::{ACCEPT_ENCODING, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
+use hyper::header::{ACCEPT_ENCODING, CACHE_CONTROL, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Request, Response, StatusCode};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -157,9 +157,10 @@ fn write(
             headers.append(name, value);
         }
     }
-    // The cluster's clock, which may differ from this machine's.
+
     let since_1970 = Duration::from_secs(u64::try_from(at.unix_seconds()).unwrap_or(0));
-    if let Ok(date) = HeaderValue::try_from(httpdate::fmt_http_date(SystemTime::UNIX_EPOCH + since_1970)) {
+    let date = response_date(headers, SystemTime::UNIX_EPOCH + since_1970, SystemTime::now());
+    if let Ok(date) = HeaderValue::try_from(httpdate::fmt_http_date(date)) {
         headers.insert(hyper::header::DATE, date);
     }
     if is_gzip {
@@ -182,5 +183,33 @@ mod tests {
         };
         assert!(takes("gzip") && takes("deflate, gzip;q=0.5"));
         assert!(!takes("identity") && !takes("gzip; q=0"));
+    }
+}
+
+/// Returns the time for the `Date` header, from which clients read the cluster's clock.
+///
+/// Discovery is never dated in the future, because kubectl would use its cached copy until then and miss new CRDs.
+fn response_date(headers: &HeaderMap, simulated: SystemTime, real: SystemTime) -> SystemTime {
+    let is_cached = headers.get(CACHE_CONTROL).is_some_and(|value| value == "public");
+
+    if is_cached { simulated.min(real) } else { simulated }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn responses_have_the_simulated_date_but_discovery_is_never_in_the_future() {
+        let at = |seconds: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        let check = |cache_control: &'static str, simulated: u64| {
+            let mut headers = HeaderMap::new();
+            headers.insert(CACHE_CONTROL, HeaderValue::from_static(cache_control));
+            response_date(&headers, at(simulated), at(100))
+        };
+
+        assert_eq!(check("public", 200), at(100));
+        assert_eq!(check("public", 50), at(50));
+        assert_eq!(check("no-cache, private", 200), at(200));
     }
 }

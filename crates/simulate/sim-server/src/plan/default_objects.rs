@@ -19,6 +19,30 @@ pub(super) fn default_class(now: Time) -> Value {
     })
 }
 
+/// Returns the CSIDriver, without which clients cannot tell that the driver is installed. Its fields have their defaults.
+pub(super) fn csi_driver(now: Time) -> Value {
+    value!({
+        "apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver",
+        "metadata": {"name": DRIVER, "uid": "00000000-0000-4000-8000-5707a9ec51d0", "creationTimestamp": now},
+        "spec": {
+            "attachRequired": true, "fsGroupPolicy": "ReadWriteOnceWithFSType", "podInfoOnMount": false,
+            "requiresRepublish": false, "seLinuxMount": false, "storageCapacity": false, "volumeLifecycleModes": ["Persistent"],
+        },
+    })
+}
+
+/// Derives the UID of `kube-system`, which identifies a cluster, from the real time at which the cluster starts.
+pub(super) fn set_cluster_id(initial: &mut [Value], started: Time) {
+    // The highest bit keeps it apart from the other initial objects, which are numbered from 1.
+    let number = ((started.as_nanos() / 1000) & 0x7fff_ffff) | 0x8000_0000;
+
+    for object in initial {
+        if object.kind() == "Namespace" && object.name() == "kube-system" {
+            object.set(&["metadata", "uid"], format!("{number:08x}-0000-4000-8000-000000000000"));
+        }
+    }
+}
+
 /// Returns the Endpoints and EndpointSlice of the `kubernetes` Service, which a real API server maintains
 /// itself. The address is in the network of the simulated nodes.
 pub(super) fn server_endpoints(now: Time) -> [Value; 2] {

@@ -11,7 +11,7 @@ use crate::state::{SavedState, StateDirectory, StateError};
 use crate::tokens::{TokenFileError, generate_token, read_tokens};
 use apiserver::{ServerOptions, TokenTable, User};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, StandIns};
-use default_objects::{DRIVER, default_class, initial_objects, server_endpoints};
+use default_objects::{DRIVER, csi_driver, default_class, initial_objects, server_endpoints, set_cluster_id};
 use manifests::{lacks_nodes, owners_elsewhere};
 use object::{ObjectExt, Time, Value};
 use scenario::{ScenarioError, ScenarioFile, Settings};
@@ -321,6 +321,9 @@ impl ClusterPlan {
         config.storage.installed.push(DRIVER.to_owned());
 
         let has_class = self.manifests.to_create.iter().any(|given| given.object.kind() == "StorageClass");
+        let is_driver = |object: &Value| object.kind() == "CSIDriver" && object.name() == DRIVER;
+        let has_driver = self.manifests.to_create.iter().any(|given| is_driver(&given.object));
+
         let state = self.state;
         let restored = self.manifests.restored;
         let saved = state.iter().flat_map(Snapshot::iter).map(|(_, object)| object);
@@ -336,10 +339,13 @@ impl ClusterPlan {
             // The saved state already contains the initial objects.
             config.objects.clear();
         } else {
-            let own = initial_objects(self.version, start, &config.objects);
+            let mut own = initial_objects(self.version, start, &config.objects);
+            set_cluster_id(&mut own, now);
+
             // An export has its own StorageClasses and endpoints.
             if config.objects.is_empty() {
                 config.objects.extend((config.provisioner && !has_class).then(|| default_class(start)));
+                config.objects.extend((config.provisioner && !has_driver).then(|| csi_driver(start)));
                 config.objects.extend(server_endpoints(start));
             }
             config.objects.extend(own);
