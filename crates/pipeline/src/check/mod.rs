@@ -4,6 +4,7 @@ mod in_trial;
 mod logins;
 mod logs;
 mod only;
+mod own_pod;
 mod previous;
 mod probes;
 mod required;
@@ -248,6 +249,7 @@ impl<'a> Checks<'a> {
         let all = measured.usage.iter().cloned().fold(all, View::with_usage);
 
         rules::conclude(&all, &mut results);
+        own_pod::omit_start(&cluster.loaded.origin, &mut results);
         measured.record(&mut results, draft);
 
         let has_pods = cluster.loaded.view.recording().list("pods").any(usage::is_active);

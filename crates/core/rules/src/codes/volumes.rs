@@ -314,7 +314,7 @@ report::define_codes! {
         outcome: Warn,
         requires: Some("csinodes.storage.k8s.io"),
         meaning: "the cluster has neither a StorageClass nor a PV",
-        example: "StorageClass default: the cluster has no StorageClass and no PV, so no PVC can be bound",
+        example: "StorageClass default: does not exist, nor does any other StorageClass or PV, so no PVC can be bound",
         causes: &["The cluster was created with a tool that installs no storage, such as kubeadm."],
         why: "the first workload with a PVC will stay Pending",
         remedy: &["install a provisioner and create a default StorageClass for it"],

@@ -41,7 +41,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
     let is_absent = |resource: &str| view.count(resource) == 0 && view.listed(resource).is_ok();
     if !context.has_found() && is_absent(CLASSES) && is_absent("persistentvolumes") {
         let missing = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", "default");
-        let title = "the cluster has no StorageClass and no PV, so no PVC can be bound";
+        let title = "does not exist, nor does any other StorageClass or PV, so no PVC can be bound";
         let evidence = Evidence::new("", "absent").expected("a StorageClass");
         context.report(context.finding_on(codes::CLASS_NONE, missing, title).evidence(evidence));
     }

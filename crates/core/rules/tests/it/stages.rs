@@ -101,6 +101,7 @@ fn an_empty_cluster_needs_storage_that_can_work() {
     let node = object("storage.k8s.io/v1", "CSINode", "n1", &fields);
     let new_node = with(&node, &[("metadata.creationTimestamp", "@11:59")]);
     assert_eq!(outcome(codes::CLASS_NONE, &[&node]), WARNS);
+    assert!(findings(&[&node]).iter().any(|finding| finding.title.starts_with("does not exist, nor")));
 
     let metadata = "{name: disk, annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}";
     for (provisioner, expected) in [
