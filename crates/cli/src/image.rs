@@ -6,6 +6,8 @@ pub(crate) struct Image {
     pub name: String,
     /// Whether `--image` or `SEAWORTHY_IMAGE` has named it.
     pub is_named: bool,
+    /// The settings with which the user can name it.
+    settings: &'static str,
 }
 
 impl Image {
@@ -13,9 +15,18 @@ impl Image {
     pub(crate) fn select(flag: Option<&str>) -> Self {
         let named = flag.map(str::to_owned).or_else(|| std::env::var("SEAWORTHY_IMAGE").ok());
 
+        Self::new(named, "--image or SEAWORTHY_IMAGE")
+    }
+
+    /// Ignores `SEAWORTHY_IMAGE`, for an image that may need the user's programs in addition to Seaworthy.
+    pub(crate) fn from_flag(flag: Option<&str>) -> Self {
+        Self::new(flag.map(str::to_owned), "--image")
+    }
+
+    fn new(named: Option<String>, settings: &'static str) -> Self {
         match named.filter(|name| !name.is_empty()) {
-            Some(name) => Self { name, is_named: true },
-            None => Self { name: compiled_in(), is_named: false },
+            Some(name) => Self { name, is_named: true, settings },
+            None => Self { name: compiled_in(), is_named: false, settings },
         }
     }
 
@@ -31,8 +42,11 @@ impl Image {
                  pods start only on nodes that already have it",
                 self.name
             ),
-            "run `cargo xtask dist` in Seaworthy's source on Linux, push target/dist/*.oci.tar to your registry, \
-             and pass its name with --image or SEAWORTHY_IMAGE",
+            &format!(
+                "run `cargo xtask dist` in Seaworthy's source on Linux, push target/dist/*.oci.tar to your registry, \
+                 and pass its name with {}",
+                self.settings
+            ),
         );
     }
 }

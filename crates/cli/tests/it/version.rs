@@ -81,3 +81,13 @@ fn a_build_from_source_explains_the_image_only_if_pods_need_it_and_none_is_named
         assert_eq!(warnings(line), 0, "{line}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_job_of_a_search_takes_its_image_only_from_the_flag() {
+    let cli = cli().with_env("SEAWORTHY_IMAGE", "plain:1");
+    let job = ["explore", "k8s-134937", "--runs", "8", "--job"];
+
+    assert!(cli.run(job).exits(0).contains(&format!("image: seaworthy:{VERSION}")));
+    assert!(cli.run(job.into_iter().chain(["--image=mine:1"])).exits(0).contains("image: mine:1"));
+}

@@ -24,7 +24,7 @@ pub(super) struct JobArgs {
     pods: u32,
 
     /// The Seaworthy container image for the Kubernetes Job that --job prints
-    /// [default: $SEAWORTHY_IMAGE, or see `seaworthy version`]
+    /// [default: see `seaworthy version`]
     #[arg(long, value_name = "IMAGE", requires = "job")]
     image: Option<String>,
 
@@ -65,7 +65,7 @@ pub(super) fn requested(args: &ExploreArgs, options: &SearchOptions, console: &C
         return None;
     }
 
-    let image = Image::select(args.job.image.as_deref());
+    let image = Image::from_flag(args.job.image.as_deref());
     image.warn_if_unpublished(console);
 
     Some(SearchJob {
