@@ -1,6 +1,7 @@
 //! Turns the results of probes into observations, so that two runs can be compared.
 
 use super::plan::{Plan, Probe, Target};
+use super::records::proxy_doubt;
 use super::runner::Visited;
 use object::ObjectExt;
 use probe::caller::CallResult;
@@ -12,6 +13,12 @@ pub(super) fn of(plan: &Plan<'_>, visited: &Visited<'_>) -> Vec<Observed> {
 
     for (probe, result) in &visited.results {
         all.push(of_result(subject(probe), result).at(place(probe, probe.node.as_deref())));
+
+        // The connection keeps its own observation, because a later refusal is still a regression.
+        if let Some(reason) = proxy_doubt(plan, probe, result) {
+            let server = Subject::Call(format!("the server behind {}", probe.url()));
+            all.push(Observed::unknown(server, reason));
+        }
     }
 
     for miss in &visited.missed {

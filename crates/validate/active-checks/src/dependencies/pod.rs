@@ -274,8 +274,7 @@ pub(super) fn has_sidecars(view: &View, service: &Value) -> bool {
     let selector = Selector::from_map(labels);
     let is_injected = |pod: &Value| INJECTED.into_iter().any(|key| pod.annotation(key).is_some());
 
-    let mut pods = view.list_in("pods", service.namespace());
-    !labels.is_empty() && pods.any(|pod| selector.matches(&pod["metadata"]["labels"]) && is_injected(pod))
+    !labels.is_empty() && view.pods_matching(service.namespace(), &selector).any(is_injected)
 }
 
 fn is_of_mesh(key: &str) -> bool {

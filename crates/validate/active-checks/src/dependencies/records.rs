@@ -114,8 +114,7 @@ impl Records {
 
         record.rejected_logins = result.has_logged_in.then_some(0);
 
-        let is_inconclusive = probe.callee.scheme == "tcp" && !result.is_down && may_reach_proxy(plan, call);
-        match result.untested.as_deref().or(is_inconclusive.then_some(ONLY_PROXY)) {
+        match result.untested.as_deref().or_else(|| proxy_doubt(plan, probe, result)) {
             Some(reason) => {
                 let subject = format!("part of the probe of {}", server_name(call));
                 self.gaps.push(Gap::new(
@@ -185,6 +184,13 @@ impl Records {
         }
         record
     }
+}
+
+/// Returns why an accepted connection does not show that the server works, if a service mesh may be in between.
+pub(super) fn proxy_doubt(plan: &Plan<'_>, probe: &Probe<'_>, result: &CallResult) -> Option<&'static str> {
+    let has_only_connected = probe.callee.scheme == "tcp" && !result.is_down;
+
+    (has_only_connected && may_reach_proxy(plan, &probe.call)).then_some(ONLY_PROXY)
 }
 
 /// Returns whether either end of a call may have a proxy that accepts every connection.

@@ -354,8 +354,14 @@ fn call_queue(scheme: &str, more: &str) -> (ProbeStatus, Vec<String>) {
     let mut visited = Visited::default();
     visited.results.push((visit.probes[0].clone(), CallResult::default()));
 
+    let observed = observations::of(&plan, &visited);
     let check = findings::check(&plan, visited, &mut []);
     let record = check.probes.iter().find(|record| record.object == worker).unwrap();
+
+    // A live upgrade has the same doubts as `check --probe`.
+    let has_doubt = observed.iter().any(|it| it.behavior == rules::comparison::Behavior::Unknown);
+    assert_eq!(has_doubt, record.status == ProbeStatus::NotTested);
+
     (record.status, check.gaps.iter().map(|gap| gap.subject.clone()).collect())
 }
 

@@ -376,13 +376,10 @@ impl<'f> Executor<'f> {
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
 
         // The message may be quoted from a log, so it counts only together with the exit code or the script.
-        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) = (reported
-            .into_inner()
-            .unwrap_or_else(PoisonError::into_inner)
-            .into_iter())
-        .partition(|program| {
-            outcome == ExitOutcome::Exited(NOT_FOUND) || is_called(program, &task) || runs_script(&task)
-        });
+        let may_call_any = outcome == ExitOutcome::Exited(NOT_FOUND) || runs_script(&task);
+        let reported = reported.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) =
+            reported.into_iter().partition(|program| may_call_any || is_called(program, &task));
         result.notes.extend(quoted.iter().map(|program| {
             format!("the output says that the command {program} was not found, but the step's script does not call it")
         }));
