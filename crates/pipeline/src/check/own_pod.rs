@@ -14,11 +14,16 @@ pub(super) fn omit_start(origin: &Origin, results: &mut [CheckResult]) {
     }
 }
 
+/// Returns the host name inside a pod, which is its name cut to the length of a DNS label.
+pub(super) fn hostname_of(pod_name: &str) -> &str {
+    pod_name.get(..63).unwrap_or(pod_name).trim_end_matches(['-', '.'])
+}
+
 /// The pod of a Job has a random name, which identifies it without its namespace.
-fn is_start_of(state: &TooNew, pod_name: &str) -> bool {
+fn is_start_of(state: &TooNew, hostname: &str) -> bool {
     state.code == rules::codes::POD_STUCK_CREATING.as_str()
         && (state.object.kind == "Job" || state.object.kind == "CronJob")
-        && matches!(state.affected.as_slice(), [pod] if pod.name == pod_name)
+        && matches!(state.affected.as_slice(), [pod] if hostname_of(&pod.name) == hostname)
 }
 
 #[cfg(test)]

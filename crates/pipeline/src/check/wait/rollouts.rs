@@ -42,10 +42,8 @@ impl Rollouts {
         let is_named = !cluster.pipeline.options.selection.objects.is_empty();
         let mut rollouts = Self::default();
 
-        // In a pod, the host name is the pod's name, cut to the length of a DNS label.
         let host = std::env::var("HOSTNAME").unwrap_or_default();
-        let is_own =
-            |pod: &Value| pod.name().get(..63).unwrap_or(pod.name()).trim_end_matches(['-', '.']) == host;
+        let is_own = |pod: &Value| crate::check::own_pod::hostname_of(pod.name()) == host;
 
         let mut owners = BTreeSet::new();
         let mut ignored = BTreeSet::new();
