@@ -170,6 +170,15 @@ fn write(
     written
 }
 
+/// Returns the time for the `Date` header, from which clients read the cluster's clock.
+///
+/// Discovery is never dated in the future, because kubectl would use its cached copy until then and miss new CRDs.
+fn response_date(headers: &HeaderMap, simulated: SystemTime, real: SystemTime) -> SystemTime {
+    let is_cached = headers.get(CACHE_CONTROL).is_some_and(|value| value == "public");
+
+    if is_cached { simulated.min(real) } else { simulated }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -184,20 +193,6 @@ mod tests {
         assert!(takes("gzip") && takes("deflate, gzip;q=0.5"));
         assert!(!takes("identity") && !takes("gzip; q=0"));
     }
-}
-
-/// Returns the time for the `Date` header, from which clients read the cluster's clock.
-///
-/// Discovery is never dated in the future, because kubectl would use its cached copy until then and miss new CRDs.
-fn response_date(headers: &HeaderMap, simulated: SystemTime, real: SystemTime) -> SystemTime {
-    let is_cached = headers.get(CACHE_CONTROL).is_some_and(|value| value == "public");
-
-    if is_cached { simulated.min(real) } else { simulated }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
 
     #[test]
     fn responses_have_the_simulated_date_but_discovery_is_never_in_the_future() {
