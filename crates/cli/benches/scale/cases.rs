@@ -131,7 +131,7 @@ impl Bench {
     /// Compares `trial` with `check` on the largest cluster that Kubernetes supports.
     fn largest(&mut self, shape: Shape) {
         let check = self.compare(CHECK, shape, 150_000, 5_000);
-        let trial = self.on_cluster(TRIAL, 150_000);
+        let trial = self.beside_baseline(TRIAL, 150_000);
 
         self.table.figure("CPU time, times that of check", ratio(&trial, &check, |run| run.cpu_seconds));
     }
