@@ -3,6 +3,7 @@
 //! The simulated copy itself will not do: while it ran, Jobs finished and other problems of the cluster may have gone.
 
 use super::apply::Comparison;
+use super::hooks;
 use super::plan::Plan;
 use super::requests::essence;
 use crate::references::is_custom_version;
@@ -24,7 +25,11 @@ pub(super) fn of(plan: &Plan<'_>, comparison: &Comparison) -> View {
     let input = plan.cluster;
     let after = &comparison.after;
 
-    let sent = plan.first.iter().chain(&plan.objects).filter(|item| {
+    // A workload may use the ServiceAccount or the ConfigMap of a hook.
+    let remaining_hooks =
+        plan.hooks.iter().filter(|hook| hooks::remains(plan.unit_of(&hook.name()).tool, &hook.object));
+
+    let sent = plan.first.iter().chain(&plan.objects).chain(remaining_hooks).filter(|item| {
         match (item.find(&comparison.before), item.find(after)) {
             // The values in a manifest are masked, whereas the input keeps the addresses among them.
             (Some(_), _) if item.object.kind() == "Secret" => false,

@@ -86,11 +86,15 @@ fn release(crds: Option<Vec<Value>>) -> Option<HelmRelease> {
 }
 
 fn check(existing: &[Value], manifests: &[Value], release: Option<HelmRelease>) -> Chapter {
+    tested(existing, manifests, release).chapter
+}
+
+fn tested(existing: &[Value], manifests: &[Value], release: Option<HelmRelease>) -> trial::TestedChange {
     let today = Time::parse("2026-02-01T12:00:00Z").unwrap();
     let view = View::from_objects([&objects(CLUSTER)[..], existing].concat(), today);
     let change = Change::of(ChangeUnit { release, ..ChangeUnit::new(manifests.to_vec(), "shop") }, today);
 
-    try_change(&view, &change, &rules::Parameters::default(), 1).chapter
+    try_change(&view, &change, &rules::Parameters::default(), 1)
 }
 
 #[track_caller]
@@ -290,6 +294,18 @@ fn a_stuck_hook_stops_the_release_and_names_its_cause() {
     assert_codes(&chapter, &["ARRIVAL_HOOK_FAILED"]);
     assert!(chapter.findings[0].title.contains("Unschedulable"), "{}", chapter.findings[0].title);
     assert_eq!(row(&chapter, "Deployment shop/web")[0], "not reached");
+}
+
+#[test]
+fn later_stages_have_the_hooks_that_stay_installed() {
+    let stays = |hook: Value| {
+        let changed = tested(&[], &[hook], release(None)).changed.unwrap();
+        changed.get("serviceaccounts", "shop", "runner").is_some()
+    };
+    let hook = annotated(core("ServiceAccount", "runner"), "helm.sh/hook", "pre-install");
+
+    assert!(stays(hook.clone()));
+    assert!(!stays(annotated(hook, "helm.sh/hook-delete-policy", "hook-succeeded")));
 }
 
 #[test]
