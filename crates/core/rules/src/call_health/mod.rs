@@ -3,6 +3,7 @@
 //! A configured address may be unused, so a finding is a warning unless something shows that the call is made.
 
 mod endpoints;
+mod inbound;
 mod manifests;
 mod missing;
 mod network;
@@ -25,8 +26,7 @@ use missing::Typos;
 pub use network::callers_without_dns;
 
 /// The resources without which the check verifies less, and names fewer routes.
-pub const CALL_READS: [&[&str]; 2] =
-    [&policies::RESOURCES, &["ingresses.networking.k8s.io", "httproutes.gateway.networking.k8s.io"]];
+pub const CALL_READS: [&[&str]; 2] = [&policies::RESOURCES, &inbound::ROUTES];
 
 pub(crate) const CHECK: Check = Check {
     name: "call-health",
@@ -109,7 +109,9 @@ fn evaluate(context: &mut CheckContext<'_>) {
     calls.retain(|call| !matches!(call.server, Server::External) || call.unread_namespace(view).is_some());
     context.list_related("services");
     count_callers(context, &calls);
-    if calls.is_empty() {
+
+    inbound::judge(context);
+    if calls.is_empty() && !context.has_found() {
         return context.skip("no workload has the address of a Service");
     }
 
@@ -189,6 +191,7 @@ fn report(context: &mut CheckContext<'_>, judged: Vec<(&Call<'_>, Judgement)>) {
     }
 
     match checked {
+        0 if context.has_found() => {}
         0 => context.skip("no call could be verified"),
         count => context.note(format!("{} checked without connecting", plural(count, "call"))),
     }

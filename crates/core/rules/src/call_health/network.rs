@@ -106,17 +106,22 @@ fn of_pod(pod: &Value) -> Option<Peer<'_>> {
     Some(Peer { namespace: pod.namespace(), labels: pod.labels(), spec: &pod["spec"], ip: Some(ip) })
 }
 
+fn servers<'a>(context: &CheckContext<'a>, call: &Call<'_>, service: &Value) -> Vec<Peer<'a>> {
+    // The address may name one pod of a headless Service, which a policy can treat differently from its siblings.
+    let has_selector = !service["spec"]["selector"].is_empty();
+    let first = call.address.host.split('.').next().filter(|label| has_selector && *label != service.name());
+
+    match first.and_then(|name| context.view().get("pods", service.namespace(), name)).and_then(of_pod) {
+        Some(pod) => vec![pod],
+        None => backends(context, service),
+    }
+}
+
 /// Returns one Ready pod of each controller behind a Service, or else the templates that it selects.
-fn servers<'a>(context: &CheckContext<'a>, call: &Call<'_>, service: &'a Value) -> Vec<Peer<'a>> {
+pub(super) fn backends<'a>(context: &CheckContext<'a>, service: &Value) -> Vec<Peer<'a>> {
     let namespace = service.namespace();
     if service["spec"]["selector"].is_empty() {
         return Vec::new();
-    }
-
-    // The address may name one pod of a headless Service, which a policy can treat differently from its siblings.
-    let first = call.address.host.split('.').next().filter(|label| *label != service.name());
-    if let Some(pod) = first.and_then(|name| context.view().get("pods", namespace, name)).and_then(of_pod) {
-        return vec![pod];
     }
 
     let selector = Selector::from_map(&service["spec"]["selector"]);
@@ -136,7 +141,12 @@ fn servers<'a>(context: &CheckContext<'a>, call: &Call<'_>, service: &'a Value) 
     let templates = context.indexes().templates(namespace, &selector).into_iter();
     templates
         .filter(|template| template.wants == DesiredState::Pods && template.workload.kind() != "Job")
-        .map(|template| Peer { namespace, labels: template.labels, spec: template.spec, ip: None })
+        .map(|template| Peer {
+            namespace: template.workload.namespace(),
+            labels: template.labels,
+            spec: template.spec,
+            ip: None,
+        })
         .collect()
 }
 

@@ -91,4 +91,18 @@ report::define_codes! {
         effect: Effect::Fixed(Impact::Outage),
         spreads_through: &[EdgeKind::Calls],
     }
+
+    ROUTE_BLOCKED {
+        outcome: Warn,
+        meaning: "a NetworkPolicy closes a port that gets traffic from a route, a load balancer or a node port",
+        example: "Service shop/web: NetworkPolicy shop/web blocks the traffic from Ingress shop/web: no ingress rule allows port 8080 of the pods",
+        causes: &[
+            "The rule has the Service's `port`, but policies apply to the `targetPort`.",
+            "A policy denies all ingress in the namespace, and no other one allows this port.",
+        ],
+        why: "if the network plugin enforces NetworkPolicies, only clients on a pod's own node can connect, although the pods are Ready",
+        advice: &["Add the port of the pods to an ingress rule that allows your ingress controller or your clients."],
+        source: "concepts/services-networking/network-policies",
+        effect: Effect::Fixed(Impact::Outage),
+    }
 }

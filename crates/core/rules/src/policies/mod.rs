@@ -6,6 +6,7 @@
 mod cidr;
 mod cilium;
 pub(crate) mod dns;
+mod exposure;
 pub mod isolation;
 mod labels;
 mod network_policy;
@@ -18,6 +19,7 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, OrderBy, Value};
 use view::View;
 
+pub(crate) use exposure::Exposure;
 use labels::Endpoint;
 use network_policy::{Answer, Connection};
 use other_kinds::{ADMIN, CALICO, CALICO_IN_FILES, CILIUM, ISTIO};

@@ -100,36 +100,14 @@ impl Connection<'_> {
         if self.matches_ports(rule) { self.matches_peers(policy, rule) } else { Answer::No }
     }
 
-    /// A rule without ports matches all of them.
     pub(super) fn matches_ports(&self, rule: &Value) -> bool {
-        let ports = rule["ports"].items();
-        ports.is_empty() || ports.iter().any(|port| self.has_port(port))
+        allows_port(rule, self.server_spec, self.port, self.protocol)
     }
 
     /// A rule without peers matches all of them.
     pub(super) fn matches_peers(&self, policy: &Value, rule: &Value) -> Answer {
         let peers = rule[self.direction.peers_field()].items().iter();
         peers.map(|peer| self.has_peer(policy, peer)).max().unwrap_or(Answer::Yes)
-    }
-
-    fn has_port(&self, entry: &Value) -> bool {
-        let has_protocol = |port: &Value| port["protocol"].as_str().unwrap_or("TCP") == self.protocol;
-        let port = &entry["port"];
-        if !has_protocol(entry) {
-            return false;
-        }
-
-        if let Some(first) = port.as_i64() {
-            return (first..=entry["endPort"].int().max(first)).contains(&self.port);
-        }
-
-        // In both directions, a name is that of a port of the server, which may belong to a sidecar.
-        let containers = PodSpec::new(self.server_spec).long_running_containers();
-        let mut declared = containers.flat_map(|container| container["ports"].items());
-
-        port.is_null()
-            || declared
-                .any(|own| own["name"] == *port && own["containerPort"] == self.port && has_protocol(own))
     }
 
     fn has_peer(&self, policy: &Value, entry: &Value) -> Answer {
@@ -177,6 +155,31 @@ impl Connection<'_> {
             None => None,
         }
     }
+}
+
+/// A rule without ports allows all of them.
+pub(super) fn allows_port(rule: &Value, server_spec: &Value, number: i64, protocol: &str) -> bool {
+    let ports = rule["ports"].items();
+    ports.is_empty() || ports.iter().any(|entry| has_port(entry, server_spec, number, protocol))
+}
+
+fn has_port(entry: &Value, server_spec: &Value, number: i64, protocol: &str) -> bool {
+    let has_protocol = |port: &Value| port["protocol"].as_str().unwrap_or("TCP") == protocol;
+    let port = &entry["port"];
+    if !has_protocol(entry) {
+        return false;
+    }
+
+    if let Some(first) = port.as_i64() {
+        return (first..=entry["endPort"].int().max(first)).contains(&number);
+    }
+
+    // In both directions, a name is that of a port of the server, which may belong to a sidecar.
+    let containers = PodSpec::new(server_spec).long_running_containers();
+    let mut declared = containers.flat_map(|container| container["ports"].items());
+
+    port.is_null()
+        || declared.any(|own| own["name"] == *port && own["containerPort"] == number && has_protocol(own))
 }
 
 fn selects_pod(policy: &Value, selector: &Value, pod: &Endpoint<'_>) -> Answer {

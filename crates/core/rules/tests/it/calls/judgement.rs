@@ -29,6 +29,23 @@ fn policy(spec: &str) -> Value {
 }
 
 #[test]
+fn a_policy_that_closes_an_exposed_port() {
+    let allowing = |rule: &str| Shop::new().and(policy(&format!("{{podSelector: {{}}, ingress: [{rule}]}}")));
+    let exposed = |rule: &str| allowing(rule).set("Service", &[("spec.type", "NodePort")]);
+    let backend = "{service: {name: web, port: {number: 80}}}";
+    let ingress = object("networking.k8s.io/v1", "Ingress", "web", &[("spec.defaultBackend", backend)]);
+
+    allowing("{ports: [{port: 80}]}").and(ingress).says("blocks the traffic from Ingress shop/web");
+    assert_eq!(exposed("{ports: [{port: 80}]}").codes(), ["warn ROUTE_BLOCKED"]);
+    assert_eq!(exposed("").codes(), ["warn ROUTE_BLOCKED"]);
+    assert!(exposed("{from: [{podSelector: {}}]}").gaps().contains("may allow only some clients"));
+
+    allowing("").is_quiet();
+    exposed("{ports: [{port: 8080}]}").is_quiet();
+    assert!(!exposed("{ports: [{port: 8080}]}").gaps().contains("NetworkPolicy"));
+}
+
+#[test]
 fn a_port_that_the_service_does_not_have() {
     assert_eq!(calling("web:8080").codes(), ["warn CALL_PORT_MISSING"]);
     calling("https://web")
