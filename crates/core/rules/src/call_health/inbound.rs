@@ -9,7 +9,7 @@ use view::{BackendTarget, Route, View};
 use super::network::backends;
 use crate::codes;
 use crate::context::CheckContext;
-use crate::policies::{Exposure, Policies, RESOURCES};
+use crate::policies::{Exposure, Peer, Policies, RESOURCES};
 
 pub(super) const ROUTES: [&str; 2] = ["ingresses.networking.k8s.io", "httproutes.gateway.networking.k8s.io"];
 
@@ -19,6 +19,7 @@ struct ExposedPort<'a> {
     port: &'a Value,
     /// The first route that leads to it, or the type of the Service.
     through: String,
+    has_route: bool,
 }
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
@@ -43,7 +44,8 @@ fn exposed_ports(view: &View) -> Vec<ExposedPort<'_>> {
             let Some(service) = view.get("services", backend.namespace, backend.name) else { continue };
 
             if let Some(port) = service["spec"]["ports"].items().iter().find(|port| wanted.matches(port)) {
-                all.push(ExposedPort { service, port, through: ObjectRef::of(route.object).to_string() });
+                let through = ObjectRef::of(route.object).to_string();
+                all.push(ExposedPort { service, port, through, has_route: true });
             }
         }
     }
@@ -52,7 +54,7 @@ fn exposed_ports(view: &View) -> Vec<ExposedPort<'_>> {
         let kind @ ("LoadBalancer" | "NodePort") = service["spec"]["type"].str() else { continue };
 
         for port in service["spec"]["ports"].items() {
-            all.push(ExposedPort { service, port, through: format!("its {kind}") });
+            all.push(ExposedPort { service, port, through: format!("its {kind}"), has_route: false });
         }
     }
 
@@ -68,7 +70,7 @@ fn judge_port<'a: 'p, 'p>(
     policies: &Policies<'p>,
     exposed: &ExposedPort<'_>,
 ) {
-    let &ExposedPort { service, port, ref through } = exposed;
+    let &ExposedPort { service, port, ref through, has_route } = exposed;
     let protocol = port["protocol"].as_str().unwrap_or("TCP");
     let name = ObjectRef::of(service);
     let subject = format!("traffic from outside to port {} of {name}", port["port"].int());
@@ -80,6 +82,13 @@ fn judge_port<'a: 'p, 'p>(
         match policies.exposure(&pod, target, protocol) {
             Exposure::Open => {}
             Exposure::NotVerified(reason) => doubt = Some(reason),
+            // The type of a Service exposes all its ports, including those for metrics or administration.
+            Exposure::Closed(policy) if !has_route && may_have_open_port(policies, service, &pod) => {
+                doubt = Some(format!(
+                    "{} closes this port but not all, which may be intended",
+                    ObjectRef::of(policy)
+                ));
+            }
             Exposure::Closed(policy) => {
                 let policy = ObjectRef::of(policy);
                 let title = format!(
@@ -99,4 +108,16 @@ fn judge_port<'a: 'p, 'p>(
     if let Some(reason) = doubt {
         context.not_covered(Gap::new(GapKind::NotVerified, subject, reason).about(name));
     }
+}
+
+fn may_have_open_port<'a>(policies: &Policies<'a>, service: &Value, pod: &Peer<'a>) -> bool {
+    for port in service["spec"]["ports"].items() {
+        let Some(target) = crate::target_port(port, pod.spec) else { continue };
+        let protocol = port["protocol"].as_str().unwrap_or("TCP");
+
+        if !matches!(policies.exposure(pod, target, protocol), Exposure::Closed(_)) {
+            return true;
+        }
+    }
+    false
 }

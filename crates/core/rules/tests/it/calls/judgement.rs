@@ -40,6 +40,11 @@ fn a_policy_that_closes_an_exposed_port() {
     assert_eq!(exposed("").codes(), ["warn ROUTE_BLOCKED"]);
     assert!(exposed("{from: [{podSelector: {}}]}").gaps().contains("may allow only some clients"));
 
+    let ports = "[{port: 80, targetPort: 8080}, {name: metrics, port: 9090}]";
+    let with_metrics = exposed("{ports: [{port: 8080}]}").set("Service", &[("spec.ports", ports)]);
+    assert!(with_metrics.findings().iter().all(|finding| finding.code != "ROUTE_BLOCKED"));
+    assert!(with_metrics.gaps().contains("may be intended"));
+
     allowing("").is_quiet();
     exposed("{ports: [{port: 8080}]}").is_quiet();
     assert!(!exposed("{ports: [{port: 8080}]}").gaps().contains("NetworkPolicy"));
