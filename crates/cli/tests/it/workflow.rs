@@ -433,6 +433,40 @@ fn a_quoted_not_found_message_is_not_a_missing_command() {
     expect(&run(&cli(), spec, &[]).1, &[("quotes", "pass"), ("ignores", "error")]);
 }
 
+#[test]
+#[ignore = "needs mount namespaces and BusyBox"]
+fn discarding_stderr_does_not_hide_a_missing_command() {
+    let [Some(busybox), Some(dash)] = ["busybox", "dash"].map(testkit::find_tool) else {
+        return testkit::skip("BusyBox or dash is not installed");
+    };
+    if !can_run_steps() {
+        return;
+    }
+
+    let report = |shell: &Path, script: &str| {
+        let spec = format!(
+            r#"
+  steps:
+  - {{name: prepare, shell: "mkdir /data/bin; cd /data/bin; ln -s /usr/bin/* .; ln -sf /usr/sbin/* .; rm bash; ln -sf {} sh"}}
+  - {{name: it, shell: "{script}", container: {{env: [{{name: PATH, value: /data/bin}}]}}}}
+"#,
+            shell.display()
+        );
+        run(&cli(), &spec, &[]).1
+    };
+    let has_gap =
+        |report: &serde_json::Value| report["coverage"].to_string().contains("the commands of step it");
+
+    let missing = "! no-such-tool 2>/dev/null";
+    expect(&report(&busybox, missing), &[("prepare", "pass"), ("it", "error")]);
+    assert!(has_gap(&report(&dash, missing)));
+
+    for healthy in [report(&busybox, "! command -v no-such-tool 2>/dev/null"), report(&dash, "true")] {
+        expect(&healthy, &[("prepare", "pass"), ("it", "pass")]);
+        assert!(!has_gap(&healthy), "{healthy}");
+    }
+}
+
 /// Returns the code, outcome, object name and title of each finding.
 fn findings(report: &serde_json::Value) -> Vec<String> {
     let checks = report["chapters"][0]["checks"].as_array().into_iter().flatten();

@@ -3,7 +3,7 @@
 use super::artifacts::{Artifacts, EMPTY_TAR};
 use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
 use super::error::{ResumeError, StepError};
-use super::missing::{NAMES_MAX, NOT_FOUND, is_called, missing_command, runs_script};
+use super::missing::{MESSAGES_MAX, NOT_FOUND, missing_command, redirects_stderr};
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
 use super::shell;
@@ -357,10 +357,10 @@ impl<'f> Executor<'f> {
         let last_lines = Mutex::new(VecDeque::new());
         let reported = Mutex::new(BTreeSet::new());
         let on_line = |line: &str| {
-            if let Some(program) = missing_command(line) {
+            if let Some(message) = missing_command(line) {
                 let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
-                if reported.len() < NAMES_MAX {
-                    reported.insert(program.to_owned());
+                if reported.len() < MESSAGES_MAX {
+                    reported.insert(message);
                 }
             }
 
@@ -376,17 +376,30 @@ impl<'f> Executor<'f> {
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
 
         // The message may be quoted from a log, so it counts only together with the exit code or the script.
-        let may_call_any = outcome == ExitOutcome::Exited(NOT_FOUND) || runs_script(&task);
-        let reported = reported.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) =
-            reported.into_iter().partition(|program| may_call_any || is_called(program, &task));
-        result.notes.extend(quoted.iter().map(|program| {
-            format!("the output says that the command {program} was not found, but the step's script does not call it")
-        }));
+        let mut missing = BTreeSet::new();
+        for message in reported.into_inner().unwrap_or_else(PoisonError::into_inner) {
+            if outcome == ExitOutcome::Exited(NOT_FOUND) || message.is_caused_by(&task) {
+                missing.insert(message.program);
+            } else {
+                let program = message.program;
+                result.notes.push(format!(
+                    "the output says that the command {program} was not found, but the step's script does not call it"
+                ));
+                result.unverified_commands =
+                    Some("its output says that a command was not found, but may quote a log");
+            }
+        }
         result.log = last_lines.into_inner().unwrap_or_else(PoisonError::into_inner).into();
 
         let outputs = self.sandbox.files().outputs();
         self.read_outputs(step, outputs.as_deref().unwrap_or_default(), &mut missing, result);
+
+        let has_handler =
+            task.shell.is_some() && !outputs.iter().flatten().any(|(key, _)| key == shell::NO_HANDLER_OUTPUT);
+        if !has_handler && redirects_stderr(&task) {
+            result.unverified_commands =
+                Some("it redirects stderr, where its shell reports a missing command");
+        }
 
         // Seaworthy's exit codes 2 to 4 mean that it could not check, which is not a failed check.
         let is_seaworthy = task
@@ -433,7 +446,7 @@ impl<'f> Executor<'f> {
                 let line =
                     format!("output {key} is ignored because it is larger than {OUTPUT_BYTES_MAX} bytes");
                 (self.run.on_event)(RunEvent::Line(&self.path, &line));
-            } else {
+            } else if key != shell::NO_HANDLER_OUTPUT {
                 self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
             }
         }

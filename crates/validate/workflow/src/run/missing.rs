@@ -5,15 +5,31 @@ use regex::Regex;
 
 /// The exit code of a shell whose last command was not found.
 pub(super) const NOT_FOUND: i32 = 127;
-/// How many names from "not found" messages are kept per step.
-pub(super) const NAMES_MAX: usize = 100;
-/// Matches `./test`, `/data/test.sh`, `sh -e test` and `. test`, but not `sh -c`.
-const SCRIPT_CALL: &str = r"\.\.?/\S+|[^\s=]+\.sh|((\S*/)?(ba|da|a)?sh|\.)\s+(-[eux]+\s+)*[^-\s]\S*";
+/// How many "not found" messages are kept per step.
+pub(super) const MESSAGES_MAX: usize = 100;
+/// Matches what may precede the name of a script file that is run: `sh -e `, `. ` and a directory.
+const BEFORE_SCRIPT: &str = r"(((\S*/)?(ba|da|a)?sh|\.)\s+(-[eux]+\s+)*)?(\S*/)?";
 
-/// Returns the program name if the line is a shell's "not found" message.
-pub(super) fn missing_command(line: &str) -> Option<&str> {
+/// A shell's "not found" message.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct NotFound {
+    pub program: String,
+    /// The name of the script file that called it, without its directory.
+    script: Option<String>,
+}
+
+impl NotFound {
+    /// Returns whether the task calls the program, or runs the script file that did.
+    pub(super) fn is_caused_by(&self, task: &ContainerTask) -> bool {
+        let is_run = |script: &str| has_command(&format!("{BEFORE_SCRIPT}{}", regex::escape(script)), task);
+        is_called(&self.program, task) || self.script.as_deref().is_some_and(is_run)
+    }
+}
+
+pub(super) fn missing_command(line: &str) -> Option<NotFound> {
     let (shell, message) = line.split_once(": ")?;
-    let is_shell = ["sh", "bash", "dash", "ash"].contains(&shell.rsplit('/').next()?);
+    let file = shell.rsplit('/').next()?;
+    let is_shell = ["sh", "bash", "dash", "ash"].contains(&file);
 
     // A shell that reads a file starts with the name of that file and a line number.
     let (position, _) = message.split_once(": ")?;
@@ -23,22 +39,28 @@ pub(super) fn missing_command(line: &str) -> Option<&str> {
         .strip_suffix(": not found")
         .or_else(|| message.strip_suffix(": command not found"))
         .filter(|_| is_shell || is_script)?;
-    message.rsplit(": ").next()
+    let program = message.rsplit(": ").next()?.to_owned();
+    Some(NotFound { program, script: (!is_shell).then(|| file.to_owned()) })
 }
 
 /// Returns whether the script or command line of a task has the program in the position of a command.
-pub(super) fn is_called(program: &str, task: &ContainerTask) -> bool {
+fn is_called(program: &str, task: &ContainerTask) -> bool {
     has_command(&regex::escape(program), task)
 }
 
-/// Returns whether a task runs a script from a file, which may call any program.
-pub(super) fn runs_script(task: &ContainerTask) -> bool {
-    has_command(SCRIPT_CALL, task)
+/// Returns whether a "not found" message may be missing from the output of a task.
+pub(super) fn redirects_stderr(task: &ContainerTask) -> bool {
+    let script = script_of(task);
+    script.contains("2>") || script.contains("&>")
+}
+
+fn script_of(task: &ContainerTask) -> String {
+    let parts = task.shell.iter().chain(task.command.iter().chain(&task.args).flatten());
+    parts.map(String::as_str).collect::<Vec<_>>().join("\n")
 }
 
 fn has_command(command_pattern: &str, task: &ContainerTask) -> bool {
-    let parts = task.shell.iter().chain(task.command.iter().chain(&task.args).flatten());
-    let script = parts.map(String::as_str).collect::<Vec<_>>().join("\n");
+    let script = script_of(task);
     let before = r#"(^|[;&|(`{!]|\b(if|then|elif|else|do|while|until|exec|time)\s|\bsh\s+-\w*c\s+['"]?)\s*(\w+=\S*\s+)*"#;
     let pattern = format!(r#"(?m){before}({command_pattern})($|[\s;&|)`'"])"#);
     Regex::new(&pattern).is_ok_and(|pattern| pattern.is_match(&script))
@@ -51,24 +73,26 @@ mod tests {
     #[test]
     fn missing_commands_are_parsed_from_shell_errors() {
         let lines = ["sh: jq: not found", "/bin/sh: 1: jq: not found", "bash: line 2: jq: command not found"];
-        assert_eq!(lines.map(missing_command), [Some("jq"); 3]);
-        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(missing_command), [None; 2]);
+        assert_eq!(lines.map(|line| missing_command(line).unwrap().program), ["jq"; 3]);
+        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(missing_command), [None, None]);
     }
 
     #[test]
-    fn a_nested_script_can_lack_a_command() {
-        let lines = ["./test.sh: 2: jq: not found", "test: line 2: jq: not found"];
-        assert_eq!(lines.map(missing_command), [Some("jq"); 2]);
-
-        let check = |script: &str| {
-            runs_script(&ContainerTask { shell: Some(script.to_owned()), ..ContainerTask::default() })
+    fn a_message_counts_if_the_step_runs_the_script_that_it_names() {
+        let check = |line: &str, script: &str| {
+            let task = ContainerTask { shell: Some(script.to_owned()), ..ContainerTask::default() };
+            missing_command(line).unwrap().is_caused_by(&task)
         };
-        for script in ["./test", "cd a && /data/test.sh 1", "/bin/sh -e test", "sh <test", ". lib"] {
-            assert!(check(script), "{script}");
+
+        for line in ["./test.sh: 2: jq: not found", "test.sh: line 2: jq: not found"] {
+            for script in ["./test.sh", "cd a && /data/test.sh 1", "/bin/sh -e test.sh", ". test.sh"] {
+                assert!(check(line, script), "{script}");
+            }
+            for script in ["cat test.sh", "./print-logs.sh", "echo './test.sh: 2: jq: not found'"] {
+                assert!(!check(line, script), "{script}");
+            }
         }
-        for script in ["cat test.sh", "sh -c 'kubectl logs a'", "echo './test.sh: 2: jq: not found'"] {
-            assert!(!check(script), "{script}");
-        }
+        assert!(!check("sh: 1: jq: not found", "sh print-logs.sh"));
     }
 
     #[test]

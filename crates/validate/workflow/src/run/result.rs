@@ -4,7 +4,7 @@ use super::cause::Causes;
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use crate::codes;
-use report::{Chapter, CheckResult, Evidence, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, CheckResult, Evidence, Finding, Gap, GapKind, ObjectRef, Outcome, Table, plural};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -63,6 +63,8 @@ pub struct StepResult {
     pub causes: Causes,
     /// Remarks that do not affect the status.
     pub notes: Vec<String>,
+    /// Why it is unknown whether all of its commands exist.
+    pub unverified_commands: Option<&'static str>,
     /// Whether a failure is only a warning.
     pub is_optional: bool,
     /// The results of nested steps.
@@ -217,7 +219,7 @@ fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mu
     {
         failed.causes.failed_tests.clone_from(&step.causes.failed_tests);
     }
-    if !is_group {
+    if !is_group || step.unverified_commands.is_some() && !step.status.is_failure() {
         let label = if name.is_empty() { "workflow".to_owned() } else { name };
         rows.push(Row { label, step, is_optional, causes: step.causes.clone() });
     }
@@ -228,6 +230,10 @@ impl Row<'_> {
         let Self { label, step, is_optional, causes } = self;
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
         check.notes = step.notes.iter().cloned().map(Into::into).collect();
+        if let Some(reason) = step.unverified_commands {
+            check.gaps.push(Gap::new(GapKind::NotVerified, format!("the commands of step {label}"), reason));
+        }
+
         let reason = || format!("{}{}", step.reason, causes.summary(&step.log));
         match step.status {
             StepStatus::Passed => check,
