@@ -96,7 +96,6 @@ pub fn validate_manifests<'a>(
 
     let unmatched = crate::references::unmatched_selectors(view, &|object| !was_stored(object));
     findings.extend(unmatched.findings);
-    notes.extend(unmatched.notes);
 
     // A manifest may be in the input twice.
     let mut identities = BTreeSet::new();
@@ -104,12 +103,14 @@ pub fn validate_manifests<'a>(
 
     let not_given = (!without_crd.is_empty()).then(|| NotGiven::new(CRDS, without_crd));
     let is_partial = not_given.is_some() || view.unread().iter().any(|unread| unread.is_not_given);
-    let result = CheckResult::new(CHECK.name, CHECK.layer.as_str(), CHECK.description)
+    let mut result = CheckResult::new(CHECK.name, CHECK.layer.as_str(), CHECK.description)
         .with_stages(CHECK.stages.iter().map(|stage| stage.as_str()))
         .with_looked_at([ResourceCount::new("manifests", validated).judged()])
         .with_not_given(is_partial, not_given)
         .with_notes(notes)
         .with_findings(findings);
+    result.gaps = unmatched.gaps;
+
     Some(if validated == 0 {
         result.with_skipped("none of the manifests could be validated")
     } else {

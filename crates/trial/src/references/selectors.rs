@@ -4,7 +4,7 @@ use super::built_in::template_of;
 use super::graph::belongs_to;
 use super::{By, Edge, Graph, Need, Resolution};
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, Finding, Note, ObjectRef};
+use report::{Evidence, Finding, Gap, GapKind, ObjectRef};
 use rules::manifests::CHECK;
 use view::View;
 
@@ -13,11 +13,11 @@ pub(crate) struct UnmatchedSelectors {
     /// Those for which the input has an object that they were probably meant for.
     pub(crate) findings: Vec<Finding>,
     /// Those that only a cluster can settle.
-    pub(crate) notes: Vec<Note>,
+    pub(crate) gaps: Vec<Gap>,
 }
 
 pub(crate) fn unmatched_selectors(view: &View, is_manifest: &dyn Fn(&Value) -> bool) -> UnmatchedSelectors {
-    // What the input lacks leads to no finding here, so it is no gap either.
+    // What the input lacks leads to no finding here, so it does not make the check partial.
     let view = view.recording();
     let objects: Vec<&Value> = view.snapshot().iter().map(|(_, object)| object).collect();
     let graph = Graph::of(objects.iter().copied());
@@ -34,14 +34,14 @@ pub(crate) fn unmatched_selectors(view: &View, is_manifest: &dyn Fn(&Value) -> b
         let edges = Edge::all_of(object);
         match edges.iter().find_map(|edge| judge(&graph, object, edge)) {
             Some(finding) => unmatched.findings.push(finding),
-            None => unmatched.notes.extend(edges.iter().find_map(|edge| not_verified(&graph, object, edge))),
+            None => unmatched.gaps.extend(edges.iter().find_map(|edge| not_verified(&graph, object, edge))),
         }
     }
     unmatched
 }
 
 /// The selected objects may be created elsewhere, and a pod may get a label or a container at run time.
-fn not_verified(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Note> {
+fn not_verified(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Gap> {
     if edge.target.name().is_some() || edge.need == Need::Optional {
         return None;
     }
@@ -55,8 +55,7 @@ fn not_verified(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<No
     };
 
     let object = ObjectRef::of(object);
-    let text = format!("not verified: {object}: {reason}");
-    Some(Note::about([object], text))
+    Some(Gap::new(GapKind::NotVerified, format!("the selector of {object}"), reason).about(object))
 }
 
 fn judge(graph: &Graph<'_>, object: &Value, edge: &Edge<'_>) -> Option<Finding> {

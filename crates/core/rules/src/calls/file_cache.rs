@@ -9,7 +9,7 @@ use object::{ObjectExt, Text, Value};
 
 use super::configuration::Found;
 
-/// The cache shares its texts with the objects, but outlives them. It is emptied when they exceed this size.
+/// The cache shares its texts with the objects, but outlives them. It is cleared when they exceed this size.
 const BYTES_MAX: usize = 64 << 20;
 
 static CACHE: Mutex<Cache> = Mutex::new(Cache::EMPTY);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use object::{ObjectExt, Selector, Value};
-use report::{Evidence, ObjectRef, Outcome, count_of};
+use report::{Evidence, Gap, GapKind, ObjectRef, Outcome, count_of};
 use view::externally_managed::{OnCordon, known_operator, on_cordon};
 use view::operators::{OperatorSearch, Presence};
 
@@ -43,11 +43,9 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value, operators: &mut Operat
     let is_observed = status["observedGeneration"].int() >= budget.generation();
     let pods = status["expectedPods"].int();
     if !is_observed || status.is_empty() {
-        let name = budget.full_name();
-        return context.note_on(
-            budget,
-            format!("not verified: PodDisruptionBudget {name} has no status for its current spec"),
-        );
+        let budget = ObjectRef::of(budget);
+        let reason = "it has no status for its current spec";
+        return context.not_covered(Gap::new(GapKind::NotVerified, budget.to_string(), reason).about(budget));
     }
     if pods == 0 || status["disruptionsAllowed"].int() > 0 {
         return;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value, int_or_percent};
-use report::{Evidence, ObjectRef, count_of};
+use report::{Evidence, Gap, GapKind, ObjectRef, count_of};
 use view::View;
 use view::externally_managed::on_cordon;
 
@@ -90,12 +90,11 @@ pub(super) fn judge(context: &mut CheckContext<'_>, budget: &Value, autoscalers:
 
     let fewest = count_of(pods.min.unsigned_abs(), "pod");
     if !blocks_eviction(budget, pods.max) || on_cordon(budget).is_some() {
-        let text = format!(
-            "not verified: PodDisruptionBudget {} allows 0 disruptions with {fewest}, and the manifests do not show \
-             whether that lasts during a drain",
-            budget.full_name()
+        let budget = ObjectRef::of(budget);
+        let reason = format!(
+            "it allows 0 disruptions with {fewest}, and the manifests do not show whether that lasts during a drain"
         );
-        return context.note_on(budget, text);
+        return context.not_covered(Gap::new(GapKind::NotVerified, budget.to_string(), reason).about(budget));
     }
 
     let workloads = report::abbreviate(workloads.iter(), 3);

@@ -75,7 +75,7 @@ fn an_autoscaler_decides_how_many_pods_a_budget_has() {
         let autoscaler = object("autoscaling/v2", "HorizontalPodAutoscaler", "db", &[("spec", &spec)]);
         vec![budget("db", "minAvailable: 2"), stateful_set("1"), autoscaler]
     };
-    let is_unverified = |range: &str| format!("{:?}", check(scaled(range)).notes).contains("not verified");
+    let is_unverified = |range: &str| !check(scaled(range)).gaps.is_empty();
 
     assert!(reports("BUDGET_BLOCKS_DRAIN", scaled("maxReplicas: 2")));
     assert!(!reports("BUDGET_BLOCKS_DRAIN", scaled("maxReplicas: 5")));

@@ -42,11 +42,11 @@ fn a_selector_without_a_match_is_reported_or_not_verified() {
     }
     for result in [validate("leader", "app: db, role: leader"), validate("other", "release: other")] {
         assert!(result.findings.is_empty(), "{:#?}", result.findings);
-        assert!(format!("{:?}", result.notes).contains("not verified"));
+        assert_eq!(result.gaps.len(), 1);
     }
 
     let healthy = validate("peers", "app: db");
-    assert!(healthy.findings.is_empty() && healthy.notes.is_empty());
+    assert!(healthy.findings.is_empty() && healthy.gaps.is_empty());
 }
 
 #[test]
