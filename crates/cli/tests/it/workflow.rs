@@ -444,25 +444,26 @@ fn discarding_stderr_does_not_hide_a_missing_command() {
     }
 
     let report = |shell: &Path, script: &str| {
-        let spec = format!(
-            r#"
-  steps:
-  - {{name: prepare, shell: "mkdir /data/bin; cd /data/bin; ln -s /usr/bin/* .; ln -sf /usr/sbin/* .; rm bash; ln -sf {} sh"}}
-  - {{name: it, shell: "{script}", container: {{env: [{{name: PATH, value: /data/bin}}]}}}}
-"#,
-            shell.display()
-        );
-        run(&cli(), &spec, &[]).1
+        let cli = cli();
+        let bin = cli.directory().join("bin");
+        let without_bash =
+            r#"mkdir "$0"; cd "$0"; ln -s /usr/bin/* .; ln -sf /usr/sbin/* .; rm -f bash; ln -sf "$1" sh"#;
+        let linked =
+            std::process::Command::new("sh").args(["-ec", without_bash]).arg(&bin).arg(shell).status();
+        assert!(linked.expect("sh runs").success());
+
+        let spec = format!("  steps: [{{name: it, shell: {script:?}}}]");
+        run(&cli.with_env("PATH", &bin.to_string_lossy()), &spec, &[]).1
     };
     let has_gap =
         |report: &serde_json::Value| report["coverage"].to_string().contains("the commands of step it");
 
     let missing = "! no-such-tool 2>/dev/null";
-    expect(&report(&busybox, missing), &[("prepare", "pass"), ("it", "error")]);
+    assert!(report(&busybox, missing).to_string().contains("command not found: no-such-tool"));
     assert!(has_gap(&report(&dash, missing)));
 
     for healthy in [report(&busybox, "! command -v no-such-tool 2>/dev/null"), report(&dash, "true")] {
-        expect(&healthy, &[("prepare", "pass"), ("it", "pass")]);
+        expect(&healthy, &[("it", "pass")]);
         assert!(!has_gap(&healthy), "{healthy}");
     }
 }

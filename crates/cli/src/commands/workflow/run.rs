@@ -224,6 +224,9 @@ pub(in crate::commands) fn run_workflows(
         let overrides: Vec<(String, Value)> = overrides.into_iter().chain(secrets.clone()).collect();
         draft.chapters.push(run.workflow(workflow, &overrides).chapter());
     }
+
+    draft.records_coverage =
+        draft.chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| !check.gaps.is_empty());
     draft.headline = headline(&draft);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

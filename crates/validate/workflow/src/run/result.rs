@@ -231,7 +231,8 @@ impl Row<'_> {
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
         check.notes = step.notes.iter().cloned().map(Into::into).collect();
         if let Some(reason) = step.unverified_commands {
-            check.gaps.push(Gap::new(GapKind::NotVerified, format!("the commands of step {label}"), reason));
+            let subject = format!("the commands of step {label}");
+            check.gaps.push(Gap::new(GapKind::NotVerified, subject, reason).about(object.clone()));
         }
 
         let reason = || format!("{}{}", step.reason, causes.summary(&step.log));
