@@ -43,8 +43,14 @@ impl Manifests<'_> {
 
         // Many CRDs are too large for the annotation of a client-side apply.
         let mut commands = Vec::from_iter(self.on_file("apply --server-side --force-conflicts", &crds)?);
-        commands
-            .extend(crds.iter().map(|crd| kubectl("wait --for condition=Established", crd, self.timeout)));
+        for crd in &crds {
+            // Until its names are accepted, a CRD has `conditions: null`, on which a wait for a condition fails at once.
+            let is_named =
+                format!("jsonpath={{.status.acceptedNames.kind}}={}", crd["spec"]["names"]["kind"].str());
+            commands.push(kubectl(&format!("wait --for {}", shell_word(&is_named)), crd, self.timeout));
+            commands.push(kubectl("wait --for condition=Established", crd, self.timeout));
+        }
+
         commands.extend(self.on_file("apply", &[namespaces, others.clone()].concat())?);
         commands.extend(commands::wait_for_rollouts(&others, self.timeout));
         Ok(commands.join(" &&\n"))

@@ -39,6 +39,8 @@ pub fn install(cluster: &RealCluster, kuberay: &Path, workloads: &[Workload]) {
 
     // The CRDs are too large for the annotation of `kubectl apply`.
     cluster.kubectl(&format!("create --filename '{}/manifests'", kuberay.display()));
+    // A wait for a condition fails on a CRD that has none yet.
+    cluster.kubectl("wait crd --all --for 'jsonpath={.status.acceptedNames.listKind}' --timeout 2m");
     cluster.kubectl("wait crd --all --for condition=Established --timeout 2m");
 
     for operator in [RUNNING, STOPPED] {
