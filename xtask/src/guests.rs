@@ -38,6 +38,12 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         return Ok(());
     }
 
+    // The debug build compiles a guest to machine code so slowly that tests time out.
+    let xtask = std::env::current_exe()
+        .map_err(|error| Failure::new(format!("cannot find the build directory: {error}"), ""))?;
+    let release_binary = xtask.with_file_name("../release/seaworthy");
+    let nextest = Nextest::find_or_install()?.with_env("SEAWORTHY_TEST_RELEASE_BINARY", release_binary);
+
     let selection = ["--features", FEATURES, "--test", "it", "--test", "real_*", "-E", TESTS];
-    tier::run(&Nextest::find_or_install()?, "guests", &selection)
+    tier::run(&nextest, "guests", &selection)
 }

@@ -14,7 +14,9 @@ const MANAGER: &str = "controller-manager=guest:kubernetes@1.36.3";
 fn with_programs() -> Cli {
     let cache = std::env::var("XDG_CACHE_HOME");
     let cache = cache.unwrap_or_else(|_| format!("{}/.cache", std::env::var("HOME").expect("a home")));
-    Cli::new(testkit::binary("seaworthy"))
+    let binary = std::env::var("SEAWORTHY_TEST_RELEASE_BINARY");
+
+    Cli::new(binary.as_deref().unwrap_or(testkit::binary("seaworthy")))
         .with_env("XDG_CACHE_HOME", &cache)
         .with_timeout(Duration::from_secs(1800))
 }
