@@ -66,11 +66,18 @@ run() {
 
 # component MACHINE PROGRAM ARGUMENT...: runs a program of the release, if ONLY selects it.
 component() {
+  local command=("$RELEASE/bin/$2" "${@:3}")
+
+  # A leader exits if it cannot renew its Lease, as when the API server restarts or the host is overloaded.
+  if [[ " $* " == *" --leader-elect "* ]]; then
+    [ -e "$STATE/restart.sh" ] || cp "$here/restart.sh" "$STATE/"
+    command=(bash "$STATE/restart.sh" "${command[@]}")
+  fi
+
   if [[ ",${ONLY:-$2}," == *",$2,"* ]]; then
-    run "$1" "$2" "$RELEASE/bin/$2" "${@:3}"
+    run "$1" "$2" "${command[@]}"
   elif [[ $1 == control && -s $STATE/$1/$2.command ]]; then
-    # A controller exits if it cannot renew its Lease while the API server restarts. It returns with its old version.
-    local command
+    # Any other part of the control plane that has stopped returns with its old version.
     read -ra command <"$STATE/$1/$2.command"
     run "$1" "$2" "${command[@]}"
   fi
