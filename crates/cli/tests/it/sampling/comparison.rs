@@ -19,8 +19,16 @@ const RESULTS: &[&str] = &[
     "loses_data",
 ];
 
-/// Returns what the sample has missed or decided differently.
-pub(super) fn differences(cluster: &Cluster, sampled: &Value, full: &Value) -> Vec<String> {
+/// The findings that a race can decide: which eviction of a wave a PDB allows first, and which pod gets the rest of a quota.
+const RACES: [&str; 2] = [" UPGRADE_DRAIN_BLOCKED Node ", " UPGRADE_TEST_FAILED "];
+
+/// Returns what the sample has missed or decided differently. `repetitions` are full simulations with other seeds.
+pub(super) fn differences(
+    cluster: &Cluster,
+    sampled: &Value,
+    full: &Value,
+    mut repetitions: impl Iterator<Item = Value>,
+) -> Vec<String> {
     let mut differences = Vec::new();
 
     assert!(!is_sample(full));
@@ -35,9 +43,16 @@ pub(super) fn differences(cluster: &Cluster, sampled: &Value, full: &Value) -> V
         differences.push(format!("the decision is {} instead of {}", decision(sampled), decision(full)));
     }
 
-    let found = findings(cluster, sampled);
-    differences
-        .extend(findings(cluster, full).difference(&found).map(|finding| format!("missed: {finding}")));
+    // The outcome of a race does not count as missed if the full simulation itself lacks it with another seed.
+    let is_race = |finding: &String| RACES.iter().any(|race| finding.contains(race));
+    let mut missed = &findings(cluster, full) - &findings(cluster, sampled);
+    while missed.iter().any(is_race)
+        && let Some(repetition) = repetitions.next()
+    {
+        let repeated = findings(cluster, &repetition);
+        missed.retain(|finding| !is_race(finding) || repeated.contains(finding));
+    }
+    differences.extend(missed.iter().map(|finding| format!("missed: {finding}")));
 
     let claimed = claims(sampled);
     for (subject, expected) in claims(full) {

@@ -64,11 +64,13 @@ fn compare(mut cluster: Cluster, problems: &[Problem], seed: u64) -> Option<Stri
     }
 
     let rules = if cluster.rules.is_empty() { "" } else { " --rules rules.yaml" };
-    let command = format!("trial -f cluster.json --controllers model --seed {seed} -o json{rules}");
-    let sampled = trial(&cli, &command);
-    let full = trial(&cli, &format!("{command} --full-simulation"));
+    let command =
+        |seed: u64| format!("trial -f cluster.json --controllers model --seed {seed} -o json{rules}");
+    let full_trial = |seed: u64| trial(&cli, &format!("{} --full-simulation", command(seed)));
+    let sampled = trial(&cli, &command(seed));
+    let full = full_trial(seed);
 
-    let mut differences = comparison::differences(&cluster, &sampled, &full);
+    let mut differences = comparison::differences(&cluster, &sampled, &full, (101..110).map(full_trial));
     // Among several problems, a blocked drain can keep the others from showing.
     if let [(code, app)] = planted[..]
         && problems.len() == 1
@@ -87,7 +89,8 @@ fn compare(mut cluster: Cluster, problems: &[Problem], seed: u64) -> Option<Stri
         std::fs::write(kept.join(file), text).unwrap();
     }
     Some(format!(
-        "`seaworthy {command}` in {}, with {planted:?}:\n  {}",
+        "`seaworthy {}` in {}, with {planted:?}:\n  {}",
+        command(seed),
         kept.display(),
         differences.join("\n  ")
     ))
